@@ -48,8 +48,8 @@ build/gen/wire.mk: scripts/wiregen.lua scripts/wireschema.lua $(WIRE)
 	@echo GEN_wire := build/gen/wire/*.c > $@
 build/gen/meta/schema.c: scripts/embed.lua $(wildcard schema/meta/*.sql)
 	@mkdir -p $(@D) && lua5.4 $< schema_migrations meta/schema.h $@ $(filter %.sql,$^)
-build/gen/sql/texts.c: scripts/embed.lua schema/README.md schema/live.sql
-	@mkdir -p $(@D) && lua5.4 $< sql_texts sql/texts.h $@ $(filter schema/%,$^)
+build/gen/sql/texts.c: scripts/embed.lua core/docs/sql.md schema/live.sql
+	@mkdir -p $(@D) && lua5.4 $< sql_texts sql/texts.h $@ $(filter-out $<,$^)
 GEN_base := build/gen/base/errors.c
 GEN_meta := build/gen/meta/schema.c
 GEN_sql := build/gen/sql/texts.c

@@ -2,7 +2,7 @@
 --
 -- Carried out in the temporary schema of each connection, which comes before
 -- that of meta.db: so "partitions" here has the columns of the stored table and
--- more. Every column is explained in schema/README.md. Names are an interface.
+-- more. Every column is explained in core/docs/sql.md. Names are an interface.
 --
 -- A table gets its rows from the broker when a query names it: each column that
 -- of the member with its name. The live_... functions ask the broker when a row

@@ -152,7 +152,7 @@ static const struct args_option serve_options[] = {
 };
 
 static const struct args_option serve_list_options[] = {
-    {"markdown", NULL, "as the page core/settings/SETTINGS.md"},
+    {"markdown", NULL, "as the page core/docs/settings.md"},
 };
 
 static const struct args_command serve_table[] = {

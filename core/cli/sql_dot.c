@@ -1,4 +1,4 @@
-/* sql_dot.c - tells what tables there are, from schema/README.md. */
+/* sql_dot.c - tells what tables there are, from core/docs/sql.md. */
 #include "cli/sql_dot.h"
 
 #include "base/args.h"

@@ -13,7 +13,7 @@
 #include "base/uuid.h"
 
 /* Kind, its name in traces and tests, and how many cells it has. What each
- * cell is stands in schema/README.md, in the order of the columns. */
+ * cell is stands in core/docs/sql.md, in the order of the columns. */
 #define ROW_KINDS(KIND)                                                        \
     KIND(MIGRATE, "migrate", 2)                                                \
     KIND(CLUSTER_PUT, "cluster put", 2)                                        \

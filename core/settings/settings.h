@@ -254,7 +254,7 @@ void settings_free(struct settings *settings);
 
 /* Writes every setting and topic config with its default, values, meaning and
  * an example: as a table for a terminal of so many columns (0: no limit), or as
- * the page SETTINGS.md. */
+ * the page core/docs/settings.md. */
 void settings_list(FILE *out, bool is_markdown, int columns);
 
 #endif

@@ -2,7 +2,7 @@
  *
  * A section is a list of rows, made of the tables that the broker itself works
  * with: settings_table.c and meta/topic_config_core.h. The same rows become a
- * table on a terminal and the page SETTINGS.md. */
+ * table on a terminal and the page core/docs/settings.md. */
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/units.h"
@@ -34,7 +34,7 @@ static const char list_page[] =
     "# Settings\n"
     "\n"
     "<!-- Made by: build/tidemark config list --markdown > "
-    "core/settings/SETTINGS.md -->\n"
+    "core/docs/settings.md -->\n"
     "\n"
     "A broker needs no settings. It reads `config.lua` in the folder where it "
     "is started, or the file that `--config` names:\n"

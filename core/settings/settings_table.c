@@ -3,7 +3,7 @@
  * A setting is one entry here and one field in struct settings: its path in
  * config.lua and for --set, its field, its default (as one would write it), its
  * limits, Kafka's name where Kafka has one, an example and its meaning.
- * `tidemark config list` and SETTINGS.md are made of this table. Topic configs
+ * `tidemark config list` and core/docs/settings.md are made of this table. Topic configs
  * have a table of their own: meta/topic_config_core.c. */
 #include "settings/settings_private.h"
 

@@ -1,4 +1,4 @@
-/* page.c - finds the tables in schema/README.md:
+/* page.c - finds the tables in core/docs/sql.md:
  *
  *   ### `topics`
  *

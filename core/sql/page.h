@@ -1,4 +1,4 @@
-/* page.h - the tables and columns that schema/README.md explains.
+/* page.h - the tables and columns that core/docs/sql.md explains.
  *
  * The page is built into the program, and tests hold it against the tables: so
  * it tells the prompt what there is, without a broker. */

@@ -5,7 +5,7 @@
  *
  * Reads the partitions' own files between log start and high watermark, which
  * the running broker says when a query begins; the broker does no work for the
- * rows of a local copy. schema/README.md explains the columns. */
+ * rows of a local copy. core/docs/sql.md explains the columns. */
 #ifndef SQL_RECORDS_H
 #define SQL_RECORDS_H
 

@@ -7,7 +7,7 @@
 extern const char *const sql_texts[];
 
 enum {
-    SQL_TEXT_PAGE, /* schema/README.md: tables and columns, for people */
+    SQL_TEXT_PAGE, /* core/docs/sql.md: tables and columns, for people */
     SQL_TEXT_LIVE, /* schema/live.sql: the live tables */
 };
 

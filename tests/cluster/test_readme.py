@@ -64,7 +64,7 @@ def test_the_tutorial_goes_on_when_a_leader_is_killed(request):
 
 
 @pytest.mark.parametrize("page", (
-    PAGE, (ROOT / "core/cluster/OPERATING.md").read_text()),
+    PAGE, (ROOT / "core/docs/operating.md").read_text()),
     ids=("readme", "operating"))
 def test_the_config_for_three_machines_is_good(page, tmp_path):
     config = tmp_path / "config.lua"

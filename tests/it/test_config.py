@@ -185,8 +185,8 @@ def test_a_tilde_is_the_home_folder(tmp_path):
 
 def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
     """When this fails: build/tidemark config list --markdown >
-    core/settings/SETTINGS.md"""
-    page = (clients.ROOT / "core/settings/SETTINGS.md").read_text()
+    core/docs/settings.md"""
+    page = (clients.ROOT / "core/docs/settings.md").read_text()
     done = run(tmp_path, "config", "list", "--markdown")
     assert (done.returncode, done.stdout) == (0, page)
     examples = {}

@@ -55,7 +55,7 @@ def alter(raw, topic, name, value):
 
 def all_configs():
     """A topic for each topic config, with the example of the settings' page."""
-    page = (clients.ROOT / "core/settings/SETTINGS.md").read_text()
+    page = (clients.ROOT / "core/docs/settings.md").read_text()
     found = re.findall(r"\| `(\[\"([a-z.]+)\"\] = [^`]*)` \|", page)
     assert len(found) > 30
     return ", ".join(f"['{name}'] = {{ config = {{ {text} }} }}"

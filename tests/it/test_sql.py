@@ -23,7 +23,7 @@ from wire import Connection
 
 pytestmark = pytest.mark.ours
 
-PAGE = (clients.ROOT / "schema/README.md").read_text()
+PAGE = (clients.ROOT / "core/docs/sql.md").read_text()
 QUESTIONS = dict(re.findall(r"\n### ([^`\n]+)\n(?:(?!\n#).)*?```sql\n(.*?)```",
                             PAGE, re.S))
 

@@ -1196,7 +1196,7 @@ static char *read_text(const char *path, struct arena *arena)
     return text;
 }
 
-/* schema/README.md: "## `table`", then a line "| `column` | ..." for each, in
+/* core/docs/sql.md: "## `table`", then a line "| `column` | ..." for each, in
  * the order of the table. */
 /* Changes as text, the newest first, but for what the topic began with. */
 static bool note_change(void *arg, const struct db_change *change)
@@ -1261,7 +1261,7 @@ static void every_column_is_documented(void **unused)
     node_begin(&n);
     node_upgrade(&n);
     node_rest(&n);
-    readme = read_text("schema/README.md", &n.arena);
+    readme = read_text("core/docs/sql.md", &n.arena);
     sql = reader_open(n.path);
     assert_int_equal(
         sqlite3_prepare_v2(sql,
@@ -1280,13 +1280,13 @@ static void every_column_is_documented(void **unused)
         char *next;
 
         if (heading == NULL) {
-            fail_msg("schema/README.md says nothing of table %s", table);
+            fail_msg("core/docs/sql.md says nothing of table %s", table);
         }
         next = strstr(heading + 1, "\n#");
         line =
             strstr(heading, arena_printf(&n.arena, "\n| `%s` | ", column).ptr);
         if (line == NULL || (next != NULL && line > next)) {
-            fail_msg("schema/README.md says nothing of %s.%s", table, column);
+            fail_msg("core/docs/sql.md says nothing of %s.%s", table, column);
         }
     }
     sqlite3_finalize(s);

@@ -380,7 +380,7 @@ static void every_live_column_is_documented(void **state)
             column = column->next;
         }
         if (column == NULL || column->about.len == 0) {
-            fail_msg("schema/README.md says nothing of %s", line);
+            fail_msg("core/docs/sql.md says nothing of %s", line);
         }
         columns++;
     }
