@@ -14,9 +14,7 @@
 #define SCRIPT_CHAIN_H
 
 #include "script/plugin.h"
-
-/* The header of a marked record. Its value is the reason. */
-#define CHAIN_MARK "tidemark.mark"
+#include "script/tm_fate.h"
 
 enum { CHAIN_REASON_BYTES_MAX = 400 };
 
@@ -37,15 +35,6 @@ enum chain_on_error {
     CHAIN_ON_ERROR_MARK,
     CHAIN_ON_ERROR_PASS,
     CHAIN_ON_ERROR_NULL,
-};
-
-enum chain_fate {
-    CHAIN_KEEP, /* changed or not */
-    CHAIN_MARKED,
-    CHAIN_DROP,
-    CHAIN_DEAD_LETTER,
-    CHAIN_REJECT,
-    CHAIN_FATES,
 };
 
 /* What one member did with one batch. */

@@ -14,6 +14,7 @@
 #include "script/readonly.h"
 #include "script/tables.h"
 #include "script/tm.h"
+#include "script/tm_modules.h"
 #include <lauxlib.h>
 #include <lualib.h>
 

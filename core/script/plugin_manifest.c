@@ -7,6 +7,7 @@
 #include "base/must.h"
 #include "base/version.h"
 #include "script/luajson.h"
+#include "script/tm_modules.h"
 #include <ctype.h>
 #include <lauxlib.h>
 #include <stdio.h>

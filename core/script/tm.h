@@ -50,7 +50,6 @@ extern const struct tm_module tm_random;
 extern const struct tm_module tm_re;
 extern const struct tm_module tm_time;
 extern const struct tm_module tm_verdict;
-extern const struct tm_module *const tm_modules[]; /* up to NULL */
 
 struct tm_shared;
 
@@ -83,8 +82,6 @@ struct tm_host *tm_host_of(lua_State *lua);
 void tm_host_trim(struct tm_host *host);
 void tm_host_fini(struct tm_host *host);
 
-/* Pushes the table tm. MAY_LJMP. */
-void tm_open(lua_State *lua);
 /* The argument at index as bytes; raises where it is neither text nor a number.
  * MAY_LJMP. */
 struct str tm_check_str(lua_State *lua, int index);

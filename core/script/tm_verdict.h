@@ -3,7 +3,8 @@
 #ifndef SCRIPT_TM_VERDICT_H
 #define SCRIPT_TM_VERDICT_H
 
-#include "script/chain.h"
+#include "base/str.h"
+#include "script/tm_fate.h"
 #include <lua.h>
 
 /* False if the value at index is not a verdict. reason: lives as long as the

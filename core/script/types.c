@@ -7,6 +7,7 @@
 
 #include "script/plugin_manifest.h"
 #include "script/plugin_record.h"
+#include "script/tm_modules.h"
 #include "script/trial_expect.h"
 #include "wire/writer.h"
 
