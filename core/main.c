@@ -4,7 +4,9 @@
 #include "broker/broker.h"
 #include "broker/serve.h"
 #include "cli/cli.h"
+#include "cli/dlq_verb.h"
 #include "cli/help.h"
+#include "cli/ops_commands.h"
 #include "cli/plugin_verb.h"
 #include <fcntl.h>
 #include <stdlib.h>
@@ -37,7 +39,7 @@ static void main_hold_streams(void)
 int main(int argc, char **argv)
 {
     const struct args_group groups[] = {serve_commands, cli_commands,
-                                        cluster_commands, plugin_commands,
+                                        ops_commands, plugin_commands,
                                         dlq_commands};
     const struct help help = {.groups = groups,
                               .count = ARRAY_COUNT(groups),

@@ -4,6 +4,7 @@
  * are given, the broker validates the number first, so that a topic that fails
  * does not change. The others continue, and the exit code is 1. */
 #include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/configs.h"
 #include "cli/print.h"
 #include "wire/create_partitions.h"
@@ -119,8 +120,9 @@ static enum err alter_configs(struct client *client, struct str topic,
     err = EXCHANGE_ASK(incremental_alter_configs, &x, &request, &response, why);
     if (!err && response.responses_count == 1 &&
         response.responses[0].error_code != 0) {
-        err = cli_topic_error(client_error(response.responses[0].error_code),
-                              topic, response.responses[0].error_message, why);
+        err =
+            client_topic_error(client_error(response.responses[0].error_code),
+                               topic, response.responses[0].error_message, why);
     }
     return err;
 }
@@ -152,8 +154,8 @@ static enum err alter_partitions(struct client *client, struct str topic,
     err = EXCHANGE_ASK(create_partitions, &x, &request, &response, why);
     if (!err && response.results_count == 1 &&
         response.results[0].error_code != 0) {
-        err = cli_topic_error(client_error(response.results[0].error_code),
-                              topic, response.results[0].error_message, why);
+        err = client_topic_error(client_error(response.results[0].error_code),
+                                 topic, response.results[0].error_message, why);
     }
     return err;
 }
@@ -205,7 +207,7 @@ static enum err alter_topic(struct client *client, struct str topic,
         err = alter_partitions(client, topic, alter, false, arena, why);
     }
     return err == ERR_UNKNOWN_TOPIC_OR_PARTITION
-               ? cli_unknown_topic(client, topic, false, why)
+               ? client_topic_unknown(client, topic, false, why)
                : err;
 }
 

@@ -4,6 +4,7 @@
 #include "admin/ask.h"
 #include "base/mem.h"
 #include "base/units.h"
+#include "cli/client_topic.h"
 #include "cli/folder.h"
 #include "cli/print.h"
 #include <inttypes.h>
@@ -240,7 +241,7 @@ enum err cluster_job_wait(struct cluster_job *job,
         }
         progress_note(&progress, &left);
         progress_show(job, &progress, &left);
-        if (cli_stop) {
+        if (client_stop) {
             err = why_set(&job->why, ERR_CANCELLED, "interrupted; %s", resume);
         } else if (client_now_ms() - progress.moved_ms >= job->timeout_ms) {
             err =

@@ -17,6 +17,7 @@
  * head) nothing more is committed. */
 #include "base/mem.h"
 #include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/member.h"
 #include "cli/place.h"
 #include "cli/print.h"
@@ -163,7 +164,7 @@ static bool consume_take(void *arg, const struct receiver_record *in)
     if (job->left > 0) {
         job->left--;
     }
-    return job->left != 0 && !cli_stop;
+    return job->left != 0 && !client_stop;
 }
 
 /* Leaves only the given partitions in the topic. */
@@ -307,11 +308,12 @@ static enum err consume_begin_alone(struct consume_job *job, struct why *why)
 {
     struct arena arena = {0};
     struct metadata_response_topic *topic;
-    enum err err = cli_topic_for(job->client, job->topic, false,
-                                 (int32_t)job->partition, &arena, &topic, why);
+    enum err err =
+        client_topic_for(job->client, job->topic, false,
+                         (int32_t)job->partition, &arena, &topic, why);
 
     if (!err && job->partition >= 0) {
-        err = cli_choose_partition(topic, (int32_t)job->partition, why);
+        err = client_choose_partition(topic, (int32_t)job->partition, why);
     }
     if (!err) {
         err = consume_begin(job, topic, &arena, why);
@@ -331,7 +333,7 @@ static enum err consume_begin_member(struct consume_job *job, struct why *why)
 
     arena_reset(&job->arena);
     job->receiver.partition_count = 0;
-    err = cli_topic(job->client, job->topic, false, &arena, &topic, why);
+    err = client_topic(job->client, job->topic, false, &arena, &topic, why);
     if (!err) {
         err = member_join(job->member, &partitions, &count, why);
     }
@@ -416,7 +418,7 @@ static enum err consume_attend(struct consume_job *job, struct why *why)
 /* A member without partitions waits for a rebalance. */
 static bool consume_is_done(const struct consume_job *job)
 {
-    if (job->failed || job->left == 0 || cli_stop) {
+    if (job->failed || job->left == 0 || client_stop) {
         return true;
     }
     if (job->receiver.partition_count == 0) {
@@ -449,7 +451,7 @@ static enum err consume_run(struct consume_job *job, struct why *why)
             err = consume_attend(job, why);
         }
     }
-    if (err == ERR_CANCELLED || (err && cli_stop)) {
+    if (err == ERR_CANCELLED || (err && client_stop)) {
         err = ERR_NONE; /* Ctrl-C is the usual end */
     }
     if (!err) {

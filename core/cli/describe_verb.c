@@ -6,6 +6,7 @@
  * and the exit code is 1. */
 #include "base/units.h"
 #include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/configs.h"
 #include "cli/place.h"
 #include "cli/print.h"
@@ -167,8 +168,8 @@ static enum err describe_ask(struct client *client, struct str name,
                              struct describe *d, struct arena *arena,
                              struct why *why)
 {
-    enum err err = cli_topic_for(client, name, false, CLI_NO_LEADERS, arena,
-                                 &d->topic, why);
+    enum err err = client_topic_for(client, name, false, CLIENT_NO_LEADERS,
+                                    arena, &d->topic, why);
     size_t count;
 
     if (err) {

@@ -1,5 +1,4 @@
 /* dlq_commands.c - the table of `tidemark dlq`. */
-#include "cli/cli.h"
 #include "cli/cli_options.h"
 #include "cli/dlq_verb.h"
 

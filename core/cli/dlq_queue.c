@@ -2,6 +2,7 @@
 #include "cli/dlq_queue.h"
 
 #include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/dlq_letter_core.h"
 #include "cli/place.h"
 #include "meta/topic_config_core.h"
@@ -99,8 +100,9 @@ static enum err dlq_queue_explain_missing(struct dlq_queue *queue,
                                           struct why *why)
 {
     struct metadata_response_topic *topic;
-    enum err err = cli_topic_for(queue->client, queue->topic, false,
-                                 CLI_NO_LEADERS, &queue->arena, &topic, why);
+    enum err err =
+        client_topic_for(queue->client, queue->topic, false, CLIENT_NO_LEADERS,
+                         &queue->arena, &topic, why);
 
     return err ? err
                : why_set(why, ERR_NOT_FOUND,
@@ -118,8 +120,8 @@ enum err dlq_queue_open(struct dlq_queue *queue, struct str name,
 
     queue->topic = str_is_null(topic) ? name : topic;
     queue->name = arena_printf(arena, "%.*s.dlq", STR_ARG(queue->topic));
-    err = cli_topic(queue->client, queue->name, false, arena, &queue->metadata,
-                    why);
+    err = client_topic(queue->client, queue->name, false, arena,
+                       &queue->metadata, why);
     if (err) {
         return err == ERR_UNKNOWN_TOPIC_OR_PARTITION
                    ? dlq_queue_explain_missing(queue, why)

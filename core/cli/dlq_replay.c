@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/dlq_letter_core.h"
 #include "cli/place.h"
 #include "cli/sender.h"
@@ -144,8 +145,8 @@ static void dlq_replay_clear(struct dlq_run *run)
 
 static enum err dlq_replay_finish_round(struct dlq_run *run)
 {
-    enum err err = cli_stop ? why_set(run->why, ERR_CANCELLED, "interrupted")
-                            : member_heartbeat(run->queue->member, run->why);
+    enum err err = client_stop ? why_set(run->why, ERR_CANCELLED, "interrupted")
+                               : member_heartbeat(run->queue->member, run->why);
     enum err commit_err;
 
     if (err) {
@@ -157,7 +158,7 @@ static enum err dlq_replay_finish_round(struct dlq_run *run)
     err = err ? err : dlq_replay_send(run, DLQ_FAIL);
     dlq_replay_book(run);
     commit_err = dlq_replay_commit(run, err ? NULL : run->why);
-    client_set_stop(run->queue->client, &cli_stop);
+    client_set_stop(run->queue->client, &client_stop);
     dlq_replay_clear(run);
     run->replay->progress(run->replay);
     return err ? err : commit_err;
@@ -309,8 +310,8 @@ static enum err dlq_replay_open_senders(struct dlq_run *run)
                                      .refused = dlq_replay_note_refusal,
                                      .arg = run};
     /* A sender would create a missing topic. */
-    enum err err = cli_topic(queue->client, queue->topic, false, &queue->arena,
-                             &topic, run->why);
+    enum err err = client_topic(queue->client, queue->topic, false,
+                                &queue->arena, &topic, run->why);
 
     err = err ? err
               : sender_open(queue->client, &options, &run->to_topic, run->why);

@@ -5,6 +5,8 @@
 #include "base/args.h"
 #include "cli/receiver.h"
 
+extern const struct args_group dlq_commands;
+
 /* Each gives its exit code. */
 int dlq_verb_list(const struct args *args);
 int dlq_verb_show(const struct args *args);

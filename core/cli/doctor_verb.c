@@ -2,8 +2,10 @@
  * do about it. */
 #include "base/mem.h"
 #include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/doctor.h"
 #include "cli/folder.h"
+#include "cli/ops_commands.h"
 #include "cli/print.h"
 #include <stdio.h>
 
@@ -47,7 +49,7 @@ static struct str doctor_servers(struct doctor *doctor, const char *servers)
 {
     struct str cluster = STR_NULL;
 
-    while (*servers != '\0' && !cli_stop) {
+    while (*servers != '\0' && !client_stop) {
         size_t bytes = strcspn(servers, ", ");
         struct str found = STR_NULL;
         struct str host;
@@ -81,7 +83,7 @@ int doctor_verb(const struct args *args)
     struct doctor_out out = {.json = args_has(args, "json")};
     struct doctor doctor = {.names = {doctor_names_resolve, NULL},
                             .answer_ms = DOCTOR_ANSWER_MS,
-                            .stop = &cli_stop,
+                            .stop = &client_stop,
                             .tell = doctor_print,
                             .arg = &out};
     struct client *client = NULL;
@@ -96,7 +98,7 @@ int doctor_verb(const struct args *args)
     cli_catch_signals();
     cluster =
         doctor_servers(&doctor, servers == NULL ? "127.0.0.1:9092" : servers);
-    folder = cli_stop ? NULL : doctor_folder(args, !str_is_null(cluster));
+    folder = client_stop ? NULL : doctor_folder(args, !str_is_null(cluster));
     if (folder != NULL && str_is_null(cluster)) {
         doctor_find_server(&doctor, folder);
     } else if (folder != NULL) {
@@ -105,5 +107,5 @@ int doctor_verb(const struct args *args)
     }
     mem_free(folder);
     arena_reset(&doctor.arena);
-    return out.has_problem || cli_stop ? ARGS_FAILED : ARGS_DONE;
+    return out.has_problem || client_stop ? ARGS_FAILED : ARGS_DONE;
 }

@@ -5,7 +5,7 @@
 #include "cli/group_state.h"
 
 #include "base/map.h"
-#include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/place.h"
 #include "wire/consumer_protocol.h"
 #include "wire/offset_fetch.h"
@@ -163,8 +163,8 @@ static enum err group_ask_ends(struct client *client,
 {
     struct metadata_response_topic *topic;
     int64_t *ends;
-    enum err err = cli_topic_for(client, partitions[0].topic, false,
-                                 CLI_NO_LEADERS, arena, &topic, why);
+    enum err err = client_topic_for(client, partitions[0].topic, false,
+                                    CLIENT_NO_LEADERS, arena, &topic, why);
 
     if (err) {
         return err == ERR_UNKNOWN_TOPIC_OR_PARTITION ? ERR_NONE : err;
@@ -172,7 +172,8 @@ static enum err group_ask_ends(struct client *client,
     ends = arena_array(arena, (size_t)topic->partitions_count, sizeof(*ends));
     err = place_find_known(client, topic, PLACE_END, ends, arena, why);
     for (size_t i = 0; !err && i < count; i++) {
-        int32_t index = partitions[i].index; /* also the place: cli_topic() */
+        int32_t index =
+            partitions[i].index; /* also the place: client_topic() */
 
         if (index >= 0 && index < topic->partitions_count) {
             partitions[i].end = ends[index];

@@ -5,6 +5,7 @@
  * partitioners: their records are read as well, and shown as what they say. */
 #include "base/arena.h"
 #include "cli/cli_private.h"
+#include "cli/ops_commands.h"
 #include "cli/print.h"
 #include "log/dump.h"
 #include "meta/topic_config_core.h"

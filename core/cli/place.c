@@ -11,7 +11,7 @@
  * like offsets; a number of 13 digits is a time unless a log is so long. */
 #include "cli/place.h"
 #include "base/units.h"
-#include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "wire/list_offsets.h"
 #include <ctype.h>
 #include <inttypes.h>
@@ -263,8 +263,8 @@ static void place_follow_leaders(const struct place_search *search)
     const struct metadata_response_topic *topic = search->topic;
     struct metadata_response_topic *now;
     struct arena arena = {0};
-    enum err err = cli_topic_for(search->client, topic->name, false,
-                                 CLI_NO_LEADERS, &arena, &now, NULL);
+    enum err err = client_topic_for(search->client, topic->name, false,
+                                    CLIENT_NO_LEADERS, &arena, &now, NULL);
 
     for (int32_t i = 0; !err && i < topic->partitions_count; i++) {
         int32_t index = topic->partitions[i].partition_index;
@@ -291,7 +291,7 @@ static enum err place_ask_all(const struct place_search *search,
         enum err failed = ERR_NONE;
 
         for (int32_t i = 0; i < topic->partitions_count; i++) {
-            if (cli_is_first_of_leader(topic, i)) {
+            if (client_is_first_of_leader(topic, i)) {
                 enum err err =
                     place_ask(search, topic->partitions[i].leader_id, why);
 

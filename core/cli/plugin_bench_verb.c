@@ -6,6 +6,7 @@
  * plugin are measured, in batches as a broker gets them. */
 #include "base/units.h"
 #include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/decide.h"
 #include "cli/input.h"
 #include "cli/kit_assignor.h"
@@ -72,7 +73,7 @@ static enum err bench_round(struct bench_job *job, int fd, struct why *why)
         return why_set(why, ERR_INVALID, "nothing was measured");
     }
     input.form = job->round == 0 ? input.form : job->form;
-    while (!err && !cli_stop) {
+    while (!err && !client_stop) {
         if (lines_take(&input.lines, &line)) {
             err = input_line(&input, line, why);
         } else if (input.lines.over) {
@@ -99,7 +100,7 @@ static enum err bench_rounds(struct bench_job *job, int fd, struct why *why)
     int64_t begin_ms = client_now_ms();
     enum err err = ERR_NONE;
 
-    for (int i = 0; !err && !cli_stop && i < BENCH_ROUNDS_MAX &&
+    for (int i = 0; !err && !client_stop && i < BENCH_ROUNDS_MAX &&
                     (i == 0 || client_now_ms() - begin_ms < BENCH_MS);
          i++) {
         job->round = i;
@@ -205,7 +206,7 @@ static enum err bench_run(struct bench_job *job, const struct kit *kit,
     job->to = arena_array(arena, partitions, sizeof(*job->to));
     err = bench_rounds(job, fd, why);
     close(fd);
-    if (!err && !cli_stop) {
+    if (!err && !client_stop) {
         size_t memory = plugin_memory_bytes(kit->plugin);
 
         if (args_has(job->args, "json")) {

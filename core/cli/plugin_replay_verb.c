@@ -7,6 +7,7 @@
  * 3. Moves are counted for each pair of partitions. */
 #include "base/map.h"
 #include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/decide.h"
 #include "cli/kit_assignor.h"
 #include "cli/place.h"
@@ -79,7 +80,7 @@ static bool replay_take(void *arg, const struct receiver_record *in)
 
     job->err =
         decide_add(&job->decide, &record, in->partition, in->offset, &job->why);
-    return !job->err && !cli_stop;
+    return !job->err && !client_stop;
 }
 
 /* Sets where each partition begins and ends. */
@@ -123,7 +124,7 @@ static enum err replay_read(struct replay_job *job, struct why *why)
     job->receiver.client = job->client;
     job->receiver.take = replay_take;
     job->receiver.arg = job;
-    while (!err && !receiver_is_done(&job->receiver) && !cli_stop) {
+    while (!err && !receiver_is_done(&job->receiver) && !client_stop) {
         err = receiver_poll(&job->receiver, REPLAY_WAIT_MS, why);
     }
     if (job->err) {
@@ -237,8 +238,8 @@ static int replay_run(struct replay_job *job, int64_t last)
     struct kit kit = {.program = NULL};
     struct why why = {{0}};
     int code = ARGS_FAILED;
-    enum err err = cli_topic(job->client, job->receiver.topic, false,
-                             &job->arena, &topic, &why);
+    enum err err = client_topic(job->client, job->receiver.topic, false,
+                                &job->arena, &topic, &why);
 
     if (err) {
         return cli_failed(&why);
@@ -255,7 +256,7 @@ static int replay_run(struct replay_job *job, int64_t last)
         job->decide.context.topic = job->receiver.topic;
         err = replay_place(job, topic, last, &why);
         err = err ? err : replay_read(job, &why);
-        if (err && !cli_stop) {
+        if (err && !client_stop) {
             code = cli_failed(&why);
         } else {
             (args_has(args, "json") ? replay_print_json : replay_print)(job);

@@ -4,6 +4,7 @@
  * are printed as soon as no more input is waiting: whoever types a line sees
  * its partition at once. */
 #include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/decide.h"
 #include "cli/input.h"
 #include "cli/kit_assignor.h"
@@ -145,7 +146,7 @@ static enum err run_lines(struct run_job *job, struct why *why)
     enum err err = ERR_NONE;
     struct str line;
 
-    while (!err && !cli_stop) {
+    while (!err && !client_stop) {
         if (lines_take(lines, &line)) {
             err = input_line(&job->input, line, why);
         } else if (lines->over) {

@@ -13,6 +13,7 @@
  * - A record that is too large: all others that were read are written.
  * - The broker fails: the message tells which lines are surely written. */
 #include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/input.h"
 #include "cli/print.h"
 #include <inttypes.h>
@@ -148,7 +149,7 @@ static enum err produce_lines(struct produce_job *job, struct why *why)
     enum err err = ERR_NONE;
     struct str line;
 
-    while (!err && !cli_stop) {
+    while (!err && !client_stop) {
         if (lines_take(lines, &line)) {
             if (lines->number >= job->from_line) {
                 err = input_line(&job->input, line, why);

@@ -16,7 +16,7 @@
  * - Records were deleted meanwhile: reported; it continues at the first offset.
  * - An offset beyond the end, a damaged batch: final, and told. */
 #include "cli/receiver.h"
-#include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/place.h"
 #include "wire/fetch.h"
 #include <inttypes.h>
@@ -54,11 +54,11 @@ static enum err receiver_refresh(struct receiver *receiver, struct why *why)
 {
     struct arena arena = {0};
     struct metadata_response_topic *topic;
-    enum err err = cli_topic_for(receiver->client, receiver->topic, false,
-                                 receiver->partition_count == 1
-                                     ? receiver->partitions[0].index
-                                     : CLI_ALL_LEADERS,
-                                 &arena, &topic, why);
+    enum err err = client_topic_for(receiver->client, receiver->topic, false,
+                                    receiver->partition_count == 1
+                                        ? receiver->partitions[0].index
+                                        : CLIENT_ALL_LEADERS,
+                                    &arena, &topic, why);
 
     for (int32_t i = 0; !err && i < topic->partitions_count; i++) {
         for (int32_t p = 0; p < receiver->partition_count; p++) {

@@ -23,7 +23,7 @@
 #include "cli/sender.h"
 #include "base/mem.h"
 #include "base/murmur2.h"
-#include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/configs.h"
 #include "wire/init_producer_id.h"
 #include "wire/produce.h"
@@ -81,8 +81,8 @@ static enum err sender_refresh(struct sender *sender, struct why *why)
     struct arena arena = {0};
     struct metadata_response_topic *topic;
     enum err err =
-        cli_topic_for(sender->client, sender->options.topic, true,
-                      sender->options.partition, &arena, &topic, why);
+        client_topic_for(sender->client, sender->options.topic, true,
+                         sender->options.partition, &arena, &topic, why);
 
     if (!err && sender->parts == NULL) {
         sender->part_count = topic->partitions_count;
@@ -604,8 +604,8 @@ static enum err sender_pause(struct sender *sender, struct why *why)
     enum err err;
 
     client_sleep(sender->client, SENDER_RETRY_MS);
-    err = cli_stop ? why_set(why, ERR_CANCELLED, "interrupted")
-                   : sender_refresh(sender, why);
+    err = client_stop ? why_set(why, ERR_CANCELLED, "interrupted")
+                      : sender_refresh(sender, why);
     return sender_may_retry(sender, err) ||
                    client_is_failover(sender->client, err)
                ? ERR_NONE

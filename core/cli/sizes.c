@@ -1,6 +1,6 @@
 /* sizes.c - asks the brokers how many bytes partitions have on their disks. */
 #include "cli/sizes.h"
-#include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "wire/describe_log_dirs.h"
 
 /* Takes the partitions that this node leads from a folder of its answer. */
@@ -69,7 +69,7 @@ enum err sizes_ask(struct client *client,
         out[i] = SIZES_UNKNOWN;
     }
     for (int32_t i = 0; !err && i < topic->partitions_count; i++) {
-        if (cli_is_first_of_leader(topic, i)) {
+        if (client_is_first_of_leader(topic, i)) {
             err = sizes_ask_node(client, topic, topic->partitions[i].leader_id,
                                  out, arena, why);
             err = client_is_failover(client, err) ? ERR_NONE : err;

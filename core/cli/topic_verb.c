@@ -6,6 +6,7 @@
  * create and delete give the broker EXCHANGE_TIMEOUT_MS, and wait for its
  * answer twice as long. */
 #include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/configs.h"
 #include "cli/print.h"
 #include "wire/create_topics.h"
@@ -110,8 +111,8 @@ static enum err topic_verb_create_run(const struct args *args,
                    args_has(args, "if-absent")) {
             continue;
         } else {
-            (void)cli_topic_error(failed, topic->name, topic->error_message,
-                                  why);
+            (void)client_topic_error(failed, topic->name, topic->error_message,
+                                     why);
             *code = cli_failed(why);
         }
     }
@@ -241,12 +242,12 @@ static enum err topic_verb_delete_run(const struct args *args,
 
         if (failed == ERR_UNKNOWN_TOPIC_OR_PARTITION) {
             if (!args_has(args, "if-present")) {
-                (void)cli_unknown_topic(client, topic->name, false, why);
+                (void)client_topic_unknown(client, topic->name, false, why);
                 *code = cli_failed(why);
             }
         } else if (failed) {
-            (void)cli_topic_error(failed, topic->name, topic->error_message,
-                                  why);
+            (void)client_topic_error(failed, topic->name, topic->error_message,
+                                     why);
             *code = cli_failed(why);
         } else if (args_has(args, "json")) {
             fputs("{\"deleted\":", stdout);

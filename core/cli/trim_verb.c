@@ -4,6 +4,7 @@
  * deletes, asks, and sends a DeleteRecords request to each leader. A partition
  * that fails is reported, the others continue, and the exit code is 1. */
 #include "cli/cli_private.h"
+#include "cli/client_topic.h"
 #include "cli/place.h"
 #include "cli/print.h"
 #include "wire/delete_records.h"
@@ -71,12 +72,13 @@ static enum err trim_plan(struct trim *trim, struct why *why)
     struct str name = str_of(trim->args->operands[0]);
     struct arena *arena = &trim->arena;
     enum err err =
-        cli_topic_for(trim->client, name, false, (int32_t)trim->partition,
-                      arena, &trim->topic, why);
+        client_topic_for(trim->client, name, false, (int32_t)trim->partition,
+                         arena, &trim->topic, why);
     size_t count;
 
     if (!err && trim->partition >= 0) {
-        err = cli_choose_partition(trim->topic, (int32_t)trim->partition, why);
+        err =
+            client_choose_partition(trim->topic, (int32_t)trim->partition, why);
     }
     if (err) {
         return err;
@@ -244,7 +246,7 @@ static enum err trim_run(struct trim *trim, struct why *why)
         return err;
     }
     for (int32_t i = 0; !err && i < trim->topic->partitions_count; i++) {
-        if (cli_is_first_of_leader(trim->topic, i)) {
+        if (client_is_first_of_leader(trim->topic, i)) {
             err = trim_ask(trim, trim->topic->partitions[i].leader_id, why);
         }
     }

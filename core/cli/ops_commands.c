@@ -1,5 +1,6 @@
-/* cluster_commands.c - the table of `tidemark cluster`. */
-#include "cli/cli.h"
+/* ops_commands.c - the table of `tidemark doctor`, `log` and `cluster`. */
+#include "cli/ops_commands.h"
+
 #include "cli/cli_options.h"
 #include "cli/cluster_job.h"
 
@@ -8,6 +9,24 @@
         "timeout", "DURATION",                                                 \
             "stop waiting after so long without progress\n(default: 2m)"       \
     }
+
+static const struct args_option doctor_options[] = {
+    CLI_JSON,
+    CLI_SERVER,
+    {"data", "FOLDER",
+     "the data folder of the broker (default: that of\n"
+     "the config)"},
+    {"config", "FILE", "its config file; by default that of `tidemark serve`"},
+};
+
+static const struct args_option log_dump_options[] = {
+    {"records", NULL, "show each record, too"},
+    CLI_JSON,
+};
+
+static const struct args_option log_check_options[] = {
+    CLI_JSON,
+};
 
 static const struct args_option cluster_status_options[] = {
     CLI_JSON,
@@ -46,7 +65,38 @@ static const struct args_option cluster_elect_options[] = {
     CLI_DATA,
 };
 
-static const struct args_command cluster_table[] = {
+static const struct args_command ops_table[] = {
+    {.name = "doctor",
+     .about = "Finds out why clients do not get through to a broker, or get no "
+              "records.\nConnects as they do, also to the addresses that the "
+              "broker gives them. On the\nmachine of the broker it looks at "
+              "consumer groups, too.\n\n"
+              "Exits with 0 if all is fine, 1 if there is a problem.",
+     .example = "tidemark doctor --server localhost:9092",
+     OPTIONS(doctor_options),
+     .run = doctor_verb},
+    {.name = "log dump",
+     .operands = "FOLDER",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Shows the batches in the files of a partition. FOLDER is the "
+              "folder of a\npartition, or a data folder for all partitions. Of "
+              "the journal of a\npartitioner it shows each entry. Values "
+              "are shown as stored: no serializer\ndecodes or masks them.",
+     .example = "tidemark log dump data/log/orders-0 --records",
+     OPTIONS(log_dump_options),
+     .run = log_verb_dump},
+    {.name = "log check",
+     .operands = "FOLDER",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Checks the files of partitions. Compares each batch, record, "
+              "index and\nstate file with the others, and each entry in the "
+              "journals of partitioners;\na broker may be running. Exits "
+              "with 1 when it finds a problem.",
+     .example = "tidemark log check data",
+     OPTIONS(log_check_options),
+     .run = log_verb_check},
     {.name = "cluster status",
      .about =
          "Shows the brokers and their problems. Lists partitions that lack "
@@ -99,5 +149,4 @@ static const struct args_command cluster_table[] = {
      .run = cluster_verb_elect},
 };
 
-const struct args_group cluster_commands = {cluster_table,
-                                            ARRAY_COUNT(cluster_table)};
+const struct args_group ops_commands = {ops_table, ARRAY_COUNT(ops_table)};
