@@ -15,11 +15,14 @@ local LIMIT = {
     parameters = 6, nesting = 4, exported = 15,
 }
 
+-- The places that print for a person at a terminal.
+local PRINTERS = "base/args.c cli/ cli_ops/ cli_plugin/ broker/ main.c"
+
 -- Calls that few places alone may make: files, or folders with "/".
 local RESERVED = {
     malloc = "base/mem.c", calloc = "base/mem.c", realloc = "base/mem.c",
-    free = "base/mem.c", printf = "base/args.c cli/ broker/ main.c",
-    fprintf = "base/args.c cli/ broker/ main.c base/trace.c base/must.c",
+    free = "base/mem.c", printf = PRINTERS,
+    fprintf = PRINTERS .. " client/receiver.c base/trace.c base/must.c",
     strcpy = "", strcat = "", sprintf = "", strtok = "", atoi = "",
     alloca = "", gets = "", system = "",
 }
@@ -94,7 +97,7 @@ end
 local function read_floors()
     local floors, doors, free = {}, {}, {}
     for line in io.lines("core/FLOORS") do
-        local number, rest = line:match("^(%d)%s+(.*)")
+        local number, rest = line:match("^(%d+)%s+(.*)")
         if number then
             for folder in rest:gmatch("%S+") do
                 floors[folder] = tonumber(number)
