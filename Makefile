@@ -14,42 +14,50 @@ OBJ := $(OUT)/obj
 BIN := $(OUT)/tidemark
 export TIDEMARK := $(abspath $(BIN))
 
-# Flags and libraries.  Where the distribution has a library's archive, that
-# is linked; libc never is one, and what sanitizers watch is left shared.
-PKGS := lua5.4 libuv sqlite3 libssl libcrypto zlib libzstd liblz4 snappy jansson libedit
+# Flags and libraries.  Libraries are shared, so that the distribution's security
+# updates reach the broker; only Lua and libraft come from their archives.
+# STATIC=1 links the archives of all libraries except libc.  Sanitizers ignore it.
+ALL_STATIC := $(if $(SAN),,$(filter-out 0,$(STATIC)))
+LUA := $(if $(shell command -v lua5.4),lua5.4,lua)
+LUA_PKG := $(shell pkg-config --exists lua5.4 2> /dev/null && echo lua5.4 || echo lua)
+PKGS := libuv sqlite3 libssl libcrypto zlib libzstd liblz4 snappy jansson libedit
 RAFT := $(wildcard build/deps/raft/usr/lib/*/libraft.a)
 WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wundef -Wvla \
     -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes -Werror
 INCLUDE := $(patsubst -I%,-isystem %,$(if $(RAFT),-Ibuild/deps/raft/usr/include) \
-    $(shell pkg-config --cflags-only-I lua5.4 2> /dev/null))
+    $(shell pkg-config --cflags-only-I $(LUA_PKG) $(if $(RAFT),,raft) 2> /dev/null))
 OPT := $(if $(SAN),-O1 -g -fno-omit-frame-pointer -fno-sanitize-recover=all \
     -fsanitize=$(SAN),-O2 -g1 -D_FORTIFY_SOURCE=2 -fstack-protector-strong)
 CFLAGS := -std=c11 -D_GNU_SOURCE $(OPT) $(WARN) -fPIE -pthread \
     -ffunction-sections -fdata-sections -Icore -Ibuild/gen $(INCLUDE)
 LDFLAGS := -pie -pthread -Wl,--gc-sections -Wl,--as-needed -Wl,-z,relro,-z,now \
     $(if $(SAN),-fsanitize=$(SAN),-static-libgcc)
-# OpenSSL's relocations would cost each process half a megabyte unpacked.
-LDFLAGS += $(if $(SAN),,-z pack-relative-relocs)
+# Unpacked, the relocations of a static OpenSSL cost each process half a megabyte.
+# Packing them needs glibc 2.36, and older linkers support it only on x86.
+LDFLAGS += $(if $(ALL_STATIC),$(if $(filter x86_64-%,$(shell $(CC) -dumpmachine)),-z pack-relative-relocs))
 LIBC := -lc -lm -ldl -lrt -lpthread
-archive = $(firstword $(if $(SAN),,$(filter /%,$(foreach n,$(1) $(1)_a, \
-    $(shell $(CC) -print-file-name=lib$(n).a)))) -l$(1))
+libs = $(filter-out $(LIBC),$(filter -L% -l%,$(shell pkg-config --libs $(1))))
+# Replaces each -lNAME of the flags $(1) by its archive, if the system has one.
+archives = $(foreach l,$(1),$(firstword $(if $(SAN),,$(foreach n,$(patsubst -l%,lib%,$(filter -l%,$(l))), \
+    $(wildcard $(patsubst -L%,%/$(n).a,$(filter -L%,$(1)))) \
+    $(filter /%,$(shell $(CC) -print-file-name=$(n).a; $(CC) -print-file-name=$(n)_a.a)))) $(l)))
 say = $(if $(V),,@echo "$(1)";) mkdir -p $(@D) &&
 compile = $(call say,cc $<) $(CC) $(CFLAGS) $(1) -MMD -MP -c -o $@ $<
 link = $(call say,ld $@) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) \
-    -Wl,--start-group $(filter %.a,$^) $(LIBS) $(1) -Wl,--end-group
+    -Wl,--start-group $(filter %.a,$^) $(LIBS) $(LIBC) $(1) -Wl,--end-group
 
 # Generated sources, shared by all build folders.  The wire generator alone
 # knows the names of what it makes: the list is made with it and read back.
 WIRE := $(sort $(wildcard schema/wire/*.wire schema/commands/*.wire))
 build/gen/base/%.h build/gen/base/%.c: schema/%.lua scripts/errgen.lua
-	@mkdir -p $(@D) && lua5.4 scripts/errgen.lua $< build/gen/base/$*
+	@mkdir -p $(@D) && $(LUA) scripts/errgen.lua $< build/gen/base/$*
 build/gen/wire.mk: scripts/wiregen.lua scripts/wireschema.lua $(WIRE)
-	@mkdir -p build/gen/wire && lua5.4 scripts/wiregen.lua build/gen/wire $(WIRE)
+	@mkdir -p build/gen/wire && $(LUA) scripts/wiregen.lua build/gen/wire $(WIRE)
 	@echo GEN_wire := build/gen/wire/*.c > $@
 build/gen/meta/schema.c: scripts/embed.lua $(wildcard schema/meta/*.sql)
-	@mkdir -p $(@D) && lua5.4 $< schema_migrations meta/schema.h $@ $(filter %.sql,$^)
+	@mkdir -p $(@D) && $(LUA) $< schema_migrations meta/schema.h $@ $(filter %.sql,$^)
 build/gen/sql/texts.c: scripts/embed.lua core/docs/sql.md schema/live.sql
-	@mkdir -p $(@D) && lua5.4 $< sql_texts sql/texts.h $@ $(filter-out $<,$^)
+	@mkdir -p $(@D) && $(LUA) $< sql_texts sql/texts.h $@ $(filter-out $<,$^)
 GEN_base := build/gen/base/errors.c
 GEN_meta := build/gen/meta/schema.c
 GEN_sql := build/gen/sql/texts.c
@@ -58,10 +66,21 @@ ifeq ($(RAFT)$(shell pkg-config --exists 'raft >= 0.22.1' 'raft < 0.23' 2>&1 || 
 $(error there is no libraft >= 0.22.1 and < 0.23 here: run make deps)
 endif
 -include build/gen/wire.mk
-LIBS := $(foreach l,$(filter-out $(LIBC),$(sort $(filter -l%,$(shell \
-    pkg-config --static --libs $(PKGS))) -lhttp_parser -lmd -lstdc++)),$(call archive,$(l:-l%=%))) \
-    $(or $(RAFT),$(call archive,raft)) $(LIBC)
+LIBS := $(call archives,$(call libs,$(LUA_PKG) $(if $(RAFT),,raft))) $(RAFT) $(if $(ALL_STATIC), \
+    $(call archives,$(sort $(call libs,--static $(PKGS)) -lhttp_parser -lmd -lstdc++)), \
+    $(call libs,$(PKGS)) -lhttp_parser)
+ifneq ($(and $(ALL_STATIC),$(filter -l%,$(LIBS))),)
+$(error STATIC=1 needs $(patsubst -l%,lib%.a,$(filter -l%,$(LIBS))): install these archives, or build without STATIC)
 endif
+# Programs are linked again when this text changes.  It has checksums, because
+# dpkg gives an updated archive the date of its package, which may be long past.
+LINKED := $(strip $(LDFLAGS) $(LIBS) $(shell cksum $(filter %.a,$(LIBS)) < /dev/null))
+ifneq ($(LINKED),$(shell cat $(OUT)/linked 2> /dev/null))
+.PHONY: $(OUT)/linked
+endif
+endif
+$(OUT)/linked: $(filter %.a,$(LIBS))
+	@mkdir -p $(@D) && echo '$(LINKED)' > $@
 
 # Folders, objects, archives, tests.  core/FLOORS says who is below whom.
 ROOMS := $(shell awk '/^[0-8] / { for (i = 2; i <= NF; i++) print $$i "=" below; \
@@ -87,6 +106,7 @@ SHIMS := $(addsuffix .so,$(call tests,*/*_shim))
 $(call object,core/main.c $(wildcard tests/*/*.c)): | build/gen/base/errors.h build/gen/wire.mk
 $(BIN): $(call object,core/main.c $(foreach f,$(FOLDERS),$(SRC_$(f))))
 	$(call link)
+$(BIN) $(UNIT) $(PROGRAMS): $(OUT)/linked
 $(OUT)/lib/test.a: $(call object,$(wildcard tests/lib/*.c))
 $(OUT)/lib/%.a:
 	@mkdir -p $(@D) && rm -f $@ && ar rcs $@ $^
@@ -111,7 +131,7 @@ $(PROGRAMS): $(OUT)/lib/test.a $(ARCHIVES)
 PARTS := sim golden it crash cluster bench house
 .PHONY: all run install uninstall deb debhelper test unit unit-programs $(PARTS) it-san chaos fuzz fuzzers \
     debian package-test tidy fmt lint deps clean help
-all: $(BIN) ## the release build, build/tidemark; V=1 shows the commands
+all: $(BIN) ## the release build, build/tidemark; V=1 shows the commands; STATIC=1 needs only libc
 run: ## install what is missing, build, serve on 127.0.0.1:9092
 	+@scripts/deps && $(MAKE) -s all && exec $(BIN) serve
 install: $(BIN) ## install below $DESTDIR$PREFIX (/usr/local), with a systemd service

@@ -24,11 +24,12 @@ def frame(connection, size):
 
 
 def resident(broker):
+    """Without the pages of the program and its shared libraries."""
     for line in pathlib.Path(
             f"/proc/{broker.pid()}/status").read_text().splitlines():
-        if line.startswith("VmRSS:"):
+        if line.startswith("RssAnon:"):
             return int(line.split()[1]) << 10
-    raise LookupError("VmRSS")
+    raise LookupError("RssAnon")
 
 
 def produce_error(connection):
