@@ -1,7 +1,4 @@
-/* admin.c - requests on the socket admin.sock, and their answers.
- *
- * Another verb is a line in the table of its file; another file's table is a
- * line in admin_tables. */
+/* admin.c - requests on the socket admin.sock, and their answers. */
 #include "admin/admin_private.h"
 
 #include "base/jsonwrite.h"
@@ -11,17 +8,6 @@
 
 #include <stdarg.h>
 #include <stdlib.h>
-
-static void admin_help(struct admin_call *call);
-
-static const struct admin_verb admin_own_verbs[] = {
-    {"help", "Lists the verbs.", admin_help, ADMIN_HERE},
-    {NULL, NULL, NULL, ADMIN_HERE},
-};
-
-static const struct admin_verb *const admin_tables[] = {
-    admin_own_verbs,    admin_live_verbs,  admin_group_verbs,
-    admin_plugin_verbs, admin_steps_verbs, admin_cluster_verbs};
 
 const struct jsontree *admin_member(const struct admin_call *call,
                                     const char *name)
@@ -147,24 +133,11 @@ void admin_fail(struct admin_call *call, const char *format, ...)
     admin_end(call);
 }
 
-static void admin_help(struct admin_call *call)
+static const struct admin_verb *admin_find(const struct admin_options *options,
+                                           struct str name)
 {
-    for (size_t i = 0; i < ARRAY_COUNT(admin_tables); i++) {
-        for (const struct admin_verb *verb = admin_tables[i];
-             verb->name != NULL; verb++) {
-            fprintf(call->out, "{\"verb\":\"%s\",\"about\":", verb->name);
-            jsonwrite_text(call->out, str_of(verb->about));
-            fputc('}', call->out);
-            admin_end_row(call);
-        }
-    }
-    admin_done(call);
-}
-
-static const struct admin_verb *admin_find(struct str name)
-{
-    for (size_t i = 0; i < ARRAY_COUNT(admin_tables); i++) {
-        for (const struct admin_verb *verb = admin_tables[i];
+    for (size_t i = 0; options->verbs[i] != NULL; i++) {
+        for (const struct admin_verb *verb = options->verbs[i];
              verb->name != NULL; verb++) {
             if (str_eq(name, str_of(verb->name))) {
                 return verb;
@@ -195,7 +168,7 @@ struct admin_call *admin_begin(const struct admin *admin,
         return NULL;
     }
     call->request = tree;
-    call->verb = admin_find(admin_text(call, "verb"));
+    call->verb = admin_find(call->options, admin_text(call, "verb"));
     if (call->verb == NULL) {
         admin_fail(call, "no such verb; {\"verb\":\"help\"} lists all");
         return NULL;

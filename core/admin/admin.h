@@ -26,6 +26,7 @@ struct replicas;
 struct request_counts;
 struct settings;
 struct admin;
+struct admin_verb;
 
 /* A setting of the broker. All texts are constant while it runs. */
 struct admin_setting {
@@ -39,6 +40,7 @@ struct admin_setting {
 /* What the verbs work with; all borrowed while it runs, but for net, which is
  * closed before. */
 struct admin_options {
+    const struct admin_verb *const *verbs; /* tables of verbs, up to a NULL */
     const char *data_folder;
     const struct settings *settings;
     const struct admin_setting *shown; /* the settings, without secrets */

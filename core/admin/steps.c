@@ -15,8 +15,9 @@
  * Invariant: a change may be answered within the call that starts it, so
  * steps_changed() starts nothing. It leaves that to the next steps_turn(). */
 #include "admin/admin.h"
-#include "admin/steps_change.h"
+#include "admin/steps_read.h"
 #include "base/jsonwrite.h"
+#include "plan/steps_change.h"
 
 enum {
     STEPS_RUNNING_MAX = 256,
@@ -42,6 +43,7 @@ struct steps_item {
 /* One request. */
 struct steps {
     struct admin_call *call;
+    struct steps_options options;
     struct env *env;
     struct step *list;
     struct steps_item *items;
@@ -105,7 +107,7 @@ static void steps_begin_some(struct steps *steps)
                                     "topic failed"));
         } else {
             steps->running++;
-            steps_change(steps->call->options, item->step, steps_changed, item);
+            steps_change(&steps->options, item->step, steps_changed, item);
         }
     }
 }
@@ -251,6 +253,10 @@ static void steps_start(struct admin_call *call)
         return;
     }
     steps->call = call;
+    steps->options =
+        (struct steps_options){.controller = call->options->controller,
+                               .crews = call->options->crews,
+                               .topic_defaults = call->options->topic_defaults};
     steps->env = loop_env(controller_loop(call->options->controller));
     steps->items =
         arena_array(&call->arena, steps->count, sizeof(steps->items[0]));

@@ -12,6 +12,7 @@
  * begins when the one before has ended, in the reverse order of the way up. */
 #include "broker/broker.h"
 
+#include "admin/admin_verbs.h"
 #include "api/report.h"
 #include "base/mem.h"
 #include "base/must.h"
@@ -217,6 +218,7 @@ static void broker_open_admin(struct server *server)
     struct why why = {""};
 
     server->admin_options = (struct admin_options){
+        .verbs = admin_verbs,
         .data_folder = server->settings->node.data_dir,
         .settings = server->settings,
         .net = server->net,

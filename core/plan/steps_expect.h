@@ -1,9 +1,9 @@
 /* steps_expect.h - whether the cluster is still as the plan of a step saw it.
  * Pure; control loop. */
-#ifndef ADMIN_STEPS_EXPECT_H
-#define ADMIN_STEPS_EXPECT_H
+#ifndef PLAN_STEPS_EXPECT_H
+#define PLAN_STEPS_EXPECT_H
 
-#include "admin/steps_read.h"
+#include "plan/step.h"
 
 /* As expect() of struct controller_change. arg: the struct step.
  * Errors: ERR_INVALID_REQUEST; why says what has changed. */

@@ -1,5 +1,5 @@
 /* steps_expect.c - see steps_expect.h. */
-#include "admin/steps_expect.h"
+#include "plan/steps_expect.h"
 
 static enum err expect_refuse(const struct step *step, struct str found,
                               struct why *why)

@@ -1,15 +1,15 @@
 /* steps_change.c - a function for each kind of step. The controller calls
  * steps_expect() before it makes the change. */
-#include "admin/steps_change.h"
+#include "plan/steps_change.h"
 
-#include "admin/steps_expect.h"
+#include "plan/steps_expect.h"
 #include "base/mem.h"
 #include "cluster/topic_copies.h"
 #include "cluster/crew.h"
 
 /* A step under way. */
 struct steps_change {
-    const struct admin_options *options;
+    const struct steps_options *options;
     struct env *env;
     struct step *step;
     steps_change_cb done;
@@ -168,7 +168,7 @@ static void steps_change_delete(struct steps_change *own)
     controller_change(&own->delete);
 }
 
-void steps_change(const struct admin_options *options, struct step *step,
+void steps_change(const struct steps_options *options, struct step *step,
                   steps_change_cb done, void *arg)
 {
     struct steps_change *own = MEM_NEW(struct steps_change);
