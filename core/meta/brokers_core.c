@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "meta/fingerprint_core.h"
 
 static struct broker brokers_copy(struct arena *arena,
                                   const struct broker *from)
@@ -143,4 +144,24 @@ bool broker_ids_eq(const int32_t *a, int32_t a_count, const int32_t *b,
 {
     return a_count == b_count &&
            (a_count == 0 || memcmp(a, b, (size_t)a_count * sizeof(*a)) == 0);
+}
+
+uint64_t broker_fingerprint(uint64_t h, const struct broker *broker)
+{
+    fingerprint_int(&h, broker->id);
+    fingerprint_text(&h, broker->rack);
+    fingerprint_uuid(&h, broker->incarnation);
+    fingerprint_int(&h, broker->epoch);
+    fingerprint_int(&h, broker->registered_at_ms);
+    fingerprint_int(&h, broker->state);
+    fingerprint_int(&h, broker->is_leaving);
+    fingerprint_int(&h, broker->disk_id);
+    fingerprint_int(&h, broker->min_insync);
+    fingerprint_int(&h, broker->is_async);
+    for (int32_t i = 0; i < broker->listeners_count; i++) {
+        fingerprint_text(&h, broker->listeners[i].name);
+        fingerprint_text(&h, broker->listeners[i].host);
+        fingerprint_int(&h, broker->listeners[i].port);
+    }
+    return h;
 }

@@ -1,4 +1,5 @@
-/* fingerprint_core.h - hashes of the parts of the state, for state_digest().
+/* fingerprint_core.h - the hash from which state_digest() is made. Each part of
+ * the state has its fingerprint function beside its struct.
  *
  * The digest is a sum of fingerprints, so a change subtracts the old one and
  * adds the new one. They cover only what the tables hold, never the settings of
@@ -10,15 +11,17 @@
 #ifndef META_FINGERPRINT_CORE_H
 #define META_FINGERPRINT_CORE_H
 
-#include "meta/state_core.h"
+#include "base/uuid.h"
+#include "meta/attachment_core.h"
 
-uint64_t fingerprint_topic(const struct topic *topic);
-uint64_t fingerprint_offset(struct str group_id, struct uuid topic_id,
-                            const struct offset *offset);
-uint64_t fingerprint_group(const struct stored_group *group);
-uint64_t fingerprint_lineup(const struct lineup *lineup);
-uint64_t fingerprint_plugin(const struct plugin_source *source);
-/* The small rest: cluster, brokers, coordinators, counters. */
-uint64_t fingerprint_cluster(const struct state *state);
+/* Each mixes one value into *h, which starts at 0. A null text counts as empty.
+ */
+void fingerprint_int(uint64_t *h, int64_t value);
+void fingerprint_text(uint64_t *h, struct str text);
+void fingerprint_uuid(uint64_t *h, struct uuid id);
+void fingerprint_ids(uint64_t *h, const int32_t *ids, int32_t count);
+
+/* Returns h mixed with the fields that every kind of attachment has. */
+uint64_t fingerprint_attachment(uint64_t h, const struct attachment *a);
 
 #endif

@@ -4,6 +4,31 @@
 #include "base/mem.h"
 #include "meta/fingerprint_core.h"
 
+static uint64_t stored_group_fingerprint(const struct stored_group *group)
+{
+    uint64_t h = 0;
+
+    fingerprint_text(&h, group->group_id);
+    fingerprint_int(&h, group->generation);
+    fingerprint_text(&h, group->protocol_type);
+    fingerprint_text(&h, group->protocol);
+    fingerprint_text(&h, group->leader);
+    fingerprint_int(&h, group->saved_at_ms);
+    for (int32_t i = 0; i < group->members_count; i++) {
+        const struct stored_member *m = &group->members[i];
+
+        fingerprint_text(&h, m->member_id);
+        fingerprint_text(&h, m->instance_id);
+        fingerprint_text(&h, m->client_id);
+        fingerprint_text(&h, m->client_host);
+        fingerprint_int(&h, m->session_timeout_ms);
+        fingerprint_int(&h, m->rebalance_timeout_ms);
+        fingerprint_text(&h, m->subscription);
+        fingerprint_text(&h, m->assignment);
+    }
+    return h;
+}
+
 static void stored_group_free(struct stored_group *group)
 {
     struct arena arena = group->arena;
@@ -125,9 +150,9 @@ void groups_save(struct groups *groups,
             stored_member_row(group, i, rows);
         }
     }
-    groups->digest += fingerprint_group(group);
+    groups->digest += stored_group_fingerprint(group);
     if (before != NULL) {
-        groups->digest -= fingerprint_group(before);
+        groups->digest -= stored_group_fingerprint(before);
         stored_group_free(before);
     }
 }
@@ -146,7 +171,7 @@ bool groups_delete(struct groups *groups, struct str group_id,
     }
     rows_add(rows, ROW_GROUP_DELETE);
     rows_text(rows, group->group_id);
-    groups->digest -= fingerprint_group(group);
+    groups->digest -= stored_group_fingerprint(group);
     stored_group_free(group);
     return true;
 }

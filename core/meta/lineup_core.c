@@ -19,6 +19,29 @@ static struct lineup_codec lineup_copy_codec(const struct lineup_codec *from,
         .first_epochs_count = from->first_epochs_count};
 }
 
+static uint64_t lineup_fingerprint(const struct lineup *lineup)
+{
+    const struct attachment *a;
+    uint64_t h = 0;
+
+    fingerprint_text(&h, lineup->topic);
+    fingerprint_int(&h, (int64_t)lineup->index);
+    fingerprint_int(&h, lineup->has_dead_letters);
+    fingerprint_int(&h, lineup->dead_letter_retention_ms);
+    for (int32_t i = 0; (a = lineup_at(lineup, i)) != NULL; i++) {
+        h = fingerprint_attachment(h, a);
+        fingerprint_int(&h, a->stage);
+        fingerprint_text(&h, a->pattern);
+        fingerprint_int(&h, a->on_fetch_error);
+        fingerprint_int(&h, a->flags);
+    }
+    for (int32_t i = 0; i < lineup->codecs_count; i++) {
+        fingerprint_ids(&h, lineup->codecs[i].first_epochs,
+                        lineup->codecs[i].first_epochs_count);
+    }
+    return h;
+}
+
 struct lineup *lineup_new(const struct lineup *from)
 {
     struct lineup *lineup = MEM_NEW(struct lineup);
@@ -44,7 +67,7 @@ struct lineup *lineup_new(const struct lineup *from)
     lineup->dead_letter_retention_ms = from->dead_letter_retention_ms;
     lineup->codecs = codecs;
     lineup->codecs_count = from->codecs_count;
-    lineup->fingerprint = fingerprint_lineup(lineup);
+    lineup->fingerprint = lineup_fingerprint(lineup);
     return lineup;
 }
 

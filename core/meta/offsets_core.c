@@ -8,6 +8,23 @@
 #include "base/must.h"
 #include <stdlib.h>
 
+static uint64_t offset_fingerprint(struct str group_id, struct uuid topic_id,
+                                   const struct offset *offset)
+{
+    uint64_t h = 0;
+
+    fingerprint_text(&h, group_id);
+    fingerprint_uuid(&h, topic_id);
+    fingerprint_text(&h, offset_metadata(offset));
+    fingerprint_int(&h, offset->partition);
+    fingerprint_int(&h, offset->offset);
+    fingerprint_int(&h, offset->leader_epoch);
+    fingerprint_int(&h, offset->committed_at_ms);
+    /* The table has NULL for every negative time. */
+    fingerprint_int(&h, MAX(offset->expire_at_ms, (int64_t)-1));
+    return h;
+}
+
 static void offset_row_delete(struct str group_id, struct str topic_name,
                               int32_t partition, struct rows *rows)
 {
@@ -238,7 +255,7 @@ static struct offset *offsets_make(struct offsets *offsets,
         offsets->count++;
     } else {
         offsets->digest -=
-            fingerprint_offset(place->group_id, place->topic_id, offset);
+            offset_fingerprint(place->group_id, place->topic_id, offset);
     }
     return offset;
 }
@@ -260,7 +277,7 @@ void offsets_put(struct offsets *offsets, const struct offset_place *place,
     offset->committed_at_ms = value->committed_at_ms;
     offset->expire_at_ms = value->expire_at_ms;
     offsets->digest +=
-        fingerprint_offset(place->group_id, place->topic_id, offset);
+        offset_fingerprint(place->group_id, place->topic_id, offset);
     if (rows != NULL) {
         offset_row_put(place, offset, rows);
     }
@@ -303,7 +320,7 @@ bool offsets_remove(struct offsets *offsets, const struct offset_place *place,
         return false;
     }
     offsets->digest -=
-        fingerprint_offset(place->group_id, place->topic_id, offset);
+        offset_fingerprint(place->group_id, place->topic_id, offset);
     mem_free(offset->metadata);
     offsets_shut(topic->items, &topic->count, at, sizeof(*offset));
     offsets->count--;
@@ -327,7 +344,7 @@ void offsets_remove_group_topic(struct offsets *offsets, struct str group_id,
     }
     for (int32_t i = 0; i < topic->count; i++) {
         offsets->digest -=
-            fingerprint_offset(group_id, topic_id, &topic->items[i]);
+            offset_fingerprint(group_id, topic_id, &topic->items[i]);
         offset_row_delete(group_id, topic_name, topic->items[i].partition,
                           rows);
         mem_free(topic->items[i].metadata);

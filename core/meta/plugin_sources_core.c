@@ -5,6 +5,23 @@
 #include "meta/fingerprint_core.h"
 #include "base/must.h"
 
+static uint64_t plugin_source_fingerprint(const struct plugin_source *source)
+{
+    uint64_t h = 0;
+
+    fingerprint_text(&h, source->name);
+    fingerprint_int(&h, source->generation);
+    fingerprint_text(&h, source->kind);
+    fingerprint_text(&h, source->version);
+    fingerprint_text(&h, source->sha256);
+    fingerprint_int(&h, source->put_at_ms);
+    for (int32_t i = 0; i < source->files_count; i++) {
+        fingerprint_text(&h, source->files[i].name);
+        fingerprint_text(&h, source->files[i].text);
+    }
+    return h;
+}
+
 struct plugin_source *plugin_source_new(const struct plugin_source *from)
 {
     struct plugin_source *source = MEM_NEW(struct plugin_source);
@@ -25,7 +42,7 @@ struct plugin_source *plugin_source_new(const struct plugin_source *from)
     }
     source->files = files;
     source->files_count = from->files_count;
-    source->fingerprint = fingerprint_plugin(source);
+    source->fingerprint = plugin_source_fingerprint(source);
     return source;
 }
 

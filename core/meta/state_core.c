@@ -68,10 +68,31 @@ void state_note_change(struct state_result *result, struct topic *before,
         .after = after == NULL ? NULL : topic_ref(after)};
 }
 
+/* Hashes the small parts of the state: cluster, counters, coordinators and
+ * brokers. */
+static uint64_t state_cluster_fingerprint(const struct state *state)
+{
+    const struct brokers *brokers = state->brokers;
+    uint64_t h = 0;
+
+    fingerprint_text(&h, str_of(state->cluster_id));
+    fingerprint_int(&h, state->cluster_created_at_ms);
+    fingerprint_int(&h, state->schema_version);
+    fingerprint_int(&h, state->producer_id_next);
+    for (int32_t i = 0; i < COORDINATOR_SLOTS; i++) {
+        fingerprint_int(&h, state->coordinators[i].broker_id);
+        fingerprint_int(&h, state->coordinators[i].epoch);
+    }
+    for (int32_t i = 0; brokers != NULL && i < brokers->count; i++) {
+        h = broker_fingerprint(h, &brokers->items[i]);
+    }
+    return h;
+}
+
 int64_t state_digest(const struct state *state)
 {
     const struct plugin_sources *plugins = state->plugins;
-    uint64_t sum = fingerprint_cluster(state) + state->topics.digest +
+    uint64_t sum = state_cluster_fingerprint(state) + state->topics.digest +
                    state->offsets.digest + state->groups.digest;
 
     for (int32_t i = 0; plugins != NULL && i < plugins->count; i++) {

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "meta/brokers_core.h"
+#include "meta/fingerprint_core.h"
 
 /* Where the next piece of the block goes. */
 struct topic_room {
@@ -253,4 +254,41 @@ bool topic_has_replica_on(const struct topic *topic, int32_t broker_id)
         }
     }
     return false;
+}
+
+static uint64_t topic_partition_fingerprint(uint64_t h,
+                                            const struct topic_partition *p)
+{
+    fingerprint_int(&h, p->leader);
+    fingerprint_int(&h, p->leader_epoch);
+    fingerprint_int(&h, p->partition_epoch);
+    fingerprint_int(&h, p->min_insync);
+    fingerprint_ids(&h, p->replicas, p->replicas_count);
+    fingerprint_ids(&h, p->isr, p->isr_count);
+    fingerprint_ids(&h, p->elr, p->elr_count);
+    fingerprint_ids(&h, p->adding, p->adding_count);
+    fingerprint_ids(&h, p->removing, p->removing_count);
+    fingerprint_int(&h, p->move_bytes_per_second);
+    return h;
+}
+
+uint64_t topic_fingerprint(const struct topic *topic)
+{
+    uint64_t h = 0;
+
+    fingerprint_text(&h, topic->name);
+    fingerprint_uuid(&h, topic->id);
+    fingerprint_text(&h, topic->source);
+    fingerprint_int(&h, topic->created_at_ms);
+    fingerprint_int(&h, topic->replication_factor);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        h = topic_partition_fingerprint(h, &topic->partitions[i]);
+    }
+    for (int32_t i = 0; i < topic->overrides_count; i++) {
+        fingerprint_text(&h, topic->overrides[i].name);
+        fingerprint_text(&h, topic->overrides[i].value);
+    }
+    return topic->partitioner == NULL
+               ? h
+               : fingerprint_attachment(h, topic->partitioner);
 }

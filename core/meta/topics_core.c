@@ -1,8 +1,8 @@
 /* topics_core.c - made and deleted; found by name and by id. */
+#include "meta/brokers_core.h"
 #include "meta/topics_private.h"
 
 #include "base/mem.h"
-#include "meta/fingerprint_core.h"
 #include "base/must.h"
 
 void topics_init(struct topics *topics, const struct topic_settings *defaults)
@@ -220,7 +220,7 @@ static void topics_insert(struct topics *topics, struct topic *topic)
     before = map_put(&topics->by_id, topics_id_key(&topic->id), topic);
     must(before == NULL);
     topics->partitions_count += topic->partitions_count;
-    topics->digest += fingerprint_topic(topic);
+    topics->digest += topic_fingerprint(topic);
 }
 
 static struct topic *topics_build(const struct topics *topics,
@@ -386,7 +386,7 @@ struct topic *topics_replace(struct topics *topics, struct topic *after)
     must(before != NULL);
     topics->partitions_count +=
         after->partitions_count - before->partitions_count;
-    topics->digest += fingerprint_topic(after) - fingerprint_topic(before);
+    topics->digest += topic_fingerprint(after) - topic_fingerprint(before);
     return before;
 }
 
@@ -405,7 +405,7 @@ struct topic *topics_delete(struct topics *topics, uint64_t index,
     AUTHOR_COPY(&by, &command->by);
     map_remove(&topics->by_name, topic_name_key(topic->name, into));
     topics->partitions_count -= topic->partitions_count;
-    topics->digest -= fingerprint_topic(topic);
+    topics->digest -= topic_fingerprint(topic);
     for (int32_t i = 0; i < topic->overrides_count; i++) {
         const struct topic_override *o = &topic->overrides[i];
 

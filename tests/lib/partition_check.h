@@ -4,7 +4,7 @@
 #define LIB_PARTITION_CHECK_H
 
 #include "base/must.h"
-#include "meta/fingerprint_core.h"
+#include "meta/state_core.h"
 #include "meta/topics_private.h"
 
 #define PARTITION_HAS(p, list, id)                                             \
@@ -55,7 +55,7 @@ static inline void partition_check_all(const struct state *state)
     for (size_t at = 0; topics_next(&state->topics, &at, &topic);) {
         const struct topic *lanes = topics_find_lanes(&state->topics, topic);
 
-        digest += fingerprint_topic(topic);
+        digest += topic_fingerprint(topic);
         for (int32_t i = 0; i < topic->partitions_count; i++) {
             partition_check(&topic->partitions[i], state->brokers);
             if (lanes != NULL) {
