@@ -216,6 +216,8 @@ local words = {}    -- every identifier of the code
 local exports = {}  -- { file, line, name } of each function that is not static
 local uses = {}     -- name -> how often code names it, declarations apart
 local headers = {}
+local pasted = {}   -- each "prefix_" that a macro completes with ##
+local listed = {}   -- each argument in a list of macro calls, like COMMANDS
 
 local function parameters_of(signature)
     local inner = signature:match("%((.*)%)") or ""
@@ -364,6 +366,9 @@ local function look_at_line(file, i, line, code, comment)
                 or "belongs to " .. place)
         end
     end
+    for prefix in code:gmatch("([%w_]+)##") do pasted[prefix] = true end
+    local row = code:match("^    [%u_]+(%b())[%s\\]*$") or ""
+    for word in row:gmatch("[%w_]+") do listed[word] = true end
     -- In a header what stands in column 0 declares.
     local is_use = not file:find("%.h$") or code:find("^%s")
     for word in code:gmatch("[%a_][%w_]*") do
@@ -458,7 +463,9 @@ local function look_for_unused()
     end
     for _, e in ipairs(exports) do
         local file, line, name = table.unpack(e)
+        local prefix, rest = name:match("^([^_]+_)(.*)")
         local is_unused = uses[name] == 1 and name ~= "main" and
+            not (pasted[prefix] and listed[rest]) and
             not (file:find("^wire/") and written[name:match("^[^_]+")])
         if is_unused and not UNUSED[name] then
             fail("core/" .. file .. ":" .. line, "only tests call %s", name)

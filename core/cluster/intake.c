@@ -85,41 +85,6 @@ static void intake_forget(struct intake *intake)
     intake->forgotten_index = controller_state(intake->controller)->index;
 }
 
-/* Below the reserve of the disk nothing grows. But what makes room goes on, so
- * does a start, and groups whose members come and go: they read. */
-static bool intake_is_vital(enum command_type type)
-{
-    switch (type) {
-    case COMMAND_MIGRATE:
-    case COMMAND_INIT_CLUSTER:
-    case COMMAND_REGISTER_BROKER:
-    case COMMAND_SET_COORDINATORS:
-    case COMMAND_DELETE_TOPIC:
-    case COMMAND_ALTER_TOPIC: /* a shorter retention */
-    case COMMAND_DELETE_OFFSETS:
-    case COMMAND_SAVE_GROUP:
-    case COMMAND_DELETE_GROUP:
-    case COMMAND_CHANGE_BROKER:
-    case COMMAND_ALTER_ISR:
-    case COMMAND_ELECT_LEADERS:
-    case COMMAND_REASSIGN:
-    case COMMAND_SHOW_DIGEST:
-    case COMMAND_ENVELOPE:
-        return true;
-    case COMMAND_CREATE_TOPIC:
-    case COMMAND_ADD_PARTITIONS:
-    case COMMAND_ALLOCATE_PRODUCER_IDS:
-    case COMMAND_PUT_PLUGIN:
-    case COMMAND_ATTACH_PLUGIN:
-    case COMMAND_SET_LINEUP:
-    case COMMAND_NOTE_PLUGIN_ERRORS:
-    case COMMAND_COMMIT_OFFSETS: /* see intake_is_frugal() */
-    case COMMAND_CORRECT_GROUPS: /* the same */
-        break;
-    }
-    return false;
-}
-
 /* A commit of offsets mostly replaces an older one, and a consumer that cannot
  * commit does not give up its partitions: its whole group would read nothing
  * until its rebalance time-out is over. New offsets do grow, so they stop
@@ -201,7 +166,7 @@ void intake_propose(struct intake *intake, struct intake_item *item,
     }
     item->proposal =
         (struct quorum_proposal){.command = item->bytes,
-                                 .vital = intake_is_vital(command->type),
+                                 .vital = command_is_vital(command->type),
                                  .frugal = intake_is_frugal(command->type),
                                  .done = intake_proposed};
     if (item->proposal.vital) {

@@ -1,38 +1,10 @@
 /* command_core.c - the two numbers in front, and which body they mean. */
 #include "meta/command_core.h"
 
-/* Type, member, newest version. The oldest of each is 0 for ever: a log may
- * hold it. */
-#define COMMANDS(COMMAND)                                                      \
-    COMMAND(MIGRATE, migrate, 0)                                               \
-    COMMAND(INIT_CLUSTER, init_cluster, 0)                                     \
-    COMMAND(REGISTER_BROKER, register_broker, 3)                               \
-    COMMAND(CREATE_TOPIC, create_topic, 2)                                     \
-    COMMAND(DELETE_TOPIC, delete_topic, 1)                                     \
-    COMMAND(ALLOCATE_PRODUCER_IDS, allocate_producer_ids, 0)                   \
-    COMMAND(SET_COORDINATORS, set_coordinators, 0)                             \
-    COMMAND(COMMIT_OFFSETS, commit_offsets, 1)                                 \
-    COMMAND(DELETE_OFFSETS, delete_offsets, 1)                                 \
-    COMMAND(SAVE_GROUP, save_group, 0)                                         \
-    COMMAND(DELETE_GROUP, delete_group, 1)                                     \
-    COMMAND(PUT_PLUGIN, put_plugin, 0)                                         \
-    COMMAND(ATTACH_PLUGIN, attach_plugin, 0)                                   \
-    COMMAND(NOTE_PLUGIN_ERRORS, note_plugin_errors, 0)                         \
-    COMMAND(ALTER_TOPIC, alter_topic, 0)                                       \
-    COMMAND(ADD_PARTITIONS, add_partitions, 0)                                 \
-    COMMAND(CORRECT_GROUPS, correct_groups, 0)                                 \
-    COMMAND(CHANGE_BROKER, change_broker, 0)                                   \
-    COMMAND(ALTER_ISR, alter_isr, 0)                                           \
-    COMMAND(ELECT_LEADERS, elect_leaders, 0)                                   \
-    COMMAND(REASSIGN, reassign, 0)                                             \
-    COMMAND(SHOW_DIGEST, show_digest, 0)                                       \
-    COMMAND(ENVELOPE, envelope, 0)                                             \
-    COMMAND(SET_LINEUP, set_lineup, 0)
-
 static void command_write(struct writer *w, const struct command *command)
 {
     switch (command->type) {
-#define COMMAND_WRITE(TYPE, member, newest)                                    \
+#define COMMAND_WRITE(number, TYPE, member, newest, vital)                     \
     case COMMAND_##TYPE:                                                       \
         writer_i16(w, COMMAND_##TYPE);                                         \
         writer_i16(w, newest);                                                 \
@@ -59,7 +31,7 @@ static bool command_read(struct reader *r, struct arena *arena, int16_t type,
                          int16_t version, struct command *out)
 {
     switch (type) {
-#define COMMAND_READ(TYPE, member, newest)                                     \
+#define COMMAND_READ(number, TYPE, member, newest, vital)                      \
     case COMMAND_##TYPE:                                                       \
         if (version < 0 || version > newest) {                                 \
             return false;                                                      \
@@ -106,11 +78,22 @@ enum err command_decode(struct str bytes, struct arena *arena,
 const char *command_name(enum command_type type)
 {
     switch (type) {
-#define COMMAND_NAME(TYPE, member, newest)                                     \
+#define COMMAND_NAME(number, TYPE, member, newest, vital)                      \
     case COMMAND_##TYPE:                                                       \
         return #member;
         COMMANDS(COMMAND_NAME)
 #undef COMMAND_NAME
     }
     return "unknown";
+}
+
+bool command_is_vital(enum command_type type)
+{
+    static const bool is_vital[] = {
+#define COMMAND_VITAL(number, TYPE, member, newest, vital) [number] = (vital),
+        COMMANDS(COMMAND_VITAL)
+#undef COMMAND_VITAL
+    };
+
+    return (size_t)type < ARRAY_COUNT(is_vital) && is_vital[type];
 }

@@ -8,32 +8,43 @@
 
 #include "wire/commands.h"
 
-/* Numbers are stored: never changed, never used again. */
+/* All commands. The columns are:
+ *
+ *   number   stored, so it is never changed or reused
+ *   TYPE     gives COMMAND_TYPE
+ *   member   its body is struct command_member; state_member() applies it
+ *   newest   the version that is written; a log may hold any from 0 up
+ *   vital    see command_is_vital() */
+#define COMMANDS(COMMAND)                                                      \
+    COMMAND(1, MIGRATE, migrate, 0, true)                                      \
+    COMMAND(2, INIT_CLUSTER, init_cluster, 0, true)                            \
+    COMMAND(3, REGISTER_BROKER, register_broker, 3, true)                      \
+    COMMAND(4, CREATE_TOPIC, create_topic, 2, false)                           \
+    COMMAND(5, DELETE_TOPIC, delete_topic, 1, true)                            \
+    COMMAND(6, ALLOCATE_PRODUCER_IDS, allocate_producer_ids, 0, false)         \
+    COMMAND(7, SET_COORDINATORS, set_coordinators, 0, true)                    \
+    COMMAND(8, COMMIT_OFFSETS, commit_offsets, 1, false)                       \
+    COMMAND(9, DELETE_OFFSETS, delete_offsets, 1, true)                        \
+    COMMAND(10, SAVE_GROUP, save_group, 0, true)                               \
+    COMMAND(11, DELETE_GROUP, delete_group, 1, true)                           \
+    COMMAND(12, PUT_PLUGIN, put_plugin, 0, false)                              \
+    COMMAND(13, ATTACH_PLUGIN, attach_plugin, 0, false)                        \
+    COMMAND(14, NOTE_PLUGIN_ERRORS, note_plugin_errors, 0, false)              \
+    COMMAND(15, ALTER_TOPIC, alter_topic, 0, true)                             \
+    COMMAND(16, ADD_PARTITIONS, add_partitions, 0, false)                      \
+    COMMAND(17, CORRECT_GROUPS, correct_groups, 0, false)                      \
+    COMMAND(18, CHANGE_BROKER, change_broker, 0, true)                         \
+    COMMAND(19, ALTER_ISR, alter_isr, 0, true)                                 \
+    COMMAND(20, ELECT_LEADERS, elect_leaders, 0, true)                         \
+    COMMAND(21, REASSIGN, reassign, 0, true)                                   \
+    COMMAND(22, SHOW_DIGEST, show_digest, 0, true)                             \
+    COMMAND(23, ENVELOPE, envelope, 0, true)                                   \
+    COMMAND(24, SET_LINEUP, set_lineup, 0, false)
+
 enum command_type {
-    COMMAND_MIGRATE = 1,
-    COMMAND_INIT_CLUSTER = 2,
-    COMMAND_REGISTER_BROKER = 3,
-    COMMAND_CREATE_TOPIC = 4,
-    COMMAND_DELETE_TOPIC = 5,
-    COMMAND_ALLOCATE_PRODUCER_IDS = 6,
-    COMMAND_SET_COORDINATORS = 7,
-    COMMAND_COMMIT_OFFSETS = 8,
-    COMMAND_DELETE_OFFSETS = 9,
-    COMMAND_SAVE_GROUP = 10,
-    COMMAND_DELETE_GROUP = 11,
-    COMMAND_PUT_PLUGIN = 12,
-    COMMAND_ATTACH_PLUGIN = 13,
-    COMMAND_NOTE_PLUGIN_ERRORS = 14,
-    COMMAND_ALTER_TOPIC = 15,
-    COMMAND_ADD_PARTITIONS = 16,
-    COMMAND_CORRECT_GROUPS = 17,
-    COMMAND_CHANGE_BROKER = 18,
-    COMMAND_ALTER_ISR = 19,
-    COMMAND_ELECT_LEADERS = 20,
-    COMMAND_REASSIGN = 21,
-    COMMAND_SHOW_DIGEST = 22,
-    COMMAND_ENVELOPE = 23,
-    COMMAND_SET_LINEUP = 24,
+#define COMMAND_NUMBER(number, TYPE, ...) COMMAND_##TYPE = (number),
+    COMMANDS(COMMAND_NUMBER)
+#undef COMMAND_NUMBER
 };
 
 /* Of change_broker. These numbers are stored too. A change that is in effect
@@ -52,30 +63,9 @@ enum broker_change {
 struct command {
     enum command_type type;
     union {
-        struct command_migrate migrate;
-        struct command_init_cluster init_cluster;
-        struct command_register_broker register_broker;
-        struct command_create_topic create_topic;
-        struct command_delete_topic delete_topic;
-        struct command_allocate_producer_ids allocate_producer_ids;
-        struct command_set_coordinators set_coordinators;
-        struct command_commit_offsets commit_offsets;
-        struct command_delete_offsets delete_offsets;
-        struct command_save_group save_group;
-        struct command_delete_group delete_group;
-        struct command_put_plugin put_plugin;
-        struct command_attach_plugin attach_plugin;
-        struct command_note_plugin_errors note_plugin_errors;
-        struct command_alter_topic alter_topic;
-        struct command_add_partitions add_partitions;
-        struct command_correct_groups correct_groups;
-        struct command_change_broker change_broker;
-        struct command_alter_isr alter_isr;
-        struct command_elect_leaders elect_leaders;
-        struct command_reassign reassign;
-        struct command_show_digest show_digest;
-        struct command_envelope envelope;
-        struct command_set_lineup set_lineup;
+#define COMMAND_BODY(number, TYPE, member, ...) struct command_##member member;
+        COMMANDS(COMMAND_BODY)
+#undef COMMAND_BODY
     };
 };
 
@@ -91,5 +81,11 @@ MUST_USE enum err command_decode(struct str bytes, struct arena *arena,
 
 /* "create_topic"; for traces. */
 const char *command_name(enum command_type type);
+
+/* Whether the command is accepted when free disk space is below the reserve.
+ * Vital commands free space (alter_topic may shorten retention), let brokers
+ * start and fail over, or let the members of a group come and go, so that they
+ * can read. Offsets have a rule of their own: intake_is_frugal(). */
+bool command_is_vital(enum command_type type);
 
 #endif

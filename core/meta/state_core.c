@@ -337,57 +337,32 @@ static enum err state_set_coordinators(struct state_step *step,
     return ERR_NONE;
 }
 
+/* Changes nothing: the command is sent for the digest in its envelope. */
+static enum err state_show_digest(const struct state_step *step,
+                                  const struct command_show_digest *c)
+{
+    (void)step;
+    (void)c;
+    return ERR_NONE;
+}
+
+/* state_open_envelope() has replaced every envelope by its command. */
+static enum err state_envelope(const struct state_step *step,
+                               const struct command_envelope *c)
+{
+    (void)step;
+    (void)c;
+    unreachable();
+}
+
 static enum err state_dispatch(struct state_step *step, const struct command *c)
 {
     switch (c->type) {
-    case COMMAND_MIGRATE:
-        return state_migrate(step, &c->migrate);
-    case COMMAND_INIT_CLUSTER:
-        return state_init_cluster(step, &c->init_cluster);
-    case COMMAND_REGISTER_BROKER:
-        return state_register_broker(step, &c->register_broker);
-    case COMMAND_CREATE_TOPIC:
-        return state_create_topic(step, &c->create_topic);
-    case COMMAND_DELETE_TOPIC:
-        return state_delete_topic(step, &c->delete_topic);
-    case COMMAND_ALLOCATE_PRODUCER_IDS:
-        return state_allocate_producer_ids(step, &c->allocate_producer_ids);
-    case COMMAND_SET_COORDINATORS:
-        return state_set_coordinators(step, &c->set_coordinators);
-    case COMMAND_COMMIT_OFFSETS:
-        return state_commit_offsets(step, &c->commit_offsets);
-    case COMMAND_DELETE_OFFSETS:
-        return state_delete_offsets(step, &c->delete_offsets);
-    case COMMAND_SAVE_GROUP:
-        return state_save_group(step, &c->save_group);
-    case COMMAND_DELETE_GROUP:
-        return state_delete_group(step, &c->delete_group);
-    case COMMAND_PUT_PLUGIN:
-        return state_put_plugin(step, &c->put_plugin);
-    case COMMAND_ATTACH_PLUGIN:
-        return state_attach_plugin(step, &c->attach_plugin);
-    case COMMAND_NOTE_PLUGIN_ERRORS:
-        return state_note_plugin_errors(step, &c->note_plugin_errors);
-    case COMMAND_ALTER_TOPIC:
-        return state_alter_topic(step, &c->alter_topic);
-    case COMMAND_ADD_PARTITIONS:
-        return state_add_partitions(step, &c->add_partitions);
-    case COMMAND_CORRECT_GROUPS:
-        return state_correct_groups(step, &c->correct_groups);
-    case COMMAND_CHANGE_BROKER:
-        return state_change_broker(step, &c->change_broker);
-    case COMMAND_ALTER_ISR:
-        return state_alter_isr(step, &c->alter_isr);
-    case COMMAND_ELECT_LEADERS:
-        return state_elect_leaders(step, &c->elect_leaders);
-    case COMMAND_REASSIGN:
-        return state_reassign(step, &c->reassign);
-    case COMMAND_SET_LINEUP:
-        return state_set_lineup(step, &c->set_lineup);
-    case COMMAND_SHOW_DIGEST:
-        return ERR_NONE;
-    case COMMAND_ENVELOPE: /* opened before */
-        break;
+#define COMMAND_APPLY(number, TYPE, member, ...)                               \
+    case COMMAND_##TYPE:                                                       \
+        return state_##member(step, &c->member);
+        COMMANDS(COMMAND_APPLY)
+#undef COMMAND_APPLY
     }
     unreachable();
 }
