@@ -132,6 +132,29 @@ def test_three_nodes_from_their_start_to_their_end(launcher):
     assert all(map(gone, before)) and launcher.left() == []
 
 
+@pytest.mark.parametrize("count,first", ((1, 7), (3, 0), (3, 99)))
+def test_nodes_count_from_the_first_id_and_have_their_own_settings(
+        count, first, launcher):
+    addresses, handle = launcher.run(
+        "start", str(count), f"{first}:node.rack=own", "node.rack=1:all",
+        FIRST_ID=str(first)).split()
+    nodes = dict(enumerate(addresses.split(","), first))
+    assert brokers_at(nodes[first]) == nodes
+    launcher.run("restart", handle, str(first))
+    with Connection(nodes[first]) as raw:
+        brokers = raw.call("Metadata", 9, Topics=[])["Brokers"]
+    assert {b["NodeId"]: b["Rack"] for b in brokers} == {
+        **dict.fromkeys(nodes, "1:all"), first: "own"}
+    assert "has no node" in launcher.run(
+        "pid", handle, str(first + count), code=1)
+
+
+def test_a_single_node_with_a_node_id_setting_is_still_called_1(launcher):
+    address, handle = launcher.start("node.id=7")
+    assert brokers_at(address) == {7: address}
+    launcher.run("stop", handle, "1")
+
+
 def test_ports_config_and_settings_are_passed_on(launcher, tmp_path_factory):
     config = tmp_path_factory.mktemp("config") / "some.lua"
     config.write_text("topics = { users = { partitions = 3 } }\n"
@@ -160,6 +183,14 @@ def test_ports_config_and_settings_are_passed_on(launcher, tmp_path_factory):
     (("1", "node.data_dir=/x"), {}, "set by the launcher"),
     (("3", "no.such=1"), {}, 'unknown setting "no.such"'),
     (("3", "node.id=2"), {}, "set by the launcher"),
+    (("3", "2:node.id=5"), {}, "set by the launcher"),
+    (("3", "2:node.data_dir=data"), {}, "set by the launcher"),
+    (("1", "node.id=2"), {"FIRST_ID": "3"}, "set by the launcher"),
+    (("3", "3:node.rack=a"), {"FIRST_ID": "0"}, "the nodes are 0 to 2"),
+    (("3", "2:oops"), {}, "not KEY=VALUE"),
+    (("3", "2:no.such=1"), {}, "node 2 did not start"),
+    (("1",), {"FIRST_ID": "-1"}, "not a node id"),
+    (("2",), {"FIRST_ID": "2147483647"}, "node ids end at"),
     (("65",), {}, "at most 64 nodes"),
     (("1",), {"CONFIG": "/no/such/file"}, "no such file"),
     (("1",), {"PORTS": "ninety"}, "not a port"),
