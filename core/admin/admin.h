@@ -11,6 +11,7 @@
 
 #include "admin/members.h"
 #include "cluster/plugin_errors.h"
+#include "cluster/replicas.h"
 #include "cluster/topic_create.h"
 #include <stdio.h>
 
@@ -22,7 +23,6 @@
 struct coordinator;
 struct net;
 struct crews;
-struct replicas;
 struct request_counts;
 struct settings;
 struct admin;

@@ -9,6 +9,7 @@
 #define API_API_H
 
 #include "base/trace.h"
+#include "cluster/replicas.h"
 #include "cluster/topic_create.h"
 #include "net/conn.h"
 #include "run/flow.h"

@@ -19,6 +19,9 @@
 #include "base/trace.h"
 #include "broker/broker_private.h"
 #include "broker/shown.h"
+#include "cluster/auto_balance.h"
+#include "cluster/digest_check.h"
+#include "cluster/internal_topics.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -339,6 +342,26 @@ static void broker_left(void *arg, const struct why *why)
     broker_stop(arg);
 }
 
+static void broker_open_replicas(struct server *server)
+{
+    const struct settings *settings = server->settings;
+    struct replica_manager_options options = {
+        .loops = server->loops,
+        .replicas = replicas_open(loop_env(loops_at(server->loops, 0))),
+        .data_folder = settings->node.data_dir,
+        .retention_check_ms = settings->storage.retention_check_ms,
+        .replica_lag_ms = settings->cluster.replica_lag_ms,
+        .disk_threads = settings->limits.disk_threads,
+        .producers_max = settings->limits.producers,
+        .reserve_bytes = folder_reserve_bytes(server->folder),
+        .failed = broker_failed,
+        .arg = server};
+
+    server->replicas = options.replicas;
+    server->replica_manager =
+        replica_manager_open(server->controller, &options);
+}
+
 static void broker_start(void *arg)
 {
     struct server *server = arg;
@@ -352,11 +375,7 @@ static void broker_start(void *arg)
         .rack = settings->node.rack[0] == '\0' ? STR_NULL
                                                : str_of(settings->node.rack),
         .topic_defaults = settings_topic_defaults(settings),
-        .retention_check_ms = settings->storage.retention_check_ms,
-        .replica_lag_ms = settings->cluster.replica_lag_ms,
         .partitions_max = settings->limits.partitions,
-        .disk_threads = settings->limits.disk_threads,
-        .producers_max = settings->limits.producers,
         .reserve_bytes = folder_reserve_bytes(server->folder),
         .clean_start = server->clean_start,
         .peers = &settings->cluster.mesh,
@@ -375,12 +394,18 @@ static void broker_start(void *arg)
         server->start_timer.fire = broker_turn_away;
         env_timer_set(env, &server->start_timer, START_QUEUE_MS);
     }
-    server->replicas = replicas_open(env);
-    options.replicas = server->replicas;
     options.listeners = server->registered;
     options.listeners_count = server->registered_count;
-    if (controller_open(&options, broker_metadata_ready, &server->controller,
-                        &why) != ERR_NONE) {
+    if (controller_open(&options, &server->controller, &why) != ERR_NONE) {
+        broker_failed(server, &why);
+    }
+    broker_open_replicas(server);
+    server->internal_topics = internal_topics_open(server->controller);
+    server->digest_check = digest_check_open(server->controller);
+    server->auto_balance = auto_balance_open(server->controller);
+    if (controller_start(server->controller,
+                         replica_manager_calls(server->replica_manager),
+                         broker_metadata_ready, &why) != ERR_NONE) {
         broker_failed(server, &why);
     }
 }

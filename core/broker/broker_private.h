@@ -11,7 +11,9 @@
 #include "broker/reload.h"
 #include "broker/reserve.h"
 #include "broker/signals.h"
+#include "cluster/controller_task.h"
 #include "cluster/plugin_errors.h"
+#include "cluster/replica_manager.h"
 #include "coord/coordinator.h"
 #include "net/net.h"
 #include "cluster/crew.h"
@@ -33,6 +35,10 @@ struct server {
     struct budget budget;
     struct replicas *replicas;
     struct controller *controller;
+    struct replica_manager *replica_manager; /* freed with the controller */
+    struct controller_task *internal_topics;
+    struct controller_task *digest_check;
+    struct controller_task *auto_balance;
     struct coordinator *coordinator;
     struct crews *crews;
     struct plugin_errors *plugin_errors;

@@ -64,13 +64,21 @@ static void broker_controller_closed(void *arg)
     replicas_close(server->replicas, broker_replicas_closed, server);
 }
 
+static void broker_close_controller(struct server *server)
+{
+    controller_task_close(server->auto_balance);
+    controller_task_close(server->digest_check);
+    controller_task_close(server->internal_topics);
+    controller_close(server->controller, broker_controller_closed, server);
+}
+
 static void broker_reload_closed(void *arg)
 {
     struct server *server = arg;
 
     server->reload = NULL;
     plugin_errors_stop(server->plugin_errors);
-    controller_close(server->controller, broker_controller_closed, server);
+    broker_close_controller(server);
 }
 
 static void broker_coordinator_closed(void *arg)
@@ -93,7 +101,7 @@ static void broker_http_closed(void *arg)
     struct server *server = arg;
 
     if (!server->ready) {
-        controller_close(server->controller, broker_controller_closed, server);
+        broker_close_controller(server);
         return;
     }
     admin_close(server->admin, broker_admin_closed, server);
@@ -131,9 +139,10 @@ static void broker_stop_over(struct env_timer *timer)
 {
     const struct server *server =
         container_of(timer, struct server, stop_timer);
-    int32_t unsealed = server->controller == NULL
-                           ? 0
-                           : controller_unsealed(server->controller);
+    int32_t unsealed =
+        server->controller == NULL
+            ? 0
+            : replica_manager_open_count(server->replica_manager);
 
     printf("tidemark stopped after %d s, with %d partitions not sealed: the "
            "next start recovers, nothing acknowledged is lost; the data is in "

@@ -5,9 +5,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
-#include "cluster/keeper.h"
 #include "cluster/mesh.h"
-#include "cluster/replication.h"
 #include "base/trace.h"
 
 enum {
@@ -55,7 +53,7 @@ static void controller_on_command(void *arg, const struct state_result *result)
         controller_peers_review(controller);
     }
     controller_watch_standing(controller);
-    controller_logs_follow(controller->logs, result);
+    controller->replicas->follow(controller->replicas, result);
     if (controller->opened && result->err == ERR_NONE) {
         controller_tell(&controller->options, result);
     }
@@ -150,7 +148,7 @@ static void controller_on_installed(void *arg)
 
     controller_name_cluster(controller);
     controller_watch_standing(controller);
-    controller_logs_follow_all(controller->logs);
+    controller->replicas->follow_all(controller->replicas);
     if (controller->opened && options->plugins_changed != NULL) {
         options->plugins_changed(options->arg);
     }
@@ -310,8 +308,6 @@ enum err controller_set_peers(struct controller *controller,
 }
 
 enum err controller_open(const struct controller_options *options,
-                         void (*ready)(void *arg,
-                                       const struct controller_report *),
                          struct controller **out, struct why *why)
 {
     struct controller *controller = MEM_NEW(struct controller);
@@ -319,7 +315,6 @@ enum err controller_open(const struct controller_options *options,
 
     controller->options = *options;
     controller->env = loop_env(loops_at(options->loops, 0));
-    controller->ready = ready;
     controller->broker_epoch = -1;
     list_init(&controller->watches);
     controller->meta_path = mem_printf("%s/meta.db", options->data_folder);
@@ -334,19 +329,21 @@ enum err controller_open(const struct controller_options *options,
     *out = controller;
     err = disk_make_folder(controller->env->disk, controller->log_folder, why);
     if (err == ERR_NONE) {
-        controller->wall = wall_open(controller->env, options->data_folder);
         err = controller_open_meta(controller, why);
     }
     if (err == ERR_NONE) {
         controller->mesh = mesh_new(options->loops, options->node_id);
-        controller->replication =
-            replication_open(controller, &controller->options);
-        controller->logs = controller_logs_new(controller);
-        controller->keeper = keeper_open(controller, controller->env);
-        controller->steward = steward_open(controller, controller->env);
-        err = controller_open_quorum(controller, why);
     }
     return err; /* a start that fails ends the process: nothing is freed */
+}
+
+enum err controller_start(
+    struct controller *controller, struct controller_replicas *replicas,
+    void (*ready)(void *arg, const struct controller_report *), struct why *why)
+{
+    controller->replicas = replicas;
+    controller->ready = ready;
+    return controller_open_quorum(controller, why);
 }
 
 static void controller_close_done(void *arg)
@@ -355,7 +352,7 @@ static void controller_close_done(void *arg)
     void (*closed)(void *) = controller->closed;
     void *closed_arg = controller->closed_arg;
 
-    controller_logs_free(controller->logs);
+    controller->replicas->free(controller->replicas);
     intake_free(controller->intake);
     forward_free(controller->forward);
     catch_up_free(controller->catch_up);
@@ -363,7 +360,6 @@ static void controller_close_done(void *arg)
     brokers_unref(controller->news.brokers);
     mem_free(controller->members);
     arena_reset(&controller->boot.opening);
-    wall_close(controller->wall);
     mem_free(controller->meta_path);
     mem_free(controller->quorum_folder);
     mem_free(controller->log_folder);
@@ -397,17 +393,9 @@ static void controller_last_checkpoint(void *arg, enum err err)
                      controller);
 }
 
-static void controller_replication_closed(void *arg)
-{
-    struct controller *controller = arg;
-
-    quorum_checkpoint(controller->quorum, controller_last_checkpoint,
-                      controller);
-}
-
 static void controller_logs_closed(struct controller *controller)
 {
-    replication_close(controller->replication, controller_replication_closed,
+    quorum_checkpoint(controller->quorum, controller_last_checkpoint,
                       controller);
 }
 
@@ -416,7 +404,8 @@ void controller_close_logs(struct controller *controller)
     if (controller->closed != NULL && !controller->closing_logs &&
         controller->changes_count == 0) {
         controller->closing_logs = true;
-        controller_logs_close(controller->logs, controller_logs_closed);
+        controller->replicas->close(controller->replicas,
+                                    controller_logs_closed);
     }
 }
 
@@ -426,8 +415,6 @@ void controller_close(struct controller *controller, void (*done)(void *arg),
     controller->closing = true;
     controller->closed = done;
     controller->closed_arg = arg;
-    keeper_close(controller->keeper);
-    steward_close(controller->steward);
     catch_up_review(controller->catch_up);
     controller_close_logs(controller);
 }
@@ -454,9 +441,14 @@ struct loop *controller_loop(const struct controller *controller)
     return loops_at(controller->options.loops, 0);
 }
 
-int32_t controller_unsealed(const struct controller *controller)
+bool controller_was_clean(const struct controller *controller)
 {
-    return controller_logs_open_count(controller->logs);
+    return quorum_was_clean(controller->quorum);
+}
+
+const char *controller_log_folder(const struct controller *controller)
+{
+    return controller->log_folder;
 }
 
 uint64_t controller_starts(const struct controller *controller)

@@ -15,7 +15,6 @@
 #define CLUSTER_CONTROLLER_H
 
 #include "cluster/intake.h"
-#include "cluster/replicas.h"
 #include "meta/meta.h"
 #include "quorum/quorum.h"
 #include "run/call.h"
@@ -31,9 +30,16 @@ enum {
     CONTROLLER_COMMAND_BYTES = 8 << 20,
 };
 
+/* The kinds of MESH_CONTROL; schema/commands/control.wire has the bodies. */
+enum {
+    CONTROLLER_HEARTBEAT,
+    CONTROLLER_PROPOSE,
+    CONTROLLER_READ,
+    CONTROLLER_ORPHANS,
+};
+
 struct controller_options {
     struct loops *loops;
-    struct replicas *replicas;
     const char *data_folder; /* borrowed while it runs */
     int32_t node_id;
     const struct mesh_config *peers; /* NULL, or none in it: a single node */
@@ -41,11 +47,7 @@ struct controller_options {
     const struct broker_listener *listeners;
     int32_t listeners_count;
     struct topic_settings topic_defaults;
-    int64_t retention_check_ms;
-    int64_t replica_lag_ms; /* a follower that lags longer leaves the ISR */
     int64_t partitions_max; /* of all topics together */
-    uint32_t disk_threads;  /* that there are, or fewer */
-    uint32_t producers_max; /* that a partition remembers; 0: any number */
     uint64_t reserve_bytes; /* of the disk: what grows is refused below it */
     uint64_t clean_start;   /* the run that ended cleanly; 0: none */
     /* The volume is full but for a little, and something wants to be written
@@ -75,13 +77,50 @@ struct controller_report {
     int32_t damaged; /* partitions with damage below the flushed point */
 };
 
-/* Loads the state and joins the quorum. Control loop. ready: once, later, when
- * this node serves: it is registered, and its logs are open.
- * Errors: those of meta_open(), mesh_configure(), membership_open(). */
+/* Caller's memory, in use until done. */
+struct controller_replicas_wait {
+    void (*done)(struct controller_replicas_wait *wait);
+    struct list node; /* private */
+};
+
+/* All calls of the controller to the partitions of this node. Control loop. */
+struct controller_replicas {
+    /* Clears stray folders and opens the logs. Called once this run's
+     * registration is applied, because an older state could lack partitions
+     * with acknowledged records. opened: later, unless a stop comes first. */
+    void (*start)(struct controller_replicas *replicas,
+                  void (*opened)(struct controller *,
+                                 const struct controller_report *));
+    /* After each command, before the watches; also before start(). */
+    void (*follow)(struct controller_replicas *replicas,
+                   const struct state_result *result);
+    /* The same after a snapshot has replaced the state. */
+    void (*follow_all)(struct controller_replicas *replicas);
+    /* Ends when the topic's logs match the state, perhaps inside this call. A
+     * partition that could not be opened does not delay it. */
+    void (*wait)(struct controller_replicas *replicas, struct str topic,
+                 struct controller_replicas_wait *wait);
+    /* Another broker has sent CONTROLLER_ORPHANS. */
+    void (*hear_orphans)(struct controller_replicas *replicas, struct str body);
+    /* Closes the logs, then replication. No change is under way. */
+    void (*close)(struct controller_replicas *replicas,
+                  void (*closed)(struct controller *));
+    /* After the quorum has closed, as commands are applied until then. */
+    void (*free)(struct controller_replicas *replicas);
+};
+
+/* Loads the state, and applies no command yet. Control loop.
+ * Errors: those of meta_open(). */
+MUST_USE enum err controller_open(const struct controller_options *options,
+                                  struct controller **out, struct why *why);
+/* Joins the quorum. Control loop, in the turn of controller_open(). ready:
+ * once, later, when this node is registered and its logs are open.
+ * Errors: those of mesh_configure() and membership_open(). */
 MUST_USE enum err
-controller_open(const struct controller_options *options,
-                void (*ready)(void *arg, const struct controller_report *),
-                struct controller **out, struct why *why);
+controller_start(struct controller *controller,
+                 struct controller_replicas *replicas,
+                 void (*ready)(void *arg, const struct controller_report *),
+                 struct why *why);
 /* Gives a running node its first peers, or other ones. Control loop.
  * Errors: those of mesh_configure(); nothing has changed then. */
 MUST_USE enum err controller_set_peers(struct controller *controller,
@@ -100,8 +139,6 @@ bool controller_is_waiting(const struct controller *controller);
  * loop, the last call. */
 void controller_close(struct controller *controller, void (*done)(void *arg),
                       void *arg);
-/* Of the partitions of this node, how many are still open. Control loop. */
-int32_t controller_unsealed(const struct controller *controller);
 
 /* Caller's memory, in use until done. */
 struct controller_barrier {
@@ -226,6 +263,10 @@ struct loop *controller_loop(const struct controller *controller);
  * options.clean_start. */
 uint64_t controller_starts(const struct controller *controller);
 int32_t controller_node_id(const struct controller *controller);
+/* Whether the last run ended with an orderly stop. Any loop, once started. */
+bool controller_was_clean(const struct controller *controller);
+/* The folder that holds the partitions' folders. Any loop. */
+const char *controller_log_folder(const struct controller *controller);
 
 /* A member of the quorum, as the controller sees it. */
 struct controller_member {

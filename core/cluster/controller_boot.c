@@ -10,6 +10,7 @@
  * On a single node that has all else, the registration is the first entry of
  * its term (controller_boot_opening()), so a start waits for only one write. */
 #include "cluster/controller_private.h"
+#include "cluster/spread.h"
 
 /* How long the brokers of a new cluster wait for each other to register. */
 enum { GATHER_MS = 5000 };
@@ -241,8 +242,10 @@ static void controller_boot_finish(struct controller *controller)
     }
 }
 
-static void controller_boot_logs_opened(struct controller *controller)
+static void controller_boot_logs_opened(struct controller *controller,
+                                        const struct controller_report *report)
 {
+    controller->report = *report;
     controller->boot.has_logs = true;
     controller->boot.has_logs_ms = env_now_ms(controller->env);
     controller_boot_finish(controller);
@@ -267,7 +270,9 @@ void controller_boot_next(struct controller *controller)
         }
     } else if (!controller->is_stopping) {
         controller->opened = true;
-        controller_logs_start(controller->logs, controller_boot_logs_opened);
+        spread_listen(controller);
+        controller->replicas->start(controller->replicas,
+                                    controller_boot_logs_opened);
     }
 }
 

@@ -3,8 +3,8 @@
  * A log without segments opens as an empty one. If it then led, the other
  * copies would be cut to match it. So the registration names these partitions,
  * before any log is opened, and the broker loses its right to lead them. A
- * partition that was never opened here looks the same; holding_rescue.c finds a
- * leader if that is so on all brokers. */
+ * partition that was never opened here looks the same;
+ * replica_manager_offline.c finds a leader if that is so on all brokers. */
 #include "cluster/controller_private.h"
 
 #include "base/mem.h"

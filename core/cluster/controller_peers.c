@@ -102,7 +102,7 @@ static void controller_peers_message(void *arg, int32_t from, uint8_t kind,
         liveness_hear(controller->liveness, from, body);
         controller_boot_next(controller);
     } else if (kind == CONTROLLER_ORPHANS) {
-        controller_logs_hear_orphans(controller->logs, body);
+        controller->replicas->hear_orphans(controller->replicas, body);
     }
 }
 

@@ -5,20 +5,10 @@
 
 #include "cluster/catch_up.h"
 #include "cluster/controller.h"
-#include "cluster/controller_logs.h"
 #include "cluster/forward.h"
 #include "cluster/liveness.h"
 #include "cluster/membership.h"
-#include "cluster/steward.h"
 #include "wire/control.h"
-
-/* The kinds of MESH_CONTROL; schema/commands/control.wire has the bodies. */
-enum {
-    CONTROLLER_HEARTBEAT,
-    CONTROLLER_PROPOSE,
-    CONTROLLER_READ,
-    CONTROLLER_ORPHANS,
-};
 
 struct controller_boot {
     /* Each is under way while its `done` is set. */
@@ -52,10 +42,7 @@ struct controller {
     char *quorum_folder;
     char *log_folder;
     struct meta *meta;
-    struct wall *wall;
     struct mesh *mesh;
-    struct keeper *keeper;
-    struct steward *steward;
     struct list watches;
     _Atomic int64_t broker_epoch;
     _Atomic bool may_lead;
@@ -73,8 +60,7 @@ struct controller {
     struct quorum_machine machine;
     struct db_checkpoint db_checkpoint;
     struct quorum_checkpoint *quorum_checkpoint; /* the one under way */
-    struct replication *replication;
-    struct controller_logs *logs;
+    struct controller_replicas *replicas;
     int32_t changes_count; /* under way, also those that wait for logs */
     int64_t promised;      /* partitions of changes that are not applied yet */
     bool opened;           /* logs follow the state from here on */

@@ -60,7 +60,7 @@ void copy_assign(struct replica *replica,
             return;
         }
         replica->copy = copy_new(replica);
-        replica->core.lag_ms = replica->replication->options->replica_lag_ms;
+        replica->core.lag_ms = replica->replication->options.replica_lag_ms;
     }
     if (is_new) {
         copy_disconnect(replica->copy);

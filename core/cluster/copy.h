@@ -63,7 +63,7 @@ struct copies {
 };
 
 struct replication {
-    const struct controller_options *options;
+    struct replication_options options;
     /* The traffic limit of moves allows more bytes from this time on. */
     _Atomic int64_t move_at_us;
     struct env_fence fence;

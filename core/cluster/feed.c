@@ -114,7 +114,7 @@ static struct feed *feed_new(struct feeder *feeder,
 static void feed_redirect(struct feed *feed)
 {
     const struct replica *replica =
-        replicas_find(feed->feeder->copies->replication->options->replicas,
+        replicas_find(feed->feeder->copies->replication->options.replicas,
                       feed->last.topic, feed->last.partition);
 
     if (replica != NULL && !loop_is_current(replica_loop(replica))) {

@@ -6,7 +6,7 @@
  * finds that the other has just made what it wanted to make, it takes that. */
 #include "cluster/plugin_attach.h"
 
-#include "cluster/companions.h"
+#include "cluster/internal_topics.h"
 
 /* How often others may be faster with the next generation of a plugin. */
 enum { PLUGIN_ATTACH_TRIES_MAX = 100 };
@@ -159,19 +159,19 @@ static enum err plugin_attach_put(struct plugin_attach *attach,
     return plugin_attach_skip(&attach->change);
 }
 
-static enum err plugin_attach_companions(struct plugin_attach *attach,
-                                         const struct state *state,
-                                         struct why *why)
+static enum err plugin_attach_internal_topics(struct plugin_attach *attach,
+                                              const struct state *state,
+                                              struct why *why)
 {
     const struct topic *topic =
         topics_find(&state->topics, plugin_attach_name(attach));
     const struct plugin_attach_lineup *lineup = attach->lineup;
-    struct companions wanted;
+    struct internal_topics wanted;
 
     if (topic == NULL) {
         return plugin_attach_skip(&attach->change);
     }
-    wanted = companions_of(topic);
+    wanted = internal_topics_of(topic);
     if (attach->spec != NULL) {
         wanted.has_lanes = !str_is_null(attach->spec->plugin);
         wanted.has_dead_letters =
@@ -188,7 +188,7 @@ static enum err plugin_attach_companions(struct plugin_attach *attach,
     wanted.alters_retention |= attach->spec == NULL && wanted.retention_ms != 0;
     wanted.new_id = attach->topic_id;
     wanted.at_ms = attach->at_ms;
-    return companions_prepare(&wanted, &attach->change, state, why);
+    return internal_topics_prepare(&wanted, &attach->change, state, why);
 }
 
 static enum err plugin_attach_partitioner(struct plugin_attach *attach,
@@ -276,7 +276,7 @@ static enum err (*const plugin_attach_steps[])(struct plugin_attach *attach,
                                                const struct state *state,
                                                struct why *why) = {
     plugin_attach_put,
-    plugin_attach_companions,
+    plugin_attach_internal_topics,
     plugin_attach_attach,
 };
 

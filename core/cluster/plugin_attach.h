@@ -2,7 +2,7 @@
  *
  * Changes the metadata in this order, each only where it is needed:
  *   1. each plugin's source, unless some generation of it has the same text;
- *   2. the lanes and the dead letters of the topic (companions.h);
+ *   2. the lanes and the dead letters of the topic (internal_topics.h);
  *   3. the partitioner or the lineup, unless it is the same already.
  * A crash between them leaves nothing that works differently, and the next call
  * goes on from there. So a call that changes nothing writes nothing. */
@@ -44,7 +44,8 @@ struct plugin_attach {
     struct controller *controller;
     const struct plugin_attach_spec *spec; /* a partitioner, or NULL and ... */
     const struct plugin_attach_lineup *lineup;
-    /* A lineup that was ever set stays as it is, and only gets its companions.
+    /* A lineup that was ever set stays as it is, and only gets its internal
+     * topics.
      */
     bool keeps_lineup;
     /* As in struct controller_change, before each of the changes. */

@@ -63,7 +63,7 @@ static void replication_message(void *arg, int32_t from, uint8_t kind,
 }
 
 struct replication *replication_open(struct controller *controller,
-                                     const struct controller_options *options)
+                                     const struct replication_options *options)
 {
     unsigned count = loops_count(options->loops);
     struct replication *replication = mem_zalloc(
@@ -73,7 +73,7 @@ struct replication *replication_open(struct controller *controller,
                                    .on_any_loop = true,
                                    .arg = replication};
 
-    replication->options = options;
+    replication->options = *options;
     for (unsigned i = 0; i < count; i++) {
         struct copies *copies = &replication->loops[i];
 
@@ -130,7 +130,7 @@ static void copies_stopped(struct call *call)
         container_of(call, struct copies, stop)->replication;
 
     if (++replication->stopped_count ==
-        loops_count(replication->options->loops)) {
+        loops_count(replication->options.loops)) {
         replication->fence.done = replication_free;
         env_fence(replication->loops[0].env, &replication->fence);
     }
@@ -139,7 +139,7 @@ static void copies_stopped(struct call *call)
 void replication_close(struct replication *replication, void (*done)(void *arg),
                        void *arg)
 {
-    struct loops *loops = replication->options->loops;
+    struct loops *loops = replication->options.loops;
 
     replication->closed = done;
     replication->closed_arg = arg;

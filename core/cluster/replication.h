@@ -6,12 +6,19 @@
 #define CLUSTER_REPLICATION_H
 
 #include "cluster/controller.h"
+#include "cluster/replicas.h"
 
 struct replication;
 
-/* The controller has its mesh already. options: borrowed while it runs. */
+struct replication_options {
+    struct loops *loops;
+    struct replicas *replicas;
+    int64_t replica_lag_ms; /* a follower that lags longer leaves the ISR */
+};
+
+/* Starts to answer the fetches of followers. */
 struct replication *replication_open(struct controller *controller,
-                                     const struct controller_options *options);
+                                     const struct replication_options *options);
 /* After all replicas are closed, and before the mesh is freed. done: later. */
 void replication_close(struct replication *replication, void (*done)(void *arg),
                        void *arg);

@@ -10,7 +10,7 @@ enum { SPREAD_TIMEOUT_MS = 5000 };
 struct spread {
     struct controller_change *change;
     struct spread_question question;
-    struct controller_logs_wait wait;
+    struct controller_replicas_wait wait;
     uint32_t pending;
 };
 
@@ -24,7 +24,7 @@ struct spread_answer {
     struct mesh_request *request;
     struct spread_question question;
     struct controller_barrier barrier;
-    struct controller_logs_wait wait;
+    struct controller_replicas_wait wait;
 };
 
 static void spread_count_down(struct spread *spread)
@@ -57,7 +57,7 @@ static void spread_ask(struct spread *spread, int32_t broker_id)
 
 /* The local logs have followed. The other brokers have had as long for theirs,
  * so the time-out suits a topic of any size. */
-static void spread_ask_others(struct controller_logs_wait *wait)
+static void spread_ask_others(struct controller_replicas_wait *wait)
 {
     struct spread *spread = container_of(wait, struct spread, wait);
     struct controller *controller = spread->change->controller;
@@ -99,11 +99,11 @@ void spread_change(struct controller_change *change)
     spread->question.topic =
         change->topic != NULL ? change->topic->name : STR_LIT("");
     spread->wait.done = spread_ask_others;
-    controller_logs_wait(change->controller->logs, spread->question.topic,
-                         &spread->wait);
+    change->controller->replicas->wait(change->controller->replicas,
+                                       spread->question.topic, &spread->wait);
 }
 
-static void spread_reply(struct controller_logs_wait *wait)
+static void spread_reply(struct controller_replicas_wait *wait)
 {
     mesh_reply(container_of(wait, struct spread_answer, wait)->request);
 }
@@ -118,8 +118,8 @@ static void spread_caught_up(struct controller_barrier *barrier)
         return;
     }
     answer->wait.done = spread_reply;
-    controller_logs_wait(barrier->controller->logs, answer->question.topic,
-                         &answer->wait);
+    barrier->controller->replicas->wait(barrier->controller->replicas,
+                                        answer->question.topic, &answer->wait);
 }
 
 static void spread_request(void *arg, struct mesh_request *request)

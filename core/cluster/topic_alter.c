@@ -6,7 +6,7 @@
 #include "cluster/topic_alter.h"
 
 #include "base/must.h"
-#include "cluster/plugin_attach.h"
+#include "cluster/plugin_attach_core.h"
 
 static struct topic_alter *topic_alter_of(struct controller_change *change)
 {

@@ -15,6 +15,7 @@
 #define COORD_COORDINATOR_H
 
 #include "cluster/controller.h"
+#include "cluster/replicas.h"
 #include "coord/group_core.h"
 
 struct coordinator;

@@ -26,6 +26,7 @@
 #include "wire/metadata.h"
 #include "wire/offset_for_leader_epoch.h"
 #include "wire/produce.h"
+#include "unit/cluster/node_start.h"
 
 #include <netinet/in.h>
 #include <pthread.h>
@@ -118,7 +119,6 @@ static inline void world_start(void *arg)
                                          .node_id = 1,
                                          .listeners = &w->registered,
                                          .listeners_count = 1,
-                                         .retention_check_ms = 300000,
                                          .partitions_max = w->partitions_max,
                                          .failed = world_failed,
                                          .arg = w};
@@ -129,10 +129,8 @@ static inline void world_start(void *arg)
                                              .host = STR_LIT("127.0.0.1"),
                                              .port = w->port};
     w->replicas = replicas_open(loop_env(loop_current()));
-    options.replicas = w->replicas;
     topic_settings_init(&options.topic_defaults);
-    must(controller_open(&options, world_served, &w->controller, NULL) ==
-         ERR_NONE);
+    node_start_controller(&options, w->replicas, world_served, &w->controller);
 }
 
 static inline void *world_thread(void *arg)

@@ -6,6 +6,7 @@
 #include "unit/cluster/loops_world.h"
 
 #include "cluster/topic_create.h"
+#include "unit/cluster/node_start.h"
 
 struct node {
     struct loops_world world;
@@ -46,9 +47,8 @@ static inline void node_do_boot(struct errand *errand)
 
     node->booting = errand;
     node->replicas = replicas_open(loop_env(loop_current()));
-    node->options.replicas = node->replicas;
-    must(controller_open(&node->options, node_ready, &node->controller,
-                         &node->why) == ERR_NONE);
+    node_start_controller(&node->options, node->replicas, node_ready,
+                          &node->controller);
 }
 
 static inline void node_init(struct node *node, unsigned loops)
@@ -58,7 +58,6 @@ static inline void node_init(struct node *node, unsigned loops)
                                        .port = 9092},
                           .options = {.node_id = 1,
                                       .listeners_count = 1,
-                                      .retention_check_ms = 300000,
                                       .partitions_max = 10000,
                                       .failed = node_failed}};
     loops_world_open(&node->world, loops);

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "lib/fixture.h"
+#include "unit/cluster/node_start.h"
 
 #include <stdio.h>
 
@@ -429,16 +430,14 @@ static inline void node_start(void *arg)
     struct node *node = arg;
     struct controller_options options = {.loops = node->loops,
                                          .data_folder = node->folder,
-                                         .retention_check_ms = 60000,
                                          .partitions_max = 1000,
                                          .failed = node_failed,
                                          .arg = node};
 
-    options.replicas = replicas_open(loop_env(loops_at(node->loops, 0)));
-    node->replicas = options.replicas;
+    node->replicas = replicas_open(loop_env(loops_at(node->loops, 0)));
     topic_settings_init(&options.topic_defaults);
-    must(controller_open(&options, node_ready, &node->controller, NULL) ==
-         ERR_NONE);
+    node_start_controller(&options, node->replicas, node_ready,
+                          &node->controller);
 }
 
 static inline void node_init(struct node *node)

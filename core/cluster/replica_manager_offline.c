@@ -1,4 +1,4 @@
-/* holding_rescue.c - finds leaders for partitions that nobody serves.
+/* replica_manager_offline.c - finds leaders for partitions that nobody serves.
  *
  * A leader that cannot open its log resigns, if another replica is in sync.
  *
@@ -9,9 +9,11 @@
  * empty copies. The last broker elects. Other orphans wait for an operator.
  *
  * A timer repeats both for as long as there is such a partition. */
-#include "cluster/holding.h"
+#include "cluster/replica_manager_private.h"
 
 #include "base/trace.h"
+#include "cluster/mesh.h"
+#include "wire/control.h"
 
 enum {
     RESCUE_FIRST_MS = 100,
@@ -19,21 +21,20 @@ enum {
     RESCUE_PARTITIONS_MAX = 1000, /* in one command */
 };
 
-static bool rescue_is_orphan(const struct holding *holding, int32_t index)
+static bool rescue_is_orphan(const struct local_topic *local, int32_t index)
 {
-    const struct topic_partition *p = &holding->topic->partitions[index];
+    const struct topic_partition *p = &local->topic->partitions[index];
 
-    return p->leader < 0 && p->elr_count == 0 && !holding->topic->is_lanes;
+    return p->leader < 0 && p->elr_count == 0 && !local->topic->is_lanes;
 }
 
-static bool rescue_must_resign(const struct holding *holding, int32_t index)
+static bool rescue_must_resign(const struct local_topic *local, int32_t index)
 {
-    const struct topic_partition *p = &holding->topic->partitions[index];
+    const struct topic_partition *p = &local->topic->partitions[index];
 
-    return (holding->states[index] == HOLDING_FAILED ||
-            holding->states[index] == HOLDING_RETRY) &&
-           p->leader == holding->logs->controller->options.node_id &&
-           p->isr_count > 1;
+    return (local->states[index] == LOCAL_PARTITION_FAILED ||
+            local->states[index] == LOCAL_PARTITION_RETRY) &&
+           p->leader == local->manager->node_id && p->isr_count > 1;
 }
 
 static void rescue_changed(struct controller_change *change)
@@ -43,19 +44,19 @@ static void rescue_changed(struct controller_change *change)
 }
 
 /* Takes over the arena. Drops the command if the last one is still open. */
-static void rescue_propose(struct controller_logs *logs,
+static void rescue_propose(struct replica_manager *manager,
                            const struct command *command, struct arena *arena)
 {
-    if (logs->rescue_change.done != NULL) {
+    if (manager->rescue_change.done != NULL) {
         return;
     }
-    logs->rescue_change =
-        (struct controller_change){.controller = logs->controller,
+    manager->rescue_change =
+        (struct controller_change){.controller = manager->controller,
                                    .command = *command,
                                    .arena = *arena,
                                    .done = rescue_changed};
     *arena = (struct arena){0};
-    controller_change(&logs->rescue_change);
+    controller_change(&manager->rescue_change);
 }
 
 static struct command_alter_isr_partition
@@ -80,7 +81,7 @@ rescue_resignation(const struct topic *topic, int32_t index,
 }
 
 /* Gives whether there was a partition to resign from. */
-static bool rescue_resign(struct controller_logs *logs)
+static bool rescue_resign(struct replica_manager *manager)
 {
     struct command command = {.type = COMMAND_ALTER_ISR};
     struct command_alter_isr *c = &command.alter_isr;
@@ -89,33 +90,34 @@ static bool rescue_resign(struct controller_logs *logs)
     void *found;
 
     *c = (struct command_alter_isr){
-        .broker_id = logs->controller->options.node_id,
-        .broker_epoch = controller_broker_epoch(logs->controller),
+        .broker_id = manager->node_id,
+        .broker_epoch = controller_broker_epoch(manager->controller),
         .partitions =
             arena_array(&arena, RESCUE_PARTITIONS_MAX, sizeof(*c->partitions))};
-    for (size_t at = 0; map_next(&logs->holdings, &at, &name, &found);) {
-        const struct holding *holding = found;
+    for (size_t at = 0; map_next(&manager->topics, &at, &name, &found);) {
+        const struct local_topic *local = found;
 
-        for (int32_t i = 0; i < holding->topic->partitions_count; i++) {
+        for (int32_t i = 0; i < local->topic->partitions_count; i++) {
             if (c->partitions_count < RESCUE_PARTITIONS_MAX &&
-                rescue_must_resign(holding, i)) {
+                rescue_must_resign(local, i)) {
                 c->partitions[c->partitions_count++] =
-                    rescue_resignation(holding->topic, i, &arena);
+                    rescue_resignation(local->topic, i, &arena);
             }
         }
     }
     if (c->partitions_count > 0) {
-        rescue_propose(logs, &command, &arena);
+        rescue_propose(manager, &command, &arena);
     }
     arena_reset(&arena);
     return c->partitions_count > 0;
 }
 
 /* The live broker with the lowest id above `after`; -1: none. */
-static int32_t rescue_next_broker(const struct controller_logs *logs,
+static int32_t rescue_next_broker(const struct replica_manager *manager,
                                   int32_t after)
 {
-    const struct brokers *brokers = controller_state(logs->controller)->brokers;
+    const struct brokers *brokers =
+        controller_state(manager->controller)->brokers;
     int32_t next = -1;
 
     for (int32_t i = 0; i < brokers->count; i++) {
@@ -130,24 +132,25 @@ static int32_t rescue_next_broker(const struct controller_logs *logs,
 }
 
 /* Whether this node has the log open, and it has never had a record. */
-static bool rescue_is_empty(const struct controller_logs *logs,
+static bool rescue_is_empty(const struct replica_manager *manager,
                             const struct topic *topic, int32_t index)
 {
-    const struct holding *holding = map_find(&logs->holdings, topic->name);
+    const struct local_topic *local = map_find(&manager->topics, topic->name);
 
-    return holding != NULL && holding->topic == topic &&
+    return local != NULL && local->topic == topic &&
            index < topic->partitions_count &&
-           holding_is_assigned(logs, topic, index) &&
-           holding->replicas[index] != NULL &&
-           log_end_offset(replica_log(holding->replicas[index])) == 0;
+           replica_manager_is_assigned(manager, topic, index) &&
+           local->replicas[index] != NULL &&
+           log_end_offset(replica_log(local->replicas[index])) == 0;
 }
 
 /* Counts the copy on this node. Gives the broker to elect if all copies are
  * empty, or else -1. */
-static int32_t rescue_count(const struct controller_logs *logs,
+static int32_t rescue_count(const struct replica_manager *manager,
                             struct control_orphans_partition *orphan)
 {
-    const struct topics *topics = &controller_state(logs->controller)->topics;
+    const struct topics *topics =
+        &controller_state(manager->controller)->topics;
     const struct topic *topic = topics_find_id(topics, orphan->topic_id);
     const struct topic_partition *p;
     const struct topic *lanes;
@@ -162,18 +165,18 @@ static int32_t rescue_count(const struct controller_logs *logs,
     }
     lanes = topics_find_lanes(topics, topic);
     if (orphan->empty_copies < p->replicas_count &&
-        rescue_is_empty(logs, topic, orphan->index) &&
-        (lanes == NULL || rescue_is_empty(logs, lanes, orphan->index))) {
+        rescue_is_empty(manager, topic, orphan->index) &&
+        (lanes == NULL || rescue_is_empty(manager, lanes, orphan->index))) {
         orphan->empty_copies++;
     }
     return orphan->empty_copies == p->replicas_count ? p->replicas[0] : -1;
 }
 
 /* Counts this node's copies. Then passes the list on, or elects. */
-static void rescue_relay(struct controller_logs *logs,
+static void rescue_relay(struct replica_manager *manager,
                          struct control_orphans *orphans)
 {
-    int32_t next = rescue_next_broker(logs, logs->controller->options.node_id);
+    int32_t next = rescue_next_broker(manager, manager->node_id);
     struct command command = {.type = COMMAND_ELECT_LEADERS};
     struct command_elect_leaders *c = &command.elect_leaders;
     struct arena arena = {0};
@@ -184,7 +187,7 @@ static void rescue_relay(struct controller_logs *logs,
             arena_array(&arena, RESCUE_PARTITIONS_MAX, sizeof(*c->partitions))};
     for (int32_t i = 0; i < orphans->partitions_count; i++) {
         struct control_orphans_partition *orphan = &orphans->partitions[i];
-        int32_t leader = rescue_count(logs, orphan);
+        int32_t leader = rescue_count(manager, orphan);
 
         if (leader >= 0 && c->partitions_count < RESCUE_PARTITIONS_MAX) {
             c->partitions[c->partitions_count++] =
@@ -198,47 +201,49 @@ static void rescue_relay(struct controller_logs *logs,
     if (next >= 0) {
         writer_init(&writer, &arena, 256);
         control_orphans_encode(&writer, 0, orphans);
-        mesh_send(logs->controller->mesh, next, MESH_CONTROL,
+        mesh_send(controller_mesh(manager->controller), next, MESH_CONTROL,
                   CONTROLLER_ORPHANS, writer_output(&writer));
     } else if (c->partitions_count > 0) {
         trace(TRACE_WARN,
               "electing leaders for offline partitions whose copies are all "
               "empty (%d)",
               (int)c->partitions_count);
-        rescue_propose(logs, &command, &arena);
+        rescue_propose(manager, &command, &arena);
     }
     arena_reset(&arena);
 }
 
-void controller_logs_hear_orphans(struct controller_logs *logs, struct str body)
+void replica_manager_hear_orphans(struct controller_replicas *calls,
+                                  struct str body)
 {
+    struct replica_manager *manager = replica_manager_of(calls);
     struct control_orphans orphans;
     struct arena arena = {0};
     struct reader reader;
 
     reader_init(&reader, body.ptr, body.len);
     control_orphans_decode(&reader, &arena, 0, &orphans);
-    if (reader_finish(&reader) == ERR_NONE && logs->is_started &&
-        !logs->is_closing) {
-        rescue_relay(logs, &orphans);
+    if (reader_finish(&reader) == ERR_NONE && manager->is_started &&
+        !manager->is_closing) {
+        rescue_relay(manager, &orphans);
     }
     arena_reset(&arena);
 }
 
 /* Gives the number of orphans. into: NULL only counts them. */
-static int32_t rescue_list_orphans(const struct controller_logs *logs,
+static int32_t rescue_list_orphans(const struct replica_manager *manager,
                                    struct control_orphans_partition *into)
 {
     int32_t count = 0;
     struct str name;
     void *found;
 
-    for (size_t at = 0; map_next(&logs->holdings, &at, &name, &found);) {
-        const struct holding *holding = found;
-        const struct topic *topic = holding->topic;
+    for (size_t at = 0; map_next(&manager->topics, &at, &name, &found);) {
+        const struct local_topic *local = found;
+        const struct topic *topic = local->topic;
 
         for (int32_t i = 0; i < topic->partitions_count; i++) {
-            if (!rescue_is_orphan(holding, i)) {
+            if (!rescue_is_orphan(local, i)) {
                 continue;
             }
             if (into != NULL) {
@@ -255,39 +260,37 @@ static int32_t rescue_list_orphans(const struct controller_logs *logs,
 
 static void rescue_tick(struct env_timer *timer)
 {
-    struct controller_logs *logs =
-        container_of(timer, struct controller_logs, rescue);
-    int32_t count = rescue_list_orphans(logs, NULL);
+    struct replica_manager *manager =
+        container_of(timer, struct replica_manager, rescue);
+    int32_t count = rescue_list_orphans(manager, NULL);
 
-    if (count > 0 &&
-        rescue_next_broker(logs, -1) == logs->controller->options.node_id) {
+    if (count > 0 && rescue_next_broker(manager, -1) == manager->node_id) {
         struct arena arena = {0};
         struct control_orphans orphans = {
             .partitions = arena_array(&arena, (size_t)count,
                                       sizeof(*orphans.partitions))};
 
         orphans.partitions_count =
-            rescue_list_orphans(logs, orphans.partitions);
-        rescue_relay(logs, &orphans);
+            rescue_list_orphans(manager, orphans.partitions);
+        rescue_relay(manager, &orphans);
         arena_reset(&arena);
     }
-    logs->is_rescue_set = rescue_resign(logs) || count > 0;
-    if (logs->is_rescue_set && !logs->is_closing) {
-        env_timer_set(logs->controller->env, timer, RESCUE_AGAIN_MS);
+    manager->is_rescue_set = rescue_resign(manager) || count > 0;
+    if (manager->is_rescue_set && !manager->is_closing) {
+        env_timer_set(manager->env, timer, RESCUE_AGAIN_MS);
     }
 }
 
-void holding_rescue(struct holding *holding)
+void replica_manager_check_offline(struct local_topic *local)
 {
-    struct controller_logs *logs = holding->logs;
+    struct replica_manager *manager = local->manager;
 
     for (int32_t i = 0;
-         !logs->is_rescue_set && i < holding->topic->partitions_count; i++) {
-        if (rescue_is_orphan(holding, i) || rescue_must_resign(holding, i)) {
-            logs->is_rescue_set = true;
-            logs->rescue.fire = rescue_tick;
-            env_timer_set(logs->controller->env, &logs->rescue,
-                          RESCUE_FIRST_MS);
+         !manager->is_rescue_set && i < local->topic->partitions_count; i++) {
+        if (rescue_is_orphan(local, i) || rescue_must_resign(local, i)) {
+            manager->is_rescue_set = true;
+            manager->rescue.fire = rescue_tick;
+            env_timer_set(manager->env, &manager->rescue, RESCUE_FIRST_MS);
         }
     }
 }

@@ -1,7 +1,8 @@
-/* steward_core_test.c - the chores that the steward finds in a state. */
+/* auto_balance_core_test.c - the moves and elections that are due in a state.
+ */
 #include "unit/meta/replication.h"
 
-#include "cluster/steward_core.h"
+#include "cluster/auto_balance_core.h"
 #include "meta/placement_core.h"
 
 /* Applies the planned moves and returns their number. */
@@ -9,7 +10,7 @@ static int32_t tend(struct world *w)
 {
     struct command c;
 
-    if (steward_plan_moves(&w->state, &w->arena, &c)) {
+    if (auto_balance_plan_moves(&w->state, &w->arena, &c)) {
         assert_int_equal(world_do(w, c), ERR_NONE);
     }
     return c.reassign.partitions_count;
@@ -45,7 +46,7 @@ static void the_choice_of_an_operator_stands(void **unused)
     assert_int_equal(tend(&w), 0);
     world_say(&w, "untopic T");
     world_create(&w, 1, "1", TOPIC_FACTOR_UNSET);
-    assert_true(steward_plan_moves(&w.state, &w.arena, &c));
+    assert_true(auto_balance_plan_moves(&w.state, &w.arena, &c));
     world_move(&w, "12");
     assert_int_equal(world_do(&w, c), ERR_INVALID_UPDATE_VERSION);
     assert_int_equal(tend(&w), 0);
@@ -68,11 +69,11 @@ static void a_leaving_broker_is_replaced_before_it_goes(void **unused)
     world_change(&w, 4, BROKER_CHANGE_UNFENCE);
     tend(&w);
     SHOWS(&w, "1 of 2341 isr 123 min 2 +4 -1");
-    assert_null(steward_find_drained(&w.state));
+    assert_null(auto_balance_find_drained(&w.state));
     assert_int_equal(world_change(&w, 1, BROKER_CHANGE_UNREGISTER),
                      ERR_INVALID_REQUEST);
     world_isr(&w, 'T', "1234");
-    assert_ptr_equal(steward_find_drained(&w.state),
+    assert_ptr_equal(auto_balance_find_drained(&w.state),
                      brokers_find(w.state.brokers, 1));
     assert_int_equal(world_change(&w, 1, BROKER_CHANGE_UNREGISTER), ERR_NONE);
     world_fini(&w);
@@ -102,8 +103,8 @@ static void only_so_many_partitions_copy_at_one_time(void **unused)
     struct world w = {0};
 
     world_init(&w, 3);
-    world_create(&w, STEWARD_MOVES_MAX + 5, "1", TOPIC_FACTOR_UNSET);
-    assert_int_equal(tend(&w), STEWARD_MOVES_MAX);
+    world_create(&w, AUTO_BALANCE_MOVES_MAX + 5, "1", TOPIC_FACTOR_UNSET);
+    assert_int_equal(tend(&w), AUTO_BALANCE_MOVES_MAX);
     assert_int_equal(tend(&w), 0);
     world_isr(&w, 'T', "123");
     assert_int_equal(tend(&w), 1);
@@ -118,9 +119,9 @@ static void a_preferred_replica_leads_once_it_is_in_sync(void **unused)
     world_init(&w, 3);
     world_create(&w, 1, "123", 3);
     START(&w, 1);
-    assert_false(steward_plan_elections(&w.state, &w.arena, &c));
+    assert_false(auto_balance_plan_elections(&w.state, &w.arena, &c));
     world_isr(&w, 'T', "123");
-    assert_true(steward_plan_elections(&w.state, &w.arena, &c));
+    assert_true(auto_balance_plan_elections(&w.state, &w.arena, &c));
     world_do(&w, c);
     SHOWS(&w, "1 of 123 isr 123 min 2");
     world_fini(&w);

@@ -84,11 +84,11 @@ static void move(struct node *node, int32_t index, int32_t *ids, int32_t count)
 struct roles {
     struct node *node;
     struct errand *errand;
-    struct controller_logs_wait wait;
+    struct controller_replicas_wait wait;
     char text[4];
 };
 
-static void roles_settled(struct controller_logs_wait *wait)
+static void roles_settled(struct controller_replicas_wait *wait)
 {
     struct roles *roles = container_of(wait, struct roles, wait);
 
@@ -113,8 +113,8 @@ static void roles_run(struct errand *errand)
 
     roles->errand = errand;
     roles->wait.done = roles_settled;
-    controller_logs_wait(roles->node->controller->logs, STR_LIT("t"),
-                         &roles->wait);
+    roles->node->controller->replicas->wait(roles->node->controller->replicas,
+                                            STR_LIT("t"), &roles->wait);
 }
 
 /* A letter for each partition: Leader, Follower, or "-" for no folder. */

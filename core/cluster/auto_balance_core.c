@@ -1,6 +1,6 @@
-/* steward_core.c - each function walks all partitions. Lanes are skipped: they
- * follow their topic. */
-#include "cluster/steward_core.h"
+/* auto_balance_core.c - each function walks all partitions. Lanes are skipped:
+ * they follow their topic. */
+#include "cluster/auto_balance_core.h"
 
 #include "meta/placement_core.h"
 
@@ -19,8 +19,8 @@ struct mover {
 };
 
 /* NULL at the end. */
-static const struct topic_partition *steward_next(const struct state *state,
-                                                  struct walk *walk)
+static const struct topic_partition *
+auto_balance_next(const struct state *state, struct walk *walk)
 {
     walk->index++;
     while (walk->topic == NULL || walk->topic->is_lanes ||
@@ -34,8 +34,8 @@ static const struct topic_partition *steward_next(const struct state *state,
 }
 
 /* A move that waits for a broker that is down does not hold up other moves. */
-static bool steward_is_copying(const struct brokers *brokers,
-                               const struct topic_partition *p)
+static bool auto_balance_is_copying(const struct brokers *brokers,
+                                    const struct topic_partition *p)
 {
     for (int32_t i = 0; p->leader >= 0 && i < p->adding_count; i++) {
         if (brokers_is_live(brokers, p->adding[i]) &&
@@ -46,8 +46,8 @@ static bool steward_is_copying(const struct brokers *brokers,
     return false;
 }
 
-static struct mover steward_survey(const struct state *state,
-                                   struct arena *arena)
+static struct mover auto_balance_survey(const struct state *state,
+                                        struct arena *arena)
 {
     const struct brokers *brokers = state->brokers;
     struct mover mover = {
@@ -56,8 +56,9 @@ static struct mover steward_survey(const struct state *state,
         .loads = arena_array(arena, (size_t)brokers->count, sizeof(int64_t))};
     const struct topic_partition *p;
 
-    for (struct walk walk = {0}; (p = steward_next(state, &walk)) != NULL;) {
-        mover.copying += steward_is_copying(brokers, p);
+    for (struct walk walk = {0};
+         (p = auto_balance_next(state, &walk)) != NULL;) {
+        mover.copying += auto_balance_is_copying(brokers, p);
         for (int32_t i = 0; i < topic_partition_target_count(p); i++) {
             const struct broker *broker = brokers_find(brokers, p->replicas[i]);
 
@@ -70,8 +71,8 @@ static struct mover steward_survey(const struct state *state,
 }
 
 /* Adds the emptiest broker that can take a replica; false if none can. */
-static bool steward_add_replica(struct mover *mover, int32_t *target,
-                                int32_t *count)
+static bool auto_balance_add_replica(struct mover *mover, int32_t *target,
+                                     int32_t *count)
 {
     int32_t best = -1;
 
@@ -95,8 +96,10 @@ static bool steward_add_replica(struct mover *mover, int32_t *target,
 /* Writes the replicas that the partition should move to, and returns their
  * number; 0: it stays as it is. A leaving broker keeps its replica while the
  * broker that must replace it is down. */
-static int32_t steward_choose(struct mover *mover, const struct topic *topic,
-                              const struct topic_partition *p, int32_t *target)
+static int32_t auto_balance_choose(struct mover *mover,
+                                   const struct topic *topic,
+                                   const struct topic_partition *p,
+                                   int32_t *target)
 {
     int32_t present = topic_partition_target_count(p);
     int32_t factor = topic->replication_factor == TOPIC_FACTOR_UNSET
@@ -111,7 +114,7 @@ static int32_t steward_choose(struct mover *mover, const struct topic *topic,
         }
     }
     while (count < wanted) {
-        if (!steward_add_replica(mover, target, &count)) {
+        if (!auto_balance_add_replica(mover, target, &count)) {
             break;
         }
     }
@@ -122,41 +125,42 @@ static int32_t steward_choose(struct mover *mover, const struct topic *topic,
     return count;
 }
 
-static int32_t *steward_copy(const int32_t *ids, int32_t count,
-                             struct arena *arena)
+static int32_t *auto_balance_copy(const int32_t *ids, int32_t count,
+                                  struct arena *arena)
 {
     size_t bytes = (size_t)count * sizeof(*ids);
 
     return memcpy(arena_raw(arena, bytes), ids, bytes);
 }
 
-bool steward_plan_moves(const struct state *state, struct arena *arena,
-                        struct command *out)
+bool auto_balance_plan_moves(const struct state *state, struct arena *arena,
+                             struct command *out)
 {
-    struct mover mover = steward_survey(state, arena);
+    struct mover mover = auto_balance_survey(state, arena);
     int32_t *target =
         arena_array(arena, (size_t)state->brokers->count, sizeof(*target));
     struct command_reassign c = {
         .partitions =
-            arena_array(arena, STEWARD_MOVES_MAX, sizeof(*c.partitions)),
+            arena_array(arena, AUTO_BALANCE_MOVES_MAX, sizeof(*c.partitions)),
         .is_automatic = true};
     const struct topic_partition *p;
     struct walk walk = {0};
 
-    while (mover.copying + c.partitions_count < STEWARD_MOVES_MAX &&
-           (p = steward_next(state, &walk)) != NULL) {
+    while (mover.copying + c.partitions_count < AUTO_BALANCE_MOVES_MAX &&
+           (p = auto_balance_next(state, &walk)) != NULL) {
         int32_t count =
-            p->leader < 0 ? 0 : steward_choose(&mover, walk.topic, p, target);
+            p->leader < 0 ? 0
+                          : auto_balance_choose(&mover, walk.topic, p, target);
 
         if (count > 0) {
             c.partitions[c.partitions_count++] =
                 (struct command_reassign_partition){
                     .topic_id = walk.topic->id,
                     .index = walk.index,
-                    .replicas = steward_copy(target, count, arena),
+                    .replicas = auto_balance_copy(target, count, arena),
                     .replicas_count = count,
-                    .expected =
-                        steward_copy(p->replicas, p->replicas_count, arena),
+                    .expected = auto_balance_copy(p->replicas,
+                                                  p->replicas_count, arena),
                     .expected_count = p->replicas_count};
         }
     }
@@ -164,17 +168,17 @@ bool steward_plan_moves(const struct state *state, struct arena *arena,
     return c.partitions_count > 0;
 }
 
-bool steward_plan_elections(const struct state *state, struct arena *arena,
-                            struct command *out)
+bool auto_balance_plan_elections(const struct state *state, struct arena *arena,
+                                 struct command *out)
 {
     struct command_elect_leaders c = {
-        .partitions =
-            arena_array(arena, STEWARD_ELECTIONS_MAX, sizeof(*c.partitions))};
+        .partitions = arena_array(arena, AUTO_BALANCE_ELECTIONS_MAX,
+                                  sizeof(*c.partitions))};
     const struct topic_partition *p;
     struct walk walk = {0};
 
-    while (c.partitions_count < STEWARD_ELECTIONS_MAX &&
-           (p = steward_next(state, &walk)) != NULL) {
+    while (c.partitions_count < AUTO_BALANCE_ELECTIONS_MAX &&
+           (p = auto_balance_next(state, &walk)) != NULL) {
         int32_t preferred = p->replicas[0];
 
         if (p->leader != preferred && !topic_partition_is_moving(p) &&
@@ -191,7 +195,7 @@ bool steward_plan_elections(const struct state *state, struct arena *arena,
     return c.partitions_count > 0;
 }
 
-static bool steward_is_empty(const struct state *state, int32_t broker_id)
+static bool auto_balance_is_empty(const struct state *state, int32_t broker_id)
 {
     struct topic *topic;
 
@@ -203,7 +207,7 @@ static bool steward_is_empty(const struct state *state, int32_t broker_id)
     return true;
 }
 
-const struct broker *steward_find_drained(const struct state *state)
+const struct broker *auto_balance_find_drained(const struct state *state)
 {
     const struct broker *found = NULL;
 
@@ -212,7 +216,7 @@ const struct broker *steward_find_drained(const struct state *state)
 
         if (broker->is_leaving &&
             (found == NULL || broker->state == BROKER_FENCED) &&
-            steward_is_empty(state, broker->id)) {
+            auto_balance_is_empty(state, broker->id)) {
             found = broker;
         }
     }
