@@ -22,7 +22,7 @@
 
 struct coordinator;
 struct net;
-struct crews;
+struct plugin_manager;
 struct request_counts;
 struct settings;
 struct admin;
@@ -49,7 +49,7 @@ struct admin_options {
     struct controller *controller;
     struct replicas *replicas;
     struct coordinator *coordinator;
-    struct crews *crews;
+    struct plugin_manager *plugins;
     struct plugin_errors *plugin_errors;
     struct topic_create_defaults topic_defaults;
     uint64_t reserve_bytes; /* of the volume: less is free when it is full */

@@ -3,7 +3,7 @@
 
 #include "base/jsontree.h"
 #include "base/must.h"
-#include "cluster/crew.h"
+#include "cluster/plugin_manager.h"
 
 /* Labels of a plugin get this in front, so that none is one of ours, or one
  * that Prometheus has a use for. */
@@ -131,15 +131,15 @@ static void metrics_gather_runner(struct metrics *m,
 
 void metrics_gather_plugins(struct metrics *m, const struct topic *topic)
 {
-    struct crew *crew = crews_find(m->options->crews,
-                                   topic == NULL ? CREW_OF_GROUPS : topic->id);
+    struct plugin_set *set = plugin_manager_find(
+        m->options->plugins, topic == NULL ? PLUGIN_SET_OF_GROUPS : topic->id);
     const struct runner *runner;
     int32_t place = 0;
     int32_t at = 0;
 
-    while ((runner = crew_next(crew, &at)) != NULL) {
+    while ((runner = plugin_set_next(set, &at)) != NULL) {
         metrics_gather_runner(m, runner, place);
-        place += runner != crew->partitioner;
+        place += runner != set->partitioner;
     }
-    crew_unref(crew);
+    plugin_set_unref(set);
 }

@@ -3,7 +3,7 @@
 #include "admin/admin.h"
 
 #include "base/jsonwrite.h"
-#include "cluster/crew.h"
+#include "cluster/plugin_manager.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -78,15 +78,15 @@ static const struct topic *plugins_topic(const struct admin_call *call,
 }
 
 /* NULL: it is not loaded yet, or its topic does not exist. */
-static struct runner *plugins_find_runner(const struct crew *crew,
+static struct runner *plugins_find_runner(const struct plugin_set *set,
                                           const struct plugins_use *use)
 {
     struct runner *runner = NULL;
 
-    if (crew != NULL && use->place < 0) {
-        runner = crew->partitioner;
-    } else if (crew != NULL && lineup_at(crew->lineup, use->place) != NULL) {
-        runner = crew->items[use->place];
+    if (set != NULL && use->place < 0) {
+        runner = set->partitioner;
+    } else if (set != NULL && lineup_at(set->lineup, use->place) != NULL) {
+        runner = set->items[use->place];
     }
     return runner != NULL && attachment_is_same(runner_attachment(runner),
                                                 use->attachment)
@@ -110,11 +110,12 @@ plugins_each(struct admin_call *call,
     for (size_t i = 0; i < uses.count; i++) {
         const struct plugins_use *use = &uses.items[i];
         const struct topic *topic = plugins_topic(call, use);
-        struct crew *crew = crews_find(
-            call->options->crews, topic == NULL ? CREW_OF_GROUPS : topic->id);
+        struct plugin_set *set = plugin_manager_find(
+            call->options->plugins,
+            topic == NULL ? PLUGIN_SET_OF_GROUPS : topic->id);
 
-        each(call, use, plugins_find_runner(crew, use));
-        crew_unref(crew);
+        each(call, use, plugins_find_runner(set, use));
+        plugin_set_unref(set);
     }
     return uses;
 }

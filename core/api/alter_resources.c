@@ -4,7 +4,7 @@
 
 #include "api/configs.h"
 #include "api/lookup.h"
-#include "cluster/crew.h"
+#include "cluster/plugin_manager.h"
 #include "route/route.h"
 
 enum { RESOURCES_MAX = 10000 }; /* of one request */
@@ -97,8 +97,8 @@ static bool alter_resources_is_by_key(const struct api_request *r,
         lookup_topic(r, &(struct lookup_topic){.name = name});
 
     return topic != NULL && r->api->options.route != NULL &&
-           crews_partition_by_key(route_crews(r->api->options.route),
-                                  topic->id);
+           plugin_manager_partitions_by_key(
+               route_plugins(r->api->options.route), topic->id);
 }
 
 static void alter_resources_one(struct alter_resources *all,

@@ -6,6 +6,7 @@
  * client gets. */
 #include "api/fetch_private.h"
 
+#include "cluster/plugin_manager.h"
 #include "route/render.h"
 #include "route/route.h"
 
@@ -61,7 +62,7 @@ static void fetch_read_render_done(struct work *work)
     struct lookup_topic named = fetch_topic(item);
     struct lookup_partition found;
 
-    crew_unref(render->crew);
+    plugin_set_unref(render->plugins);
     log_range_unpin(&item->range);
     item->rendered = render->batches.ptr;
     item->range.bytes = (uint32_t)render->batches.len;
@@ -96,15 +97,15 @@ static struct fetch_render *fetch_read_new_render(struct fetch *f)
     return state;
 }
 
-/* crew: a reference, which is taken. */
+/* plugins: a reference, which is taken. */
 static void fetch_read_start_render(struct fetch *f, struct fetch_item *item,
-                                    struct crew *crew)
+                                    struct plugin_set *plugins)
 {
     struct fetch_render *state = f->render;
 
     state->render = (struct render){
-        .crew = crew,
-        .context = api_plugin_context(f->r, crew->lineup->topic),
+        .plugins = plugins,
+        .context = api_plugin_context(f->r, plugins->lineup->topic),
         .partition = item->wish->partition,
         .range = &item->range,
         .max_bytes = MIN(fetch_read_room(f, item),
@@ -123,7 +124,7 @@ static enum flow_verdict fetch_read_render(struct fetch *f,
                                            struct fetch_item *item,
                                            const struct topic *topic)
 {
-    struct crew *crew;
+    struct plugin_set *plugins;
 
     if (f->render == NULL) {
         f->render = fetch_read_new_render(f);
@@ -132,13 +133,14 @@ static enum flow_verdict fetch_read_render(struct fetch *f,
         fetch_read_drop(item);
         return FLOW_NEXT;
     }
-    crew = crews_find(route_crews(f->r->api->options.route), topic->id);
-    if (crew != NULL && crew_fits(crew, topic) &&
+    plugins =
+        plugin_manager_find(route_plugins(f->r->api->options.route), topic->id);
+    if (plugins != NULL && plugin_set_fits(plugins, topic) &&
         render_has_memory(f->rendered.budget)) {
-        fetch_read_start_render(f, item, crew);
+        fetch_read_start_render(f, item, plugins);
         return FLOW_AGAIN;
     }
-    crew_unref(crew);
+    plugin_set_unref(plugins);
     fetch_read_drop(item);
     if (f->read_bytes > 0 || budget_is_over(f->rendered.budget)) {
         return FLOW_NEXT;

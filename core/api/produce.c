@@ -11,7 +11,7 @@
 #include "api/dispatch.h"
 #include "api/hints.h"
 #include "api/lookup.h"
-#include "cluster/crew.h"
+#include "cluster/plugin_manager.h"
 #include "cluster/replica.h"
 #include "route/route.h"
 #include "wire/produce.h"
@@ -211,7 +211,8 @@ static enum err produce_check_part(struct produce *p,
         found.partition->isr_count < found.partition->min_insync) {
         return ERR_NOT_ENOUGH_REPLICAS;
     }
-    if (route != NULL && crews_is_barred(route_crews(route), found.topic)) {
+    if (route != NULL &&
+        plugin_manager_is_barred(route_plugins(route), found.topic)) {
         part->checked.text = "the topic's serializers could not be attached: "
                              "`tidemark apply` says why and tries again";
         return ERR_POLICY_VIOLATION;

@@ -120,15 +120,16 @@ static void broker_plugins_ready(void *arg)
 }
 
 /* During a stop, the coordinator closes before the plugins. */
-static void broker_crews_published(void *arg)
+static void broker_plugins_published(void *arg)
 {
     const struct server *server = arg;
 
     if (!server->stopping) {
-        struct crew *crew = crews_find(server->crews, CREW_OF_GROUPS);
+        struct plugin_set *set =
+            plugin_manager_find(server->plugins, PLUGIN_SET_OF_GROUPS);
 
-        coordinator_set_assignors(server->coordinator, crew);
-        crew_unref(crew);
+        coordinator_set_assignors(server->coordinator, set);
+        plugin_set_unref(set);
     }
 }
 
@@ -140,10 +141,7 @@ static void broker_topics_declared(struct declare *declare)
         &(struct reload_options){.settings = server->settings,
                                  .input = server->input,
                                  .controller = server->controller,
-                                 .crews = server->crews,
-                                 .errors = server->plugin_errors,
-                                 .published = broker_crews_published,
-                                 .published_arg = server,
+                                 .plugins = server->plugins,
                                  .notify = server->notify,
                                  .is_stopping = &server->stopping,
                                  .failed = broker_not_declared,
@@ -202,7 +200,7 @@ static void broker_settle_plugins(void *arg, void (*done)(void *done_arg),
     if (server->reload == NULL) {
         done(done_arg);
     } else {
-        reload_settle(server->reload, done, done_arg);
+        plugin_manager_settle(server->plugins, done, done_arg);
     }
 }
 
@@ -231,7 +229,7 @@ static void broker_open_admin(struct server *server)
         .shown_count = server->shown_count,
         .replicas = server->replicas,
         .coordinator = server->coordinator,
-        .crews = server->crews,
+        .plugins = server->plugins,
         .plugin_errors = server->plugin_errors,
         .topic_defaults = declare_defaults(server->settings),
         .reserve_bytes = folder_reserve_bytes(server->folder),
@@ -269,12 +267,17 @@ static void broker_metadata_ready(void *arg,
     server->starts = controller_starts(server->controller);
     folder_take_mark(server->folder);
     server->coordinator = coordinator_open(&options);
-    server->crews = crews_open(loop_env(loops_at(server->loops, 0)));
     server->plugin_errors = plugin_errors_open(server->controller);
+    server->plugins = plugin_manager_open(&(struct plugin_manager_options){
+        .controller = server->controller,
+        .errors = server->plugin_errors,
+        .memory_bytes = settings->limits.plugin_memory_bytes,
+        .published = broker_plugins_published,
+        .arg = server});
     server->route =
         route_open(&(struct route_options){.controller = server->controller,
                                            .replicas = server->replicas,
-                                           .crews = server->crews});
+                                           .plugins = server->plugins});
     broker_show_settings(server);
     broker_open_admin(server);
     broker_open_api(server);
@@ -289,15 +292,6 @@ static void broker_metadata_ready(void *arg,
     declare_tell(settings, controller_state(server->controller),
                  controller_is_clustered(server->controller));
     declare_topics(&server->declare);
-}
-
-static void broker_plugins_changed(void *arg)
-{
-    struct server *server = arg;
-
-    if (server->reload != NULL) {
-        reload_follow(server->reload);
-    }
 }
 
 static void broker_topic_created(void *arg, const struct topic *topic)
@@ -382,7 +376,6 @@ static void broker_start(void *arg)
         .waiting = broker_waiting,
         .left = broker_left,
         .make_room = broker_make_room,
-        .plugins_changed = broker_plugins_changed,
         .topic_created = broker_topic_created,
         .failed = broker_failed,
         .arg = server};

@@ -16,7 +16,7 @@
 #include "cluster/replica_manager.h"
 #include "coord/coordinator.h"
 #include "net/net.h"
-#include "cluster/crew.h"
+#include "cluster/plugin_manager.h"
 #include "route/route.h"
 
 #include <time.h>
@@ -40,7 +40,7 @@ struct server {
     struct controller_task *digest_check;
     struct controller_task *auto_balance;
     struct coordinator *coordinator;
-    struct crews *crews;
+    struct plugin_manager *plugins;
     struct plugin_errors *plugin_errors;
     struct route *route;
     struct admin *admin; /* NULL: there is no socket */

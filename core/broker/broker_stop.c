@@ -53,7 +53,7 @@ static void broker_replicas_closed(void *arg)
         return;
     }
     route_close(server->route);
-    crews_close(server->crews, broker_stopped, server);
+    plugin_manager_close(server->plugins, broker_stopped, server);
 }
 
 static void broker_controller_closed(void *arg)
@@ -72,13 +72,20 @@ static void broker_close_controller(struct server *server)
     controller_close(server->controller, broker_controller_closed, server);
 }
 
+static void broker_plugins_stopped(void *arg)
+{
+    struct server *server = arg;
+
+    plugin_errors_stop(server->plugin_errors);
+    broker_close_controller(server);
+}
+
 static void broker_reload_closed(void *arg)
 {
     struct server *server = arg;
 
     server->reload = NULL;
-    plugin_errors_stop(server->plugin_errors);
-    broker_close_controller(server);
+    plugin_manager_stop(server->plugins, broker_plugins_stopped, server);
 }
 
 static void broker_coordinator_closed(void *arg)

@@ -1,7 +1,8 @@
 /* reload.c - a running broker reads its settings again.
  *
  *   reload_start -> reload_read, on a plugin thread -> reload_take -> attach
- *   -> reload_attached -> plugins_settle -> reload_settled -> reload_declare
+ *   -> reload_attached -> plugin_manager_settle -> reload_settled ->
+ * reload_declare
  *
  * New topics come last: a mistake in a plugin leaves all as it is. They get
  * their plugins in a second round from attach on. A start joins at attach: its
@@ -12,16 +13,13 @@
 #include "base/trace.h"
 #include "broker/attach.h"
 #include "broker/declare.h"
-#include "broker/plugins.h"
 
 #include <stdio.h>
 
 struct reload {
     struct reload_options options;
-    struct plugins *plugins;
     struct attach attach;
     struct declare declare;
-    struct plugins_wait wait;
     struct work work;
     struct settings *read;    /* NULL: those of the start, or none */
     struct settings *applied; /* the last that were; NULL: those of the start */
@@ -93,7 +91,7 @@ static void reload_finish(struct reload *reload, size_t changed)
           reload->read->config_path, changed, changed == 1 ? "" : "s", created,
           created == 1 ? "" : "s", more);
     if (reload->attach.failed + reload->declare.attach.failed == 0) {
-        crews_lift_bars(reload->options.crews);
+        plugin_manager_lift_bars(reload->options.plugins);
     }
     settings_free(reload->applied);
     reload->applied = reload->read;
@@ -135,9 +133,9 @@ static void reload_declare(struct reload *reload)
     declare_topics(&reload->declare);
 }
 
-static void reload_settled(struct plugins_wait *wait)
+static void reload_settled(void *arg)
 {
-    struct reload *reload = container_of(wait, struct reload, wait);
+    struct reload *reload = arg;
     size_t changed = reload->attach.changed;
     size_t failed = reload->attach.failed;
 
@@ -169,7 +167,7 @@ static void reload_bar_unguarded(const struct reload *reload)
         if (!wanted->absent && wanted->serializers != NULL &&
             wanted->serializers->count > 0 &&
             topics_find_lineup(&state->topics, name) == NULL) {
-            crews_bar(reload->options.crews, name);
+            plugin_manager_bar(reload->options.plugins, name);
             trace(TRACE_ERROR,
                   "topic \"%s\" refuses records until it has its serializers, "
                   "or until you remove them and send SIGHUP",
@@ -193,8 +191,7 @@ static void reload_attached(struct attach *attach)
     if (reload->ready != NULL) {
         reload_bar_unguarded(reload);
     }
-    reload->wait.done = reload_settled;
-    plugins_settle(reload->plugins, &reload->wait);
+    plugin_manager_settle(reload->options.plugins, reload_settled, reload);
 }
 
 static void reload_attach(struct reload *reload,
@@ -227,14 +224,6 @@ struct reload *reload_open(const struct reload_options *options)
     struct reload *reload = MEM_NEW(struct reload);
 
     reload->options = *options;
-    reload->plugins = plugins_open(&(struct plugins_options){
-        .controller = options->controller,
-        .crews = options->crews,
-        .errors = options->errors,
-        .published = options->published,
-        .published_arg = options->published_arg,
-        .env = options->env,
-        .memory_bytes = options->settings->limits.plugin_memory_bytes});
     return reload;
 }
 
@@ -313,7 +302,7 @@ static void reload_take(struct work *work)
         return;
     }
     reload->waiting = 0;
-    plugins_retry(reload->plugins);
+    plugin_manager_retry(reload->options.plugins);
     settings_compare(reload->options.settings, reload->read, reload_tell,
                      reload);
     declare_tell(reload->read, controller_state(reload->options.controller),
@@ -374,11 +363,6 @@ static void reload_attach_new(struct reload *reload)
     reload_attach(reload, reload_applied(reload), false);
 }
 
-void reload_follow(struct reload *reload)
-{
-    plugins_update(reload->plugins);
-}
-
 void reload_topic_created(struct reload *reload, const struct topic *topic)
 {
     if (reload->closed != NULL || !reload_lacks_plugin(reload, topic)) {
@@ -390,31 +374,6 @@ void reload_topic_created(struct reload *reload, const struct topic *topic)
     } else {
         reload_attach_new(reload);
     }
-}
-
-/* Somebody who waits for plugins. */
-struct reload_wait {
-    struct plugins_wait wait;
-    void (*done)(void *arg);
-    void *arg;
-};
-
-static void reload_wait_done(struct plugins_wait *wait)
-{
-    struct reload_wait *own = container_of(wait, struct reload_wait, wait);
-
-    own->done(own->arg);
-    mem_free(own);
-}
-
-void reload_settle(struct reload *reload, void (*done)(void *arg), void *arg)
-{
-    struct reload_wait *own = MEM_NEW(struct reload_wait);
-
-    own->wait.done = reload_wait_done;
-    own->done = done;
-    own->arg = arg;
-    plugins_settle(reload->plugins, &own->wait);
 }
 
 static void reload_closed(void *arg)
@@ -433,6 +392,6 @@ void reload_close(struct reload *reload, void (*done)(void *arg), void *arg)
     reload->closed = done;
     reload->closed_arg = arg;
     if (!reload->is_running) {
-        plugins_close(reload->plugins, reload_closed, reload);
+        reload_closed(reload);
     }
 }

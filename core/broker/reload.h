@@ -5,15 +5,14 @@
  * else waits for a restart, and is told. A mistake in the settings or in a
  * plugin leaves all as it is.
  *
- * A start is the same, but for the reading: so this owns the plugins that run
- * (plugins.h). Control loop alone. */
+ * A start is the same, but for the reading. Control loop alone. */
 #ifndef BROKER_RELOAD_H
 #define BROKER_RELOAD_H
 
 #include "settings/settings.h"
 #include "broker/notify.h"
 #include "cluster/controller.h"
-#include "cluster/crew.h"
+#include "cluster/plugin_manager.h"
 
 struct reload;
 
@@ -21,10 +20,7 @@ struct reload_options {
     const struct settings *settings; /* that the broker was started with ... */
     const struct settings_input *input; /* ... and what they were read from */
     struct controller *controller;
-    struct crews *crews;
-    struct plugin_errors *errors;
-    void (*published)(void *arg); /* after each change of crews; may be NULL */
-    void *published_arg;
+    struct plugin_manager *plugins;
     struct notify *notify; /* hears of each time they are read again */
     struct env *env;
     const bool *is_stopping; /* ends the start's wait for a controller */
@@ -44,13 +40,9 @@ void reload_apply(struct reload *reload, struct map *created,
                   void (*ready)(void *arg), void *arg);
 /* Reads the settings again. While that goes on, it will be done once more. */
 void reload_start(struct reload *reload);
-/* The plugins of the metadata have changed, whoever did it. */
-void reload_follow(struct reload *reload);
 /* A topic was created. If that was because a client asked for it, the topic
  * gets the plugin that the settings name. */
 void reload_topic_created(struct reload *reload, const struct topic *topic);
-/* Calls done when the plugins run that the metadata names, perhaps at once. */
-void reload_settle(struct reload *reload, void (*done)(void *arg), void *arg);
 /* What is under way ends first; no new one begins. done: perhaps at once. */
 void reload_close(struct reload *reload, void (*done)(void *arg), void *arg);
 

@@ -21,14 +21,6 @@ static void controller_tell(const struct controller_options *options,
         options->topic_created != NULL) {
         options->topic_created(options->arg, result->topic_after);
     }
-    if ((result->type == COMMAND_SET_LINEUP ||
-         (result->topic_before != NULL &&
-          topic_has_plugins(result->topic_before)) ||
-         (result->topic_after != NULL &&
-          topic_has_plugins(result->topic_after))) &&
-        options->plugins_changed != NULL) {
-        options->plugins_changed(options->arg);
-    }
 }
 
 /* From now on the mesh refuses the nodes of other clusters. */
@@ -144,14 +136,10 @@ static void controller_on_applied(void *arg)
 static void controller_on_installed(void *arg)
 {
     struct controller *controller = arg;
-    const struct controller_options *options = &controller->options;
 
     controller_name_cluster(controller);
     controller_watch_standing(controller);
     controller->replicas->follow_all(controller->replicas);
-    if (controller->opened && options->plugins_changed != NULL) {
-        options->plugins_changed(options->arg);
-    }
     controller_watch_installed(controller);
     forward_installed(controller->forward);
     controller_on_applied(controller);

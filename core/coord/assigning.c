@@ -2,7 +2,7 @@
 #include "coord/assigning.h"
 
 #include "base/mem.h"
-#include "cluster/crew.h"
+#include "cluster/plugin_set.h"
 #include "coord/coordinator_private.h"
 #include "coord/planner.h"
 
@@ -22,12 +22,12 @@ assigning_find_wanted(const struct coordinator *coordinator,
 /* The assignor that is loaded; NULL: none. */
 static struct runner *assigning_find_loaded(const struct hosted *hosted)
 {
-    const struct crew *crew = hosted->coordinator->assignors;
-    int32_t at = crew == NULL
+    const struct plugin_set *plugins = hosted->coordinator->assignors;
+    int32_t at = plugins == NULL
                      ? -1
-                     : lineup_find_assignor(crew->lineup, hosted->group->id);
+                     : lineup_find_assignor(plugins->lineup, hosted->group->id);
 
-    return at < 0 ? NULL : crew->items[at];
+    return at < 0 ? NULL : plugins->items[at];
 }
 
 static uint64_t assigning_index_of(const struct runner *runner)
@@ -180,16 +180,16 @@ void assigning_follow(struct hosted *hosted, struct group_effects *effects)
 
 /* A stable group has no parked request, so the map does not change here. */
 void coordinator_set_assignors(struct coordinator *coordinator,
-                               struct crew *crew)
+                               struct plugin_set *plugins)
 {
     struct str id;
     void *hosted;
 
-    if (crew == coordinator->assignors || coordinator->stopping) {
+    if (plugins == coordinator->assignors || coordinator->stopping) {
         return;
     }
-    crew_unref(coordinator->assignors);
-    coordinator->assignors = crew_ref(crew);
+    plugin_set_unref(coordinator->assignors);
+    coordinator->assignors = plugin_set_ref(plugins);
     for (size_t at = 0; map_next(&coordinator->groups, &at, &id, &hosted);) {
         struct group_effects effects = {0};
 

@@ -13,7 +13,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
-#include "cluster/crew.h"
+#include "cluster/plugin_set.h"
 #include "coord/coordinator_private.h"
 #include "coord/survey.h"
 
@@ -426,7 +426,7 @@ static void coordinator_free(struct coordinator *coordinator)
     roster_fini(&coordinator->roster);
     rebalances_fini(&coordinator->rebalances);
     heap_fini(&coordinator->deadlines);
-    crew_unref(coordinator->assignors);
+    plugin_set_unref(coordinator->assignors);
     mem_free(coordinator);
     closed(arg);
 }

@@ -20,7 +20,7 @@
 
 struct coordinator;
 struct coordinator_waiter;
-struct crew;
+struct plugin_set;
 
 struct coordinator_options {
     struct controller *controller;
@@ -37,9 +37,9 @@ struct coordinator_options {
  * it is the controller; at other times requests get ERR_NOT_COORDINATOR. */
 struct coordinator *coordinator_open(const struct coordinator_options *options);
 /* Control loop. These assignors are loaded now; groups whose assignor changes
- * rebalance. crew: borrowed; NULL: there are none. */
+ * rebalance. plugins: borrowed; NULL: there are none. */
 void coordinator_set_assignors(struct coordinator *coordinator,
-                               struct crew *crew);
+                               struct plugin_set *plugins);
 /* Control loop, before the connections are closed: parked requests are answered
  * with ERR_COORDINATOR_NOT_AVAILABLE, as are those that still come. Members
  * stay as they are stored. Twice is once. */

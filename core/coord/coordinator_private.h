@@ -53,7 +53,7 @@ struct coordinator {
     struct trace_gate removals;        /* and about groups that were deleted */
     struct trace_gate repairs;         /* and about incomplete plans */
     struct rebalances rebalances;
-    struct crew *assignors; /* NULL: none */
+    struct plugin_set *assignors; /* NULL: none */
 };
 
 /* A group in memory, and what the shell has to know of it. */

@@ -5,7 +5,7 @@
 #include "plan/steps_expect.h"
 #include "base/mem.h"
 #include "cluster/topic_copies.h"
-#include "cluster/crew.h"
+#include "cluster/plugin_manager.h"
 
 /* A step under way. */
 struct steps_change {
@@ -104,8 +104,8 @@ static bool steps_change_is_by_key(const struct steps_change *own)
     const struct step *attached = own->step->attached;
 
     return attached != NULL ? attached->to.attach.is_by_key
-                            : crews_partition_by_key(own->options->crews,
-                                                     own->step->topic_id);
+                            : plugin_manager_partitions_by_key(
+                                  own->options->plugins, own->step->topic_id);
 }
 
 static void steps_change_configs(struct steps_change *own)

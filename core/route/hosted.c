@@ -9,6 +9,7 @@
 #include "route/hosted_private.h"
 
 #include "base/must.h"
+#include "cluster/plugin_manager.h"
 
 enum {
     HOSTED_TICK_MS = 1000,
@@ -85,7 +86,8 @@ static struct job *hosted_new_job(struct hosted *hosted,
                                   struct route_append *asker)
 {
     const struct delivery_target *own = &hosted->own;
-    struct crew *crew = crews_find(route_crews(hosted->route), own->topic_id);
+    struct plugin_set *plugins =
+        plugin_manager_find(route_plugins(hosted->route), own->topic_id);
     const struct image *image = route_image(hosted->route);
     const struct topic *topic = image_find_topic_id(image, own->topic_id);
     const struct topic *dead_letters =
@@ -94,14 +96,14 @@ static struct job *hosted_new_job(struct hosted *hosted,
     if (topic == NULL ||
         topic->partitions[own->partition].leader_epoch != own->leader_epoch) {
         hosted_retry_later(hosted, "its leader is changing");
-    } else if (!crew_fits(crew, topic)) {
+    } else if (!plugin_set_fits(plugins, topic)) {
         hosted_retry_later(hosted, "its plugins are being loaded");
     } else if (dead_letters == NULL && topic_has_dead_letters(topic)) {
         hosted_retry_later(hosted, "its dead-letter topic is being created");
     } else {
-        return job_new(hosted, asker, topic, dead_letters, crew);
+        return job_new(hosted, asker, topic, dead_letters, plugins);
     }
-    crew_unref(crew);
+    plugin_set_unref(plugins);
     return NULL;
 }
 

@@ -5,7 +5,7 @@
 
 struct job *job_new(struct hosted *hosted, struct route_append *asker,
                     const struct topic *topic, const struct topic *dead_letters,
-                    struct crew *crew)
+                    struct plugin_set *plugins)
 {
     const struct batch_header *header = &asker->source.header;
     struct job *job = MEM_NEW(struct job);
@@ -16,7 +16,7 @@ struct job *job_new(struct hosted *hosted, struct route_append *asker,
     if (dead_letters != NULL) {
         job->dead_letters = topic_ref((struct topic *)(uintptr_t)dead_letters);
     }
-    job->crew = crew;
+    job->plugins = plugins;
     job->decision.generation = (int64_t)MAX(
         lineup_index(topic->serializers),
         topic_has_partitioner(topic) ? topic->partitioner->index : 0);
@@ -43,7 +43,7 @@ struct job *job_new(struct hosted *hosted, struct route_append *asker,
 
 void job_free(struct job *job)
 {
-    crew_unref(job->crew);
+    plugin_set_unref(job->plugins);
     topic_unref(job->topic);
     topic_unref(job->dead_letters);
     arena_reset(&job->arena);

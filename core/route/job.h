@@ -10,7 +10,7 @@
 #ifndef ROUTE_JOB_H
 #define ROUTE_JOB_H
 
-#include "cluster/crew.h"
+#include "cluster/plugin_set.h"
 #include "route/homes.h"
 #include "route/route.h"
 
@@ -50,7 +50,7 @@ struct job {
     /* Work of a plugin thread. */
     struct arena arena; /* of parts */
     struct work work;
-    struct crew *crew;          /* a reference; NULL: all were detached */
+    struct plugin_set *plugins; /* a reference; NULL: all were detached */
     struct topic *topic;        /* a reference */
     struct topic *dead_letters; /* a reference; NULL: there is no TOPIC.dlq */
     struct lane_decision decision;
@@ -67,10 +67,10 @@ struct job {
 };
 
 /* asker: borrowed until it is answered. Takes over the reference of the
- * crew, and takes its own of the topics. */
+ * plugins, and takes its own of the topics. */
 struct job *job_new(struct hosted *hosted, struct route_append *asker,
                     const struct topic *topic, const struct topic *dead_letters,
-                    struct crew *crew);
+                    struct plugin_set *plugins);
 void job_free(struct job *job);
 
 /* Copies the client's batch, which is written after the client has its answer.

@@ -77,8 +77,8 @@ static enum err render_one(const struct render *render, struct str stored,
                            const struct batch_header *header,
                            struct arena *arena, struct str *out)
 {
-    const struct crew *crew = render->crew;
-    int32_t codec = lineup_find_codec(crew->lineup, render->partition,
+    const struct plugin_set *plugins = render->plugins;
+    int32_t codec = lineup_find_codec(plugins->lineup, render->partition,
                                       header->leader_epoch);
     struct render_chain chain = {0};
     struct chain_input input = {.members = chain.members,
@@ -87,13 +87,13 @@ static enum err render_one(const struct render *render, struct str stored,
                                 .partition = render->partition};
     enum err err;
 
-    for (int32_t i = 0; i < crew->lineup->count; i++) {
-        if ((crew->lineup->items[i].flags & ATTACHMENT_HAS_ON_FETCH) != 0) {
-            render_enter(render, &chain, crew->items[i], PLUGIN_ON_FETCH);
+    for (int32_t i = 0; i < plugins->lineup->count; i++) {
+        if ((plugins->lineup->items[i].flags & ATTACHMENT_HAS_ON_FETCH) != 0) {
+            render_enter(render, &chain, plugins->items[i], PLUGIN_ON_FETCH);
         }
     }
     if (codec >= 0) {
-        render_enter(render, &chain, crew->codecs[codec], PLUGIN_DECODE);
+        render_enter(render, &chain, plugins->codecs[codec], PLUGIN_DECODE);
     }
     input.members_count = chain.count;
     err = render_batch(stored, &input, arena, out);

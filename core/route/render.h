@@ -6,11 +6,11 @@
 #ifndef ROUTE_RENDER_H
 #define ROUTE_RENDER_H
 
-#include "cluster/crew.h"
+#include "cluster/plugin_set.h"
 #include "log/log.h"
 
 struct render {
-    struct crew *crew; /* fits the topic; borrowed */
+    struct plugin_set *plugins; /* fits the topic; borrowed */
     struct plugin_context context;
     int32_t partition;
     const struct log_range *range; /* pinned, not empty */

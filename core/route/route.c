@@ -41,9 +41,9 @@ const struct image *route_image(const struct route *route)
     return controller_image(route->options.controller);
 }
 
-struct crews *route_crews(const struct route *route)
+struct plugin_manager *route_plugins(const struct route *route)
 {
-    return route->options.crews;
+    return route->options.plugins;
 }
 
 struct replicas *route_replicas(const struct route *route)

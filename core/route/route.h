@@ -17,12 +17,12 @@
 #include "script/plugin.h"
 
 struct route;
-struct crews;
+struct plugin_manager;
 
 struct route_options {
     struct controller *controller;
     struct replicas *replicas;
-    struct crews *crews; /* borrowed while it runs */
+    struct plugin_manager *plugins; /* borrowed while it runs */
 };
 
 /* Control loop. Other brokers can send parts from now on. */
@@ -34,7 +34,7 @@ void route_close(struct route *route);
 int32_t route_node_id(const struct route *route);
 struct mesh *route_mesh(const struct route *route);
 const struct image *route_image(const struct route *route);
-struct crews *route_crews(const struct route *route);
+struct plugin_manager *route_plugins(const struct route *route);
 struct replicas *route_replicas(const struct route *route);
 
 /* One batch of a client for a topic with lanes. Caller's memory, in use until

@@ -135,7 +135,7 @@ static void sift_take_homes(struct sift *sift,
         int32_t index = cut_index(&sift->records, i);
 
         if (ask->homes[i] == PLUGIN_FAILED) {
-            sift_divert(sift, index, sift->job->crew->partitioner,
+            sift_divert(sift, index, sift->job->plugins->partitioner,
                         PLUGIN_PARTITION, reason);
             reason = later;
         } else {
@@ -169,7 +169,7 @@ static enum err sift_partition(struct sift *sift)
         .homes = arena_array(&sift->arena, (size_t)sift->plan.count,
                              sizeof(int32_t)),
     };
-    verdict = partitioner_decide(job->crew->partitioner, &ask);
+    verdict = partitioner_decide(job->plugins->partitioner, &ask);
     if (verdict == PARTITIONER_REJECTS) {
         return why_set(&job->refusal.why, ERR_POLICY_VIOLATION,
                        "partitioner %s failed for record %d: %s",

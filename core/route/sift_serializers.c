@@ -164,12 +164,13 @@ static enum err sift_take_verdicts(struct sift *sift,
 enum err sift_run_serializers(struct sift *sift, int32_t flags)
 {
     const struct route_append *asker = sift->asker;
-    const struct crew *crew = sift->job->crew;
+    const struct plugin_set *plugins = sift->job->plugins;
     struct sift_chain chain = {0};
     enum err err;
 
-    for (int32_t i = 0; crew != NULL && i < lineup_count(crew->lineup); i++) {
-        sift_enter(sift, &chain, crew->items[i], flags);
+    for (int32_t i = 0; plugins != NULL && i < lineup_count(plugins->lineup);
+         i++) {
+        sift_enter(sift, &chain, plugins->items[i], flags);
     }
     if (chain.count == 0) {
         return ERR_NONE;
