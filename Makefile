@@ -83,7 +83,7 @@ $(OUT)/linked: $(filter %.a,$(LIBS))
 	@mkdir -p $(@D) && echo '$(LINKED)' > $@
 
 # Folders, objects, archives, tests.  core/FLOORS says who is below whom.
-ROOMS := $(shell awk '/^[0-8] / { for (i = 2; i <= NF; i++) print $$i "=" below; \
+ROOMS := $(shell awk '/^[0-9]+ / && !/main\.c/ { for (i = 2; i <= NF; i++) print $$i "=" below; \
     for (i = 2; i <= NF; i++) below = below ":" $$i }' core/FLOORS)
 FOLDERS := $(foreach r,$(ROOMS),$(firstword $(subst =, ,$(r))))
 below = $(subst :, ,$(patsubst $(1)=%,%,$(filter $(1)=%,$(ROOMS))))
@@ -97,6 +97,8 @@ $$(call object,$$(SRC_$(1)) $(wildcard tests/unit/$(1)/*.c)): \
     | build/gen/base/errors.h $(if $(filter base run,$(1)),,build/gen/wire.mk)
 endef
 $(foreach f,$(FOLDERS),$(eval $(call FOLDER,$(f))))
+# A controller that attaches plugins needs replicas to start.
+$(call tests,unit/attach/*_test): $(OUT)/lib/replica.a
 ARCHIVES := $(FOLDERS:%=$(OUT)/lib/%.a)
 UNIT := $(filter $(if $(T),$(OUT)/unit/$(T)_test $(OUT)/unit/$(T)/%,%),$(call tests,unit/*/*_test))
 PROGRAMS := $(filter-out $(OUT)/lib/% $(OUT)/unit/% %_shim,$(call tests,*/*))

@@ -4,10 +4,10 @@
 #include "broker/broker.h"
 #include "broker/serve.h"
 #include "cli/cli.h"
-#include "cli/dlq_verb.h"
 #include "cli/help.h"
-#include "cli/ops_commands.h"
-#include "cli/plugin_verb.h"
+#include "cli_ops/ops_commands.h"
+#include "cli_plugin/dlq_verb.h"
+#include "cli_plugin/plugin_verb.h"
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/random.h>

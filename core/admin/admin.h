@@ -10,9 +10,9 @@
 #define ADMIN_ADMIN_H
 
 #include "admin/members.h"
-#include "cluster/plugin_errors.h"
-#include "cluster/replicas.h"
+#include "attach/plugin_errors.h"
 #include "cluster/topic_create.h"
+#include "replica/replicas.h"
 #include <stdio.h>
 
 #define ADMIN_SOCKET "admin.sock"

@@ -6,7 +6,7 @@
 
 #include "admin/ask.h"
 #include "base/trace.h"
-#include "cluster/mesh.h"
+#include "rpc/mesh.h"
 
 static void cluster_write_member(struct admin_call *call,
                                  const struct controller_member *member)

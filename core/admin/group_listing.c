@@ -2,7 +2,7 @@
  * has committed, those of some topics, or those of the group's last change. */
 #include "admin/ask.h"
 #include "admin/groups.h"
-#include "cluster/replicas.h"
+#include "replica/replicas.h"
 #include <stdlib.h>
 
 static const struct state *listing_state(const struct group_listing *o)

@@ -1,9 +1,9 @@
 /* metrics_plugins.c - what plugins did, and what they count themselves. */
 #include "admin/metrics_private.h"
 
+#include "attach/plugin_manager.h"
 #include "base/jsontree.h"
 #include "base/must.h"
-#include "cluster/plugin_manager.h"
 
 /* Labels of a plugin get this in front, so that none is one of ours, or one
  * that Prometheus has a use for. */

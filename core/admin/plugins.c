@@ -2,8 +2,8 @@
  * plugin.errors. */
 #include "admin/admin.h"
 
+#include "attach/plugin_manager.h"
 #include "base/jsonwrite.h"
-#include "cluster/plugin_manager.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
  * passed on unread: the command line merges them, outside the control loop. */
 #include "admin/admin_private.h"
 
-#include "cluster/mesh.h"
+#include "rpc/mesh.h"
 
 enum { RELAY_TIMEOUT_MS = 8000 }; /* less than ASK_TIMEOUT_MS */
 

@@ -4,7 +4,7 @@
  * many turns and leaves as one reply. */
 #include "admin/admin_private.h"
 
-#include "cluster/mesh.h"
+#include "rpc/mesh.h"
 
 /* live.partitions needs about 250 bytes for each partition. */
 enum { RELAYED_ANSWER_BYTES_MAX = 64 << 20 };

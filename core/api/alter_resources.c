@@ -4,7 +4,7 @@
 
 #include "api/configs.h"
 #include "api/lookup.h"
-#include "cluster/plugin_manager.h"
+#include "attach/plugin_manager.h"
 #include "route/route.h"
 
 enum { RESOURCES_MAX = 10000 }; /* of one request */

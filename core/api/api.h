@@ -9,11 +9,11 @@
 #define API_API_H
 
 #include "base/trace.h"
-#include "cluster/replicas.h"
 #include "cluster/topic_create.h"
 #include "net/conn.h"
+#include "plugin/plugin.h"
+#include "replica/replicas.h"
 #include "run/flow.h"
-#include "script/plugin.h"
 #include "wire/apis.h"
 #include "wire/reader.h"
 #include "wire/request_counts.h"

@@ -11,7 +11,7 @@
  * Source: KIP-107. */
 #include "api/dispatch.h"
 #include "api/lookup.h"
-#include "cluster/replica.h"
+#include "replica/replica.h"
 #include "wire/delete_records.h"
 
 enum { DELETE_TO_HIGH_WATERMARK = -1 };

@@ -7,7 +7,7 @@
  * Source: KIP-113, KIP-827 (sizes of the volume). */
 #include "api/dispatch.h"
 #include "api/lookup.h"
-#include "cluster/replica.h"
+#include "replica/replica.h"
 #include "wire/describe_log_dirs.h"
 
 struct describe_log_dirs {

@@ -8,8 +8,8 @@
 #include "api/dispatch.h"
 #include "api/lookup.h"
 #include "base/mem.h"
-#include "cluster/replica.h"
 #include "log/producer_state_core.h"
+#include "replica/replica.h"
 #include "wire/describe_producers.h"
 
 struct describe_producers;

@@ -4,7 +4,7 @@
 
 #include "api/fetch_sessions.h"
 #include "api/lookup.h"
-#include "cluster/replica.h"
+#include "replica/replica.h"
 #include "wire/fetch.h"
 
 struct fetch;

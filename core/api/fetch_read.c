@@ -6,7 +6,7 @@
  * client gets. */
 #include "api/fetch_private.h"
 
-#include "cluster/plugin_manager.h"
+#include "attach/plugin_manager.h"
 #include "route/render.h"
 #include "route/route.h"
 

@@ -10,7 +10,7 @@
  *         protocol/api-versions 5. */
 #include "api/dispatch.h"
 #include "api/lookup.h"
-#include "cluster/replica.h"
+#include "replica/replica.h"
 #include "wire/list_offsets.h"
 
 enum list_offsets_timestamp {

@@ -2,7 +2,7 @@
 #include "api/lookup.h"
 
 #include "base/bytes.h"
-#include "cluster/replicas.h"
+#include "replica/replicas.h"
 
 const struct topic *lookup_topic(const struct api_request *r,
                                  const struct lookup_topic *named)

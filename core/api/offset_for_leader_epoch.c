@@ -6,7 +6,7 @@
  * Source: KIP-101, KIP-320. */
 #include "api/dispatch.h"
 #include "api/lookup.h"
-#include "cluster/replica.h"
+#include "replica/replica.h"
 #include "wire/offset_for_leader_epoch.h"
 
 static void offset_for_leader_epoch_answer(

@@ -7,9 +7,9 @@
  *     source, then the others, which find it. */
 #include "broker/attach.h"
 
+#include "attach/plugin_attach.h"
 #include "base/map.h"
 #include "base/trace.h"
-#include "cluster/plugin_attach.h"
 
 /* A partitioner, the serializers of a topic, or the assignors. */
 struct attach_topic {

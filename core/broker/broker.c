@@ -14,6 +14,7 @@
 
 #include "admin/admin_verbs.h"
 #include "api/report.h"
+#include "attach/internal_topics.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
@@ -21,7 +22,6 @@
 #include "broker/shown.h"
 #include "cluster/auto_balance.h"
 #include "cluster/digest_check.h"
-#include "cluster/internal_topics.h"
 
 #include <signal.h>
 #include <stdio.h>

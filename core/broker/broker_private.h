@@ -5,6 +5,8 @@
 #include "admin/admin.h"
 #include "admin/http.h"
 #include "api/dispatch.h"
+#include "attach/plugin_errors.h"
+#include "attach/plugin_manager.h"
 #include "broker/declare.h"
 #include "broker/folder.h"
 #include "broker/notify.h"
@@ -12,11 +14,9 @@
 #include "broker/reserve.h"
 #include "broker/signals.h"
 #include "cluster/controller_task.h"
-#include "cluster/plugin_errors.h"
-#include "cluster/replica_manager.h"
 #include "coord/coordinator.h"
 #include "net/net.h"
-#include "cluster/plugin_manager.h"
+#include "replica/replica_manager.h"
 #include "route/route.h"
 
 #include <time.h>

@@ -9,10 +9,10 @@
 #ifndef BROKER_RELOAD_H
 #define BROKER_RELOAD_H
 
-#include "settings/settings.h"
+#include "attach/plugin_manager.h"
 #include "broker/notify.h"
 #include "cluster/controller.h"
-#include "cluster/plugin_manager.h"
+#include "settings/settings.h"
 
 struct reload;
 

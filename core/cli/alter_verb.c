@@ -4,9 +4,9 @@
  * are given, the broker validates the number first, so that a topic that fails
  * does not change. The others continue, and the exit code is 1. */
 #include "cli/cli_private.h"
-#include "cli/client_topic.h"
-#include "cli/configs.h"
 #include "cli/print.h"
+#include "client/client_topic.h"
+#include "client/configs.h"
 #include "wire/create_partitions.h"
 #include "wire/incremental_alter_configs.h"
 #include <inttypes.h>

@@ -3,8 +3,8 @@
  * A verb reads its options (misuse: 2), connects, works, and ends with
  * cli_failed() (1) or ARGS_DONE (0). */
 #include "cli/cli_private.h"
-#include "cli/client_topic.h"
 #include "cli/print.h"
+#include "client/client_topic.h"
 #include <signal.h>
 #include <stdio.h>
 #include <unistd.h>

@@ -3,7 +3,7 @@
 #define CLI_CLI_PRIVATE_H
 
 #include "base/args.h"
-#include "cli/client.h"
+#include "client/client.h"
 
 /* From here on, signals set client_stop instead of ending the process. */
 void cli_catch_signals(void);

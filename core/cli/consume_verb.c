@@ -17,11 +17,11 @@
  * head) nothing more is committed. */
 #include "base/mem.h"
 #include "cli/cli_private.h"
-#include "cli/client_topic.h"
-#include "cli/member.h"
-#include "cli/place.h"
 #include "cli/print.h"
-#include "cli/receiver.h"
+#include "client/client_topic.h"
+#include "client/member.h"
+#include "client/place.h"
+#include "client/receiver.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>

@@ -6,11 +6,11 @@
  * and the exit code is 1. */
 #include "base/units.h"
 #include "cli/cli_private.h"
-#include "cli/client_topic.h"
-#include "cli/configs.h"
-#include "cli/place.h"
 #include "cli/print.h"
-#include "cli/sizes.h"
+#include "client/client_topic.h"
+#include "client/configs.h"
+#include "client/place.h"
+#include "client/sizes.h"
 #include <inttypes.h>
 
 /* A topic; the arrays have an element for each partition. */

@@ -5,7 +5,7 @@
 #include "cli/cli_private.h"
 #include "cli/group_change.h"
 #include "cli/offset_list.h"
-#include "cli/place.h"
+#include "client/place.h"
 #include <inttypes.h>
 #include <time.h>
 

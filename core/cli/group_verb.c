@@ -4,8 +4,8 @@
  */
 #include "base/map.h"
 #include "cli/cli_private.h"
-#include "cli/group_state.h"
 #include "cli/print.h"
+#include "client/group_state.h"
 #include "wire/list_groups.h"
 #include <inttypes.h>
 #include <stdlib.h>

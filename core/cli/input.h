@@ -8,7 +8,7 @@
 
 #include "base/args.h"
 #include "cli/lines.h"
-#include "cli/sender.h"
+#include "client/sender.h"
 
 enum input_form {
     INPUT_VALUES,  /* a line is a value, or KEY SEPARATOR VALUE */

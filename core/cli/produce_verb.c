@@ -13,9 +13,9 @@
  * - A record that is too large: all others that were read are written.
  * - The broker fails: the message tells which lines are surely written. */
 #include "cli/cli_private.h"
-#include "cli/client_topic.h"
 #include "cli/input.h"
 #include "cli/print.h"
+#include "client/client_topic.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>

@@ -6,9 +6,9 @@
  * create and delete give the broker EXCHANGE_TIMEOUT_MS, and wait for its
  * answer twice as long. */
 #include "cli/cli_private.h"
-#include "cli/client_topic.h"
-#include "cli/configs.h"
 #include "cli/print.h"
+#include "client/client_topic.h"
+#include "client/configs.h"
 #include "wire/create_topics.h"
 #include "wire/delete_topics.h"
 #include <inttypes.h>

@@ -4,9 +4,9 @@
  * deletes, asks, and sends a DeleteRecords request to each leader. A partition
  * that fails is reported, the others continue, and the exit code is 1. */
 #include "cli/cli_private.h"
-#include "cli/client_topic.h"
-#include "cli/place.h"
 #include "cli/print.h"
+#include "client/client_topic.h"
+#include "client/place.h"
 #include "wire/delete_records.h"
 #include <inttypes.h>
 #include <stdlib.h>

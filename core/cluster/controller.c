@@ -5,8 +5,8 @@
 
 #include "base/mem.h"
 #include "base/must.h"
-#include "cluster/mesh.h"
 #include "base/trace.h"
+#include "rpc/mesh.h"
 
 enum {
     TRAILING_BYTES_MAX = 64 << 20, /* of entries kept below a checkpoint */

@@ -4,7 +4,7 @@
 #include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/trace.h"
-#include "cluster/mesh.h"
+#include "rpc/mesh.h"
 #include "wire/members.h"
 
 enum {

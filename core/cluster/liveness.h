@@ -7,7 +7,7 @@
 #define CLUSTER_LIVENESS_H
 
 #include "cluster/controller.h"
-#include "cluster/mesh.h"
+#include "rpc/mesh.h"
 
 struct liveness;
 

@@ -8,7 +8,7 @@
 
 #include "cluster/forming_core.h"
 #include "cluster/membership.h"
-#include "cluster/mesh.h"
+#include "rpc/mesh.h"
 
 struct membership {
     struct env *env;

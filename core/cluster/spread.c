@@ -2,7 +2,7 @@
 #include "cluster/spread.h"
 
 #include "cluster/controller_private.h"
-#include "cluster/mesh.h"
+#include "rpc/mesh.h"
 #include "wire/spread.h"
 
 enum { SPREAD_TIMEOUT_MS = 5000 };

@@ -1,8 +1,8 @@
 /* assigning.c - which assignor a group has, and when it is asked. */
 #include "coord/assigning.h"
 
+#include "attach/plugin_set.h"
 #include "base/mem.h"
-#include "cluster/plugin_set.h"
 #include "coord/coordinator_private.h"
 #include "coord/planner.h"
 

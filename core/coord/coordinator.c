@@ -11,9 +11,9 @@
  * timer is due no later than the first deadline of any group. */
 #include "coord/coordinator.h"
 
+#include "attach/plugin_set.h"
 #include "base/mem.h"
 #include "base/must.h"
-#include "cluster/plugin_set.h"
 #include "coord/coordinator_private.h"
 #include "coord/survey.h"
 

@@ -15,8 +15,8 @@
 #define COORD_COORDINATOR_H
 
 #include "cluster/controller.h"
-#include "cluster/replicas.h"
 #include "coord/group_core.h"
+#include "replica/replicas.h"
 
 struct coordinator;
 struct coordinator_waiter;

@@ -7,7 +7,7 @@
 #define COORD_LAG_H
 
 #include "cluster/controller.h"
-#include "cluster/replicas.h"
+#include "replica/replicas.h"
 
 struct lag_walk {
     const struct controller *controller; /* the caller's, as the next */

@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 #include "coord/coordinator_private.h"
-#include "script/assignor.h"
+#include "plugin/assignor.h"
 
 static void planner_free(struct planner *planner)
 {

@@ -2,14 +2,14 @@
  *
  *   plugin thread   reads the subscriptions         round_core.h
  *   control loop    finds partitions, lag and rate  survey.h
- *   plugin thread   runs the script                 script/assignor.h
+ *   plugin thread   runs the script                 plugin/assignor.h
  *   control loop    tells the group                 group_planned()
  *
  * The group's leader computes its own assignment meanwhile. Control loop. */
 #ifndef COORD_PLANNER_H
 #define COORD_PLANNER_H
 
-#include "cluster/runner.h"
+#include "attach/runner.h"
 #include "coord/round_core.h"
 #include "coord/survey.h"
 

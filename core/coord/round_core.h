@@ -18,7 +18,7 @@
 #define COORD_ROUND_CORE_H
 
 #include "coord/group_core.h"
-#include "script/seating_core.h"
+#include "tm/seating_core.h"
 
 /* Zero is valid; reset the arena in the end. */
 struct round {

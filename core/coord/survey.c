@@ -4,7 +4,7 @@
  * start, the end and the rate for each, in the same order. */
 #include "coord/survey.h"
 
-#include "cluster/mesh.h"
+#include "rpc/mesh.h"
 #include <math.h>
 
 /* The call to one broker; parallel to the brokers of the state. */

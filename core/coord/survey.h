@@ -7,7 +7,7 @@
 #define COORD_SURVEY_H
 
 #include "coord/coordinator.h"
-#include "script/seating_core.h"
+#include "tm/seating_core.h"
 
 enum { SURVEY_WAIT_MS = 200 };
 

@@ -2,7 +2,7 @@
 #ifndef PLAN_STEP_H
 #define PLAN_STEP_H
 
-#include "cluster/plugin_attach.h"
+#include "attach/plugin_attach.h"
 #include "cluster/topic_alter.h"
 #include "cluster/topic_grow.h"
 

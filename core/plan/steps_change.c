@@ -5,7 +5,7 @@
 #include "plan/steps_expect.h"
 #include "base/mem.h"
 #include "cluster/topic_copies.h"
-#include "cluster/plugin_manager.h"
+#include "attach/plugin_manager.h"
 
 /* A step under way. */
 struct steps_change {

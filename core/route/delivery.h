@@ -9,8 +9,8 @@
 #ifndef ROUTE_DELIVERY_H
 #define ROUTE_DELIVERY_H
 
-#include "cluster/mesh.h"
 #include "route/route.h"
+#include "rpc/mesh.h"
 
 struct delivery_target {
     struct uuid topic_id;

@@ -8,8 +8,8 @@
  * While it is full, replica_is_full() stops reading from its clients. */
 #include "route/hosted_private.h"
 
+#include "attach/plugin_manager.h"
 #include "base/must.h"
-#include "cluster/plugin_manager.h"
 
 enum {
     HOSTED_TICK_MS = 1000,

@@ -10,7 +10,7 @@
 #ifndef ROUTE_JOB_H
 #define ROUTE_JOB_H
 
-#include "cluster/plugin_set.h"
+#include "attach/plugin_set.h"
 #include "route/homes.h"
 #include "route/route.h"
 

@@ -6,7 +6,7 @@
 #ifndef ROUTE_PARTITIONER_H
 #define ROUTE_PARTITIONER_H
 
-#include "cluster/runner.h"
+#include "attach/runner.h"
 
 /* One batch to decide about. */
 struct partitioner_ask {

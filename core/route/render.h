@@ -6,7 +6,7 @@
 #ifndef ROUTE_RENDER_H
 #define ROUTE_RENDER_H
 
-#include "cluster/plugin_set.h"
+#include "attach/plugin_set.h"
 #include "log/log.h"
 
 struct render {

@@ -3,7 +3,7 @@
 #ifndef ROUTE_RENDER_BATCH_H
 #define ROUTE_RENDER_BATCH_H
 
-#include "script/chain.h"
+#include "plugin/chain.h"
 
 /* Runs decode() and on_fetch() of the input's members. input: has the batch's
  * header; its payload and limits are set here. out: `stored` itself if no

@@ -10,11 +10,11 @@
 #define ROUTE_ROUTE_H
 
 #include "cluster/controller.h"
-#include "cluster/replicas.h"
 #include "meta/topic_core.h"
+#include "plugin/plugin.h"
+#include "replica/replicas.h"
 #include "route/cut_core.h"
 #include "route/refusal.h"
-#include "script/plugin.h"
 
 struct route;
 struct plugin_manager;

@@ -3,7 +3,7 @@
 #include "route/sift.h"
 
 #include "base/trace.h"
-#include "script/chain.h"
+#include "plugin/chain.h"
 
 /* The serializers that take part, in their order. */
 struct sift_chain {

@@ -10,10 +10,10 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "cluster/mesh_config.h"
 #include "meta/attachment_core.h"
 #include "meta/topic_config_core.h"
-#include "script/plugin_files.h"
+#include "plugin/plugin_files.h"
+#include "rpc/mesh_config.h"
 #include <stdio.h>
 
 enum settings_auto_create {

@@ -10,9 +10,9 @@
  * is loaded here as a broker would load it. */
 #include "settings/settings_take.h"
 
+#include "attach/runner.h"
 #include "base/must.h"
 #include "cluster/plugin_attach_core.h"
-#include "cluster/runner.h"
 
 /* The host's settings, by stage. */
 static const struct plugin_stage {

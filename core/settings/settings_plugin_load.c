@@ -2,7 +2,7 @@
  * `config check` reports the errors that a broker would meet. */
 #include "settings/settings_private.h"
 
-#include "cluster/runner.h"
+#include "attach/runner.h"
 
 /* A plugin whose files were read. */
 struct settings_source {

@@ -5,7 +5,7 @@
  * length each: two subscriptions and the leader's assignment. */
 #include "base/must.h"
 #include "coord/round_core.h"
-#include "script/share_core.h"
+#include "tm/share_core.h"
 #include "wire/reader.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);

@@ -7,7 +7,7 @@
 #include "base/must.h"
 #include "cluster/forward_core.h"
 #include "cluster/liveness_core.h"
-#include "cluster/replica_core.h"
+#include "replica/replica_core.h"
 #include "wire/batch.h"
 #include "wire/control.h"
 #include "wire/members.h"

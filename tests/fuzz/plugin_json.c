@@ -6,11 +6,11 @@
  * be found. */
 #include "base/jsonscan.h"
 #include "base/must.h"
-#include "script/luajson.h"
-#include "script/plugin_globals.h"
-#include "script/tm_json.h"
-#include "script/tm_msgpack.h"
+#include "plugin/plugin_globals.h"
 #include "script/vm.h"
+#include "tm/luajson.h"
+#include "tm/tm_json.h"
+#include "tm/tm_msgpack.h"
 
 enum { MEMORY_BYTES = 32 << 20, LIMIT_MS = 5000 };
 

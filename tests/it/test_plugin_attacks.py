@@ -1,5 +1,5 @@
 """Whatever the script of a topic does, the broker serves. The attacks are
-those of tests/unit/script/attacks.txt, each attached to a topic of its own."""
+those of tests/unit/plugin/attacks.txt, each attached to a topic of its own."""
 import itertools
 import json
 import pathlib
@@ -37,7 +37,7 @@ MEMORY_MIB = 128
 def attacks(mark):
     """(texts of which the host says one, what the script does) of those with
     the mark."""
-    text = (ROOT / "tests/unit/script/attacks.txt").read_text()
+    text = (ROOT / "tests/unit/plugin/attacks.txt").read_text()
     for block in text.rstrip("\n").split("\n\n"):
         head, _, body = block.partition("\n")
         if head[0] == mark:

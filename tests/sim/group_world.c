@@ -7,7 +7,7 @@
  * After the storm the group comes to rest, and every partition is read. */
 #include "group_model.h"
 
-#include "script/share_core.h"
+#include "tm/share_core.h"
 #include <stdlib.h>
 
 enum { STORM_MS = 300000, CALM_MS = 60000 };

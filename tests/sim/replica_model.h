@@ -3,7 +3,7 @@
 #define SIM_REPLICA_MODEL_H
 
 #include "base/mem.h"
-#include "cluster/replica_core.h"
+#include "replica/replica_core.h"
 #include "lib/simclock.h"
 #include "meta/election_core.h"
 

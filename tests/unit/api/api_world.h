@@ -26,7 +26,7 @@
 #include "wire/metadata.h"
 #include "wire/offset_for_leader_epoch.h"
 #include "wire/produce.h"
-#include "unit/cluster/node_start.h"
+#include "unit/replica/node_start.h"
 
 #include <netinet/in.h>
 #include <pthread.h>

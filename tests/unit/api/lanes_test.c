@@ -1,7 +1,7 @@
 /* The topic of a topic's lanes: each request answers as if it did not exist. */
 #include "unit/api/api_world.h"
 
-#include "cluster/plugin_attach.h"
+#include "attach/plugin_attach.h"
 #include "wire/create_partitions.h"
 #include "wire/describe_configs.h"
 #include "wire/incremental_alter_configs.h"

@@ -1,6 +1,6 @@
 /* Tables and JSON; the strategy "range". */
-#include "cli/assign.h"
 #include "cli/print.h"
+#include "client/assign.h"
 
 #include "lib/fixture.h"
 #include <stdlib.h>

@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "lib/fixture.h"
-#include "unit/cluster/node_start.h"
+#include "unit/replica/node_start.h"
 
 #include <stdio.h>
 

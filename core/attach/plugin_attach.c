@@ -1,0 +1,343 @@
+/* plugin_attach.c - the steps of an attachment, each a change of its own.
+ *
+ * plugin_attach_steps[] has them in order. Each looks at the state anew, on the
+ * control loop: it makes its command, refuses, or finds that there is nothing
+ * to write, which plugin_attach_skip() says. Two calls may meet: where one
+ * finds that the other has just made what it wanted to make, it takes that. */
+#include "attach/plugin_attach.h"
+
+#include "attach/internal_topics.h"
+
+/* How often others may be faster with the next generation of a plugin. */
+enum { PLUGIN_ATTACH_TRIES_MAX = 100 };
+
+static struct plugin_attach *plugin_attach_of(struct controller_change *change)
+{
+    return container_of(change, struct plugin_attach, change);
+}
+
+/* What this step would write is there. */
+static enum err plugin_attach_skip(struct controller_change *change)
+{
+    change->check_only = true;
+    return ERR_NONE;
+}
+
+static int32_t plugin_attach_count(const struct plugin_attach *attach)
+{
+    return attach->spec != NULL ? 1 : attach->lineup->count;
+}
+
+static struct str plugin_attach_name(const struct plugin_attach *attach)
+{
+    return attach->spec != NULL ? attach->spec->topic : attach->lineup->topic;
+}
+
+static bool plugin_attach_keeps(const struct plugin_attach *attach,
+                                const struct state *state)
+{
+    return attach->keeps_lineup &&
+           topics_find_lineup(&state->topics, attach->lineup->topic) != NULL;
+}
+
+/* Whether the topic may have the plugins. Only a partitioner needs it to exist.
+ */
+static enum err plugin_attach_check(const struct plugin_attach *attach,
+                                    const struct state *state, struct why *why)
+{
+    const struct plugin_attach_spec *spec = attach->spec;
+    struct str name = plugin_attach_name(attach);
+    const struct topic *topic = topics_find(&state->topics, name);
+    enum err err = ERR_NONE;
+
+    if (spec == NULL) {
+        for (int32_t i = 0; i < attach->lineup->count && err == ERR_NONE; i++) {
+            err = plugin_attach_allows_item(
+                name, attach->lineup->items[i].flags, why);
+        }
+        return err;
+    }
+    if (topic == NULL) {
+        return why_set(why, ERR_UNKNOWN_TOPIC_OR_PARTITION,
+                       "there is no topic \"%.*s\"", STR_ARG(name));
+    }
+    return str_is_null(spec->plugin)
+               ? ERR_NONE
+               : plugin_attach_allows(name, &topic->settings, spec->is_by_key,
+                                      why);
+}
+
+static bool plugin_attach_has_files(const struct plugin_source *source,
+                                    const struct plugin_attach_spec *spec)
+{
+    bool has = source->files_count == spec->files_count;
+
+    for (int32_t i = 0; has && i < spec->files_count; i++) {
+        has = str_eq(source->files[i].name, spec->files[i].name) &&
+              str_eq(source->files[i].text, spec->files[i].text);
+    }
+    return has;
+}
+
+/* The attachment that the spec asks for; generation 0: it is not stored yet. */
+static enum err plugin_attach_read(const struct plugin_attach *attach,
+                                   const struct plugin_attach_spec *spec,
+                                   const struct state *state,
+                                   struct attachment *out, struct why *why)
+{
+    const struct plugin_sources *all = state->plugins;
+
+    *out = (struct attachment){
+        .stage = attach->spec != NULL ? ATTACHMENT_PARTITIONER
+                                      : lineup_stage(attach->lineup->topic),
+        .pattern = spec->pattern};
+    if (str_is_null(spec->plugin)) {
+        return ERR_NONE;
+    }
+    for (int32_t i = 0; all != NULL && i < all->count; i++) {
+        if (str_eq(all->items[i]->name, spec->plugin) &&
+            plugin_attach_has_files(all->items[i], spec)) {
+            out->generation = all->items[i]->generation;
+        }
+    }
+    out->plugin = spec->plugin;
+    out->options = spec->options;
+    out->keep = spec->keep;
+    out->flags = spec->flags;
+    return attachment_read_words(&spec->words, out, why);
+}
+
+static void plugin_attach_fill_source(struct plugin_attach *attach,
+                                      const struct plugin_attach_spec *spec,
+                                      const struct state *state)
+{
+    struct controller_change *change = &attach->change;
+    struct command_put_plugin *command = &change->command.put_plugin;
+    const struct plugin_source *newest =
+        plugin_sources_find(state->plugins, spec->plugin, 0);
+    char *sha256 = arena_alloc(&change->arena, PLUGIN_ATTACH_DIGEST_BYTES);
+
+    plugin_attach_digest(spec->files, spec->files_count, sha256);
+    change->command.type = COMMAND_PUT_PLUGIN;
+    command->name = spec->plugin;
+    command->kind = spec->kind;
+    command->plugin_version = spec->version;
+    command->generation = newest == NULL ? 1 : newest->generation + 1;
+    command->files = arena_array(&change->arena, (size_t)spec->files_count,
+                                 sizeof(*command->files));
+    command->files_count = spec->files_count;
+    for (int32_t i = 0; i < spec->files_count; i++) {
+        command->files[i].name = spec->files[i].name;
+        command->files[i].text = spec->files[i].text;
+    }
+    command->sha256 = str_of(sha256);
+    command->at_ms = attach->at_ms;
+    AUTHOR_COPY(&command->by, &spec->by);
+}
+
+static enum err plugin_attach_put(struct plugin_attach *attach,
+                                  const struct state *state, struct why *why)
+{
+    int32_t count =
+        plugin_attach_keeps(attach, state) ? 0 : plugin_attach_count(attach);
+
+    for (; attach->item < count; attach->item++) {
+        const struct plugin_attach_spec *spec =
+            attach->spec != NULL ? attach->spec
+                                 : &attach->lineup->items[attach->item];
+        struct attachment wanted;
+        enum err err = plugin_attach_read(attach, spec, state, &wanted, why);
+
+        if (err != ERR_NONE) {
+            return err;
+        }
+        if (!str_is_null(spec->plugin) && wanted.generation == 0) {
+            plugin_attach_fill_source(attach, spec, state);
+            return ERR_NONE;
+        }
+    }
+    return plugin_attach_skip(&attach->change);
+}
+
+static enum err plugin_attach_internal_topics(struct plugin_attach *attach,
+                                              const struct state *state,
+                                              struct why *why)
+{
+    const struct topic *topic =
+        topics_find(&state->topics, plugin_attach_name(attach));
+    const struct plugin_attach_lineup *lineup = attach->lineup;
+    struct internal_topics wanted;
+
+    if (topic == NULL) {
+        return plugin_attach_skip(&attach->change);
+    }
+    wanted = internal_topics_of(topic);
+    if (attach->spec != NULL) {
+        wanted.has_lanes = !str_is_null(attach->spec->plugin);
+        wanted.has_dead_letters =
+            str_eq(attach->spec->words.on_error, STR_LIT("dead_letter"));
+        wanted.by = attach->spec->by;
+    } else if (!plugin_attach_keeps(attach, state)) {
+        wanted.has_lanes = lineup->count > 0;
+        wanted.has_dead_letters = lineup->has_dead_letters;
+        wanted.alters_retention =
+            wanted.retention_ms != lineup->dead_letter_retention_ms;
+        wanted.retention_ms = lineup->dead_letter_retention_ms;
+        wanted.by = lineup->by;
+    }
+    wanted.alters_retention |= attach->spec == NULL && wanted.retention_ms != 0;
+    wanted.new_id = attach->topic_id;
+    wanted.at_ms = attach->at_ms;
+    return internal_topics_prepare(&wanted, &attach->change, state, why);
+}
+
+static enum err plugin_attach_partitioner(struct plugin_attach *attach,
+                                          const struct state *state,
+                                          struct why *why)
+{
+    struct controller_change *change = &attach->change;
+    const struct plugin_attach_spec *spec = attach->spec;
+    const struct topic *topic = topics_find(&state->topics, spec->topic);
+    static const struct attachment none;
+    struct attachment wanted;
+    enum err err = plugin_attach_read(attach, spec, state, &wanted, why);
+
+    change->check_only = attachment_is_same(
+        &wanted, topic->partitioner == NULL ? &none : topic->partitioner);
+    change->command.type = COMMAND_ATTACH_PLUGIN;
+    change->command.attach_plugin =
+        (struct command_attach_plugin){.topic_id = topic->id,
+                                       .stage = STR_LIT("partitioner"),
+                                       .plugin = spec->plugin,
+                                       .generation = wanted.generation,
+                                       .options = spec->options,
+                                       .mode = spec->words.mode,
+                                       .on_error = spec->words.on_error,
+                                       .apply_to = spec->words.apply_to,
+                                       .keep = spec->keep,
+                                       .at_ms = attach->at_ms};
+    AUTHOR_COPY(&change->command.attach_plugin.by, &spec->by);
+    return err;
+}
+
+static enum err plugin_attach_items(struct plugin_attach *attach,
+                                    const struct state *state, struct why *why)
+{
+    struct controller_change *change = &attach->change;
+    struct command_set_lineup *command = &change->command.set_lineup;
+    const struct plugin_attach_lineup *lineup = attach->lineup;
+    const struct lineup *now =
+        topics_find_lineup(&state->topics, lineup->topic);
+    bool is_same =
+        lineup_count(now) == lineup->count &&
+        (now == NULL ||
+         (now->has_dead_letters == lineup->has_dead_letters &&
+          now->dead_letter_retention_ms == lineup->dead_letter_retention_ms));
+    enum err err = ERR_NONE;
+
+    change->command.type = COMMAND_SET_LINEUP;
+    *command = (struct command_set_lineup){
+        .topic = lineup->topic,
+        .items = arena_array(&change->arena, (size_t)lineup->count,
+                             sizeof(*command->items)),
+        .items_count = lineup->count,
+        .has_dead_letters = lineup->has_dead_letters,
+        .dead_letter_retention_ms = lineup->dead_letter_retention_ms,
+        .at_ms = attach->at_ms};
+    AUTHOR_COPY(&command->by, &lineup->by);
+    for (int32_t i = 0; i < lineup->count && err == ERR_NONE; i++) {
+        const struct plugin_attach_spec *spec = &lineup->items[i];
+        struct attachment a;
+
+        err = plugin_attach_read(attach, spec, state, &a, why);
+        is_same = is_same && attachment_is_same(&a, lineup_at(now, i));
+        command->items[i] = (struct command_set_lineup_item){
+            .pattern = a.pattern,
+            .plugin = a.plugin,
+            .generation = a.generation,
+            .options = a.options,
+            .mode = spec->words.mode,
+            .on_error = spec->words.on_error,
+            .on_fetch_error = spec->words.on_fetch_error,
+            .flags = a.flags};
+    }
+    change->check_only = is_same || plugin_attach_keeps(attach, state);
+    return err;
+}
+
+static enum err plugin_attach_attach(struct plugin_attach *attach,
+                                     const struct state *state, struct why *why)
+{
+    return attach->spec != NULL ? plugin_attach_partitioner(attach, state, why)
+                                : plugin_attach_items(attach, state, why);
+}
+
+static enum err (*const plugin_attach_steps[])(struct plugin_attach *attach,
+                                               const struct state *state,
+                                               struct why *why) = {
+    plugin_attach_put,
+    plugin_attach_internal_topics,
+    plugin_attach_attach,
+};
+
+/* Makes the command of the first step that has something to write. */
+static enum err plugin_attach_prepare(struct controller_change *change,
+                                      const struct state *state,
+                                      struct why *why)
+{
+    struct plugin_attach *attach = plugin_attach_of(change);
+    enum err err = plugin_attach_check(attach, state, why);
+
+    change->check_only = true;
+    for (size_t i = 0; i < ARRAY_COUNT(plugin_attach_steps) &&
+                       err == ERR_NONE && change->check_only;
+         i++) {
+        change->check_only = false;
+        attach->is_last = i + 1 == ARRAY_COUNT(plugin_attach_steps);
+        err = plugin_attach_steps[i](attach, state, why);
+    }
+    return err;
+}
+
+static void plugin_attach_next(struct plugin_attach *attach);
+
+static void plugin_attach_stepped(struct controller_change *change)
+{
+    struct plugin_attach *attach = plugin_attach_of(change);
+    enum err err = change->err;
+    bool was_overtaken = err == ERR_EXISTS || err == ERR_TOPIC_ALREADY_EXISTS ||
+                         err == ERR_INVALID_PARTITIONS;
+
+    controller_change_end(change);
+    if (err == ERR_NONE
+            ? !attach->is_last
+            : was_overtaken && ++attach->tries < PLUGIN_ATTACH_TRIES_MAX) {
+        plugin_attach_next(attach);
+        return;
+    }
+    attach->err = err;
+    attach->why = change->why;
+    attach->changed = err == ERR_NONE && !change->check_only;
+    attach->done(attach);
+}
+
+static void plugin_attach_next(struct plugin_attach *attach)
+{
+    attach->topic_id = env_uuid(attach->env);
+    attach->change =
+        (struct controller_change){.controller = attach->controller,
+                                   .expect = attach->expect,
+                                   .expect_arg = attach->expect_arg,
+                                   .prepare = plugin_attach_prepare,
+                                   .done = plugin_attach_stepped};
+    controller_change(&attach->change);
+}
+
+void plugin_attach_start(struct plugin_attach *attach, struct env *env)
+{
+    attach->env = env;
+    attach->at_ms = env_wall_ms(env);
+    attach->item = 0;
+    attach->tries = 0;
+    plugin_attach_next(attach);
+}

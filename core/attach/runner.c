@@ -1,0 +1,300 @@
+/* runner.c - see runner.h.
+ *
+ * Each thread opens its own state of the program when it first needs it. The
+ * last reference closes them on a plugin thread, as close() is Lua too. */
+#include "attach/runner.h"
+
+#include "attach/breaker_core.h"
+#include "base/jsonscan.h"
+#include "base/mem.h"
+#include "base/must.h"
+#include "base/trace.h"
+#include "run/loop.h"
+
+#include <pthread.h>
+
+struct runner {
+    _Atomic uint32_t refs;
+    struct plugin_program *program;
+    struct plugin_errors *errors;
+    struct arena arena; /* of the texts below */
+    struct attachment attachment;
+    struct str subject;
+    const char *problem;
+    struct str *keep_clients; /* "mirror*" */
+    uint32_t keep_clients_count;
+    struct plugin *states[ENV_COMPUTE_THREADS_MAX]; /* each of one thread */
+    _Atomic uint64_t counters[RUNNER_COUNTERS];
+    struct work work;     /* the end */
+    pthread_mutex_t lock; /* guards all below */
+    struct breaker breaker;
+    struct why last_failure;
+    struct trace_gate gate;
+    struct trace_gate note_gate; /* of the table plugin_errors */
+    int32_t unnoted;             /* failures since the last note */
+};
+
+void runner_specify(enum attachment_stage stage, size_t memory_bytes,
+                    struct plugin_spec *spec)
+{
+    static const enum plugin_kind kinds[] = {
+        [ATTACHMENT_PARTITIONER] = PLUGIN_PARTITIONER,
+        [ATTACHMENT_SERIALIZER] = PLUGIN_SERIALIZER,
+        [ATTACHMENT_ASSIGNOR] = PLUGIN_ASSIGNOR,
+        [ATTACHMENT_CODEC] = PLUGIN_SERIALIZER};
+    size_t unit = plugin_kind_limits(PLUGIN_PARTITIONER).memory_bytes;
+
+    spec->kind = kinds[stage];
+    spec->limits = plugin_kind_limits(spec->kind);
+    spec->limits.memory_bytes = spec->limits.memory_bytes / unit * memory_bytes;
+}
+
+/* The texts of the list keep.client_ids. */
+static void runner_read_keep(struct runner *runner, struct str keep)
+{
+    struct jsonscan_value list;
+    struct jsonscan_value item;
+    struct jsonscan scan;
+    bool failed = false;
+
+    if (str_is_null(keep) ||
+        !jsonscan_find(keep, STR_LIT("client_ids"), &list, &failed)) {
+        return;
+    }
+    runner->keep_clients =
+        arena_array(&runner->arena, RUNNER_KEEP_MAX, sizeof(struct str));
+    scan = (struct jsonscan){.at = list.text.ptr,
+                             .end = list.text.ptr + list.text.len};
+    while (runner->keep_clients_count < RUNNER_KEEP_MAX &&
+           jsonscan_next(&scan, NULL, &item)) {
+        char *text = arena_raw(&runner->arena, item.text.len + 1);
+
+        runner->keep_clients[runner->keep_clients_count++] =
+            str_sub(text, jsonscan_unescape(item.text, text));
+    }
+}
+
+struct runner *runner_new(const struct runner_spec *spec)
+{
+    struct runner *runner = MEM_NEW(struct runner);
+
+    atomic_init(&runner->refs, 1);
+    runner->program = spec->program;
+    runner->errors = spec->errors;
+    runner->attachment = attachment_copy(spec->attachment, &runner->arena);
+    runner->subject = arena_str(&runner->arena, spec->subject);
+    if (spec->program == NULL) {
+        runner->problem = arena_str(&runner->arena, str_of(spec->problem)).ptr;
+    }
+    runner_read_keep(runner, spec->attachment->keep);
+    must(pthread_mutex_init(&runner->lock, NULL) == 0);
+    return runner;
+}
+
+struct runner *runner_ref(struct runner *runner)
+{
+    atomic_fetch_add(&runner->refs, 1);
+    return runner;
+}
+
+/* On a plugin thread. */
+static void runner_close_states(struct work *work)
+{
+    struct runner *runner = container_of(work, struct runner, work);
+
+    for (size_t i = 0; i < ARRAY_COUNT(runner->states); i++) {
+        plugin_close(runner->states[i]);
+    }
+    plugin_program_unref(runner->program);
+}
+
+static void runner_free(struct work *work)
+{
+    struct runner *runner = container_of(work, struct runner, work);
+
+    must(pthread_mutex_destroy(&runner->lock) == 0);
+    arena_reset(&runner->arena);
+    mem_free(runner);
+}
+
+void runner_unref(struct runner *runner)
+{
+    if (runner == NULL || atomic_fetch_sub(&runner->refs, 1) != 1) {
+        return;
+    }
+    runner->work = (struct work){.run = runner_close_states,
+                                 .done = runner_free,
+                                 .key = (uint64_t)(uintptr_t)runner};
+    env_compute(loop_env(loop_current()), &runner->work);
+}
+
+const struct attachment *runner_attachment(const struct runner *runner)
+{
+    return &runner->attachment;
+}
+
+struct str runner_subject(const struct runner *runner)
+{
+    return runner->subject;
+}
+
+struct plugin_program *runner_program(const struct runner *runner)
+{
+    return runner->program;
+}
+
+const char *runner_problem(const struct runner *runner)
+{
+    return runner->problem;
+}
+
+bool runner_keeps(const struct runner *runner, struct str client_id)
+{
+    for (uint32_t i = 0; i < runner->keep_clients_count; i++) {
+        if (attachment_matches(runner->keep_clients[i], client_id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct plugin *runner_enter(struct runner *runner, struct runner_call *call,
+                            struct why *why)
+{
+    struct plugin **state = &runner->states[call->thread];
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    call->is_admitted = breaker_lets_through(&runner->breaker, call->now_ms);
+    if (!call->is_admitted) {
+        (void)why_set(why, ERR_INVALID,
+                      "it is left alone after too many failures; the last: %s",
+                      runner->last_failure.text);
+    }
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    if (runner->program == NULL) {
+        (void)why_set(why, ERR_INVALID, "it could not be loaded: %s",
+                      runner->problem);
+        return NULL;
+    }
+    if (!call->is_admitted) {
+        return NULL;
+    }
+    if (*state == NULL &&
+        plugin_open(runner->program, state, why) != ERR_NONE) {
+        *state = NULL;
+    }
+    return *state;
+}
+
+/* Under the lock. One row a second counts the failures since the last row. */
+static void runner_note(struct runner *runner, const struct runner_call *call)
+{
+    const struct plugin_context *context = call->context;
+    uint32_t held;
+
+    runner->unnoted += MIN(call->failures, INT32_MAX - runner->unnoted);
+    if (runner->errors == NULL ||
+        !trace_gate_pass(&runner->note_gate, call->now_ms, 1, &held)) {
+        return;
+    }
+    plugin_errors_note(
+        runner->errors,
+        &(struct plugin_error){
+            .topic =
+                str_is_null(call->group_id) ? runner->subject : call->group_id,
+            .partition = call->partition,
+            .record = call->failed_record,
+            .plugin = runner->attachment.plugin,
+            .generation = runner->attachment.generation,
+            .client_id = context == NULL ? STR_NULL : context->client_id,
+            .principal = context == NULL ? STR_NULL : context->principal,
+            .message = str_of(call->message),
+            .count = runner->unnoted});
+    runner->unnoted = 0;
+}
+
+/* Under the lock. Logs at most one line a second. */
+static void runner_tell(struct runner *runner, const struct runner_call *call)
+{
+    const struct attachment *a = &runner->attachment;
+
+    if (str_is_null(call->group_id)) {
+        trace_gated(&runner->gate, call->now_ms, 1,
+                    "%s: %s %s failed for %d of %d records: %s",
+                    runner->subject.ptr, attachment_stage_name(a->stage),
+                    a->plugin.ptr, (int)call->failures, (int)call->records,
+                    call->message);
+    } else {
+        trace_gated(&runner->gate, call->now_ms, 1,
+                    "group \"%.*s\": assignor %s failed: %s",
+                    STR_ARG(call->group_id), a->plugin.ptr, call->message);
+    }
+}
+
+void runner_leave(struct runner *runner, const struct runner_call *call)
+{
+    if (!call->is_admitted) {
+        return;
+    }
+    runner_add(runner, RUNNER_FAILED, call->failures);
+    runner_add(runner, RUNNER_TIMEOUTS, call->timed_out);
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    if (call->failures > 0) {
+        (void)why_set(&runner->last_failure, ERR_INVALID, "%s", call->message);
+        runner_tell(runner, call);
+        runner_note(runner, call);
+    }
+    if (breaker_saw(&runner->breaker, call->now_ms, (uint32_t)call->records,
+                    call->forgives_failures ? 0 : (uint32_t)call->failures,
+                    call->timed_out)) {
+        runner_add(runner, RUNNER_TRIPS, 1);
+        trace(TRACE_WARN, "%s: %s %s is left alone for %d s: it keeps failing",
+              runner->subject.ptr,
+              attachment_stage_name(runner->attachment.stage),
+              runner->attachment.plugin.ptr, BREAKER_PAUSE_MS / 1000);
+    }
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+}
+
+void runner_report(struct runner *runner, const struct runner_call *call)
+{
+    runner_add(runner, RUNNER_FAILED, call->failures);
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    runner_tell(runner, call);
+    runner_note(runner, call);
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+}
+
+bool runner_may_log(struct runner *runner, int64_t now_ms)
+{
+    uint32_t held;
+    bool may;
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    may = trace_gate_pass(&runner->gate, now_ms, 1, &held);
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    return may;
+}
+
+int64_t runner_tries_at_ms(struct runner *runner)
+{
+    int64_t tripped_ms;
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    tripped_ms = runner->breaker.tripped_ms;
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    return tripped_ms == 0 ? 0 : tripped_ms + BREAKER_PAUSE_MS;
+}
+
+void runner_add(struct runner *runner, enum runner_counter counter,
+                int64_t amount)
+{
+    if (amount > 0) {
+        atomic_fetch_add(&runner->counters[counter], (uint64_t)amount);
+    }
+}
+
+uint64_t runner_count(const struct runner *runner, enum runner_counter counter)
+{
+    return atomic_load(&runner->counters[counter]);
+}

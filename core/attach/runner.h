@@ -1,0 +1,99 @@
+/* runner.h - an attached plugin of any kind, loaded on this node.
+ *
+ * A runner has the program, a Lua state for each plugin thread, the circuit
+ * breaker and the counters. It logs failures and notes them in plugin_errors.
+ * Another source or another option makes another runner. */
+#ifndef ATTACH_RUNNER_H
+#define ATTACH_RUNNER_H
+
+#include "attach/plugin_errors.h"
+#include "plugin/plugin.h"
+
+enum { RUNNER_KEEP_MAX = 100 }; /* patterns in keep.client_ids */
+
+struct runner;
+
+/* Sets the kind and the limits. memory_bytes: of a partitioner; the other kinds
+ * get more, in the proportion of their defaults. */
+void runner_specify(enum attachment_stage stage, size_t memory_bytes,
+                    struct plugin_spec *spec);
+
+struct runner_spec {
+    const struct attachment *attachment; /* copied */
+    struct str subject;                  /* the topic or the pattern; copied */
+    /* A reference, which is taken. NULL: it could not be loaded. */
+    struct plugin_program *program;
+    const char *problem;          /* why it could not; copied */
+    struct plugin_errors *errors; /* NULL: failures are only logged */
+};
+
+/* Any thread. Gives a reference. */
+struct runner *runner_new(const struct runner_spec *spec);
+struct runner *runner_ref(struct runner *runner);
+/* Any loop. runner: NULL is accepted. */
+void runner_unref(struct runner *runner);
+
+/* Any thread; the results live as long as the runner. */
+const struct attachment *runner_attachment(const struct runner *runner);
+struct str runner_subject(const struct runner *runner);
+/* NULL: it could not be loaded, and runner_problem() says why. */
+struct plugin_program *runner_program(const struct runner *runner);
+const char *runner_problem(const struct runner *runner);
+/* Whether keep.client_ids names the client. */
+bool runner_keeps(const struct runner *runner, struct str client_id);
+
+/* One use of a runner on a plugin thread: a batch, or a rebalance. */
+struct runner_call {
+    int64_t now_ms;  /* monotonic, above 0 */
+    unsigned thread; /* env_compute_thread() */
+    /* For runner_leave(). */
+    struct str group_id;                  /* assignors only */
+    int32_t partition;                    /* -1: none */
+    const struct plugin_context *context; /* may be NULL */
+    int32_t records;                      /* 1 for a rebalance */
+    int32_t failures;                     /* errors; a verdict is not one */
+    int32_t failed_record;                /* the first; -1: not a single one */
+    bool timed_out;                       /* or ran out of memory */
+    /* Only timeouts trip the breaker, so bad records of one client cannot
+     * switch a validator off for all. */
+    bool forgives_failures;
+    const char *message; /* of the first failure */
+
+    bool is_admitted; /* private */
+};
+
+/* Gives this thread's state of the plugin. NULL: the plugin is tripped or could
+ * not be loaded, and why says so. runner_leave() must follow in both cases. */
+struct plugin *runner_enter(struct runner *runner, struct runner_call *call,
+                            struct why *why);
+/* Counts RUNNER_FAILED, RUNNER_TIMEOUTS and RUNNER_TRIPS, and reports. */
+void runner_leave(struct runner *runner, const struct runner_call *call);
+/* Any thread. Counts and reports a failure outside of the script. It does not
+ * count for the breaker. */
+void runner_report(struct runner *runner, const struct runner_call *call);
+/* Any thread. Whether a line may be logged about it now: one a second. */
+bool runner_may_log(struct runner *runner, int64_t now_ms);
+/* Any thread. When a tripped plugin is tried again; 0: it is not tripped. */
+int64_t runner_tries_at_ms(struct runner *runner);
+
+enum runner_counter {
+    RUNNER_BATCHES, /* assignors: rebalances */
+    RUNNER_RECORDS, /* assignors: partitions */
+    RUNNER_MOVED,   /* records; assignors: partitions with a new owner */
+    RUNNER_FAILED,  /* records; assignors: the leader's assignment stood */
+    RUNNER_TIMEOUTS,
+    RUNNER_TRIPS,
+    RUNNER_CHANGED, /* records; assignors: plans that were repaired */
+    RUNNER_MARKED,
+    RUNNER_DROPPED,
+    RUNNER_REJECTED,
+    RUNNER_DEAD_LETTERS,
+    RUNNER_COUNTERS,
+};
+
+/* Any thread. */
+void runner_add(struct runner *runner, enum runner_counter counter,
+                int64_t amount);
+uint64_t runner_count(const struct runner *runner, enum runner_counter counter);
+
+#endif

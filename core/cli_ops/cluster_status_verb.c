@@ -1,0 +1,234 @@
+/* cluster_status_verb.c - cluster status: brokers, partitions in trouble, and
+ * remedies. */
+#include "cli/print.h"
+#include "cli_ops/cluster_health.h"
+#include "cli_ops/cluster_job.h"
+
+enum { STATUS_PARTITIONS_SHOWN = 20, STATUS_BAR = 10 };
+
+struct status_load {
+    int32_t copies;
+    int32_t leaders;
+};
+
+struct status {
+    struct cluster_view *view;
+    struct arena *arena;
+    bool is_json;
+    struct status_load *loads; /* in the order of the brokers */
+    struct status_load most;
+    size_t counts[CLUSTER_HEALTHS];
+};
+
+static void status_count(struct status *s)
+{
+    const struct brokers *brokers = s->view->state.brokers;
+
+    s->loads = arena_array(s->arena, (size_t)brokers->count, sizeof(*s->loads));
+    for (size_t i = 0; i < s->view->partitions_count; i++) {
+        const struct topic_partition *p = s->view->partitions[i].is;
+
+        s->counts[cluster_health_of(p)]++;
+        for (int32_t j = 0; j < p->replicas_count; j++) {
+            const struct broker *broker = brokers_find(brokers, p->replicas[j]);
+
+            if (broker != NULL) {
+                struct status_load *load = &s->loads[broker - brokers->items];
+
+                load->copies++;
+                load->leaders += p->leader == broker->id;
+                s->most.copies = MAX(s->most.copies, load->copies);
+                s->most.leaders = MAX(s->most.leaders, load->leaders);
+            }
+        }
+    }
+}
+
+/* none: the text for -1. */
+static struct str status_id(const struct status *s, int32_t id,
+                            const char *none)
+{
+    return id < 0 ? str_of(none) : arena_printf(s->arena, "%d", id);
+}
+
+static void status_print_head(const struct status *s)
+{
+    const struct cluster_view *view = s->view;
+    int32_t brokers = view->state.brokers->count;
+
+    if (s->is_json) {
+        printf("{\"kind\":\"cluster\",\"cluster_id\":\"%s\",\"controller\":%s,"
+               "\"brokers\":%d,\"partitions\":%zu,\"offline\":%zu,"
+               "\"read_only\":%zu,\"under_replicated\":%zu,\"moving\":%zu}\n",
+               view->state.cluster_id,
+               status_id(s, view->controller, "null").ptr, brokers,
+               view->partitions_count, s->counts[CLUSTER_OFFLINE],
+               s->counts[CLUSTER_UNDER_MIN_ISR],
+               s->counts[CLUSTER_UNDER_REPLICATED], s->counts[CLUSTER_MOVING]);
+        return;
+    }
+    printf("cluster %s: %d broker%s, %s partition%s\n\n",
+           view->state.cluster_id, brokers, brokers == 1 ? "" : "s",
+           print_number(s->arena, (int64_t)view->partitions_count).ptr,
+           view->partitions_count == 1 ? "" : "s");
+}
+
+static void status_add_broker(const struct status *s,
+                              const struct broker *broker,
+                              struct status_load load,
+                              struct print_table *table)
+{
+    bool is_voter = cluster_view_member(s->view, broker->id).is_voter;
+    const char *role = is_voter ? "voter" : "-";
+    struct str cells[] = {
+        status_id(s, broker->id, ""),
+        broker->listeners_count == 0
+            ? STR_LIT("-")
+            : arena_printf(s->arena, "%.*s:%d",
+                           STR_ARG(broker->listeners->host),
+                           broker->listeners->port),
+        str_of(cluster_health_of_broker(s->view, broker)),
+        str_of(broker->id == s->view->controller ? "controller" : role),
+        arena_printf(
+            s->arena, "%s %d",
+            print_bar(s->arena, load.copies, s->most.copies, STATUS_BAR).ptr,
+            load.copies),
+        arena_printf(
+            s->arena, "%s %d",
+            print_bar(s->arena, load.leaders, s->most.leaders, STATUS_BAR).ptr,
+            load.leaders)};
+
+    print_table_add(table, cells);
+    if (s->is_json) {
+        printf("{\"kind\":\"broker\",\"id\":%d,\"address\":", broker->id);
+        print_json_text(stdout, cells[1]);
+        printf(",\"state\":\"%s\",\"voter\":%s,\"copies\":%d,\"leaders\":%d}\n",
+               cells[2].ptr, is_voter ? "true" : "false", load.copies,
+               load.leaders);
+    }
+}
+
+static void status_print_brokers(const struct status *s)
+{
+    const struct brokers *brokers = s->view->state.brokers;
+    struct print_table table = {
+        .arena = s->arena,
+        .titles = {"BROKER", "ADDRESS", "STATE", "QUORUM", "COPIES", "LEADERS"},
+        .columns = 6};
+
+    for (int32_t i = 0; i < brokers->count; i++) {
+        status_add_broker(s, &brokers->items[i], s->loads[i], &table);
+    }
+    if (!s->is_json) {
+        print_table_out(&table, stdout);
+        fputc('\n', stdout);
+    }
+}
+
+static void status_add_partition(const struct status *s,
+                                 const struct cluster_partition *p,
+                                 struct print_table *table)
+{
+    struct str cells[] = {
+        p->topic->name,
+        status_id(s, p->index, ""),
+        status_id(s, p->is->leader, s->is_json ? "null" : "-"),
+        print_ids(s->arena, p->is->replicas, p->is->replicas_count),
+        print_ids(s->arena, p->is->isr, p->is->isr_count),
+        str_of(cluster_health_name(cluster_health_of(p->is)))};
+
+    if (s->is_json) {
+        printf(
+            "{\"kind\":\"partition\",\"topic\":\"%s\",\"partition\":%s,"
+            "\"leader\":%s,\"replicas\":[%s],\"isr\":[%s],\"state\":\"%s\"}\n",
+            cells[0].ptr, cells[1].ptr, cells[2].ptr, cells[3].ptr,
+            cells[4].ptr, cells[5].ptr);
+    } else {
+        print_table_add(table, cells);
+    }
+}
+
+/* Those that are not healthy, the worst first. */
+static void status_print_partitions(const struct status *s)
+{
+    struct print_table table = {.arena = s->arena,
+                                .titles = {"TOPIC", "PARTITION", "LEADER",
+                                           "REPLICAS", "IN SYNC", "STATE"},
+                                .columns = 6};
+    size_t count = 0;
+
+    for (enum cluster_health kind = 0; kind < CLUSTER_HEALTHY; kind++) {
+        for (size_t i = 0; i < s->view->partitions_count; i++) {
+            const struct cluster_partition *p = &s->view->partitions[i];
+
+            if (cluster_health_of(p->is) == kind &&
+                (s->is_json || count++ < STATUS_PARTITIONS_SHOWN)) {
+                status_add_partition(s, p, &table);
+            }
+        }
+    }
+    if (count == 0) {
+        return;
+    }
+    print_table_out(&table, stdout);
+    if (count > STATUS_PARTITIONS_SHOWN) {
+        printf("and %zu more: --json prints all\n",
+               count - STATUS_PARTITIONS_SHOWN);
+    }
+    fputc('\n', stdout);
+}
+
+static void status_print_problems(const struct status *s)
+{
+    const struct cluster_problem *at = cluster_health_problems(s->view);
+
+    if (at == NULL && !s->is_json) {
+        puts(s->counts[CLUSTER_MOVING] > 0
+                 ? "Partitions are moving; clients are served meanwhile."
+                 : "All copies are in sync.");
+    }
+    for (; at != NULL; at = at->next) {
+        if (s->is_json) {
+            fputs("{\"kind\":\"problem\",\"text\":", stdout);
+            print_json_text(stdout, at->text);
+            fputs(",\"remedy\":", stdout);
+            print_json_text(stdout, at->remedy);
+            fputs("}\n", stdout);
+        } else {
+            printf("%s\n  -> %s\n", at->text.ptr, at->remedy.ptr);
+        }
+    }
+}
+
+static enum err status_run(struct cluster_job *job)
+{
+    struct status s = {
+        .view = &job->view, .arena = &job->view.arena, .is_json = job->is_json};
+    enum err err = cluster_view_read(&job->view, &job->why);
+
+    if (!job->view.is_loaded && err == ERR_CLOSED) {
+        return why_set(&job->why, err,
+                       "no broker answers in the data folder \"%s\": start it, "
+                       "or name another folder with --data. If it runs, it has "
+                       "not joined a cluster yet, and its log says why",
+                       job->view.folder);
+    }
+    if (!job->view.is_loaded) {
+        return err;
+    }
+    status_count(&s);
+    status_print_head(&s);
+    status_print_brokers(&s);
+    status_print_partitions(&s);
+    status_print_problems(&s);
+    if (job->view.controller < 0 ||
+        s.counts[CLUSTER_OFFLINE] + s.counts[CLUSTER_UNDER_MIN_ISR] > 0) {
+        job->code = ARGS_FAILED;
+    }
+    return err == ERR_CLOSED || err == ERR_NOT_CONTROLLER ? ERR_NONE : err;
+}
+
+int cluster_verb_status(const struct args *args)
+{
+    return cluster_job_run(&(struct cluster_job){.args = args}, status_run);
+}

@@ -1,0 +1,54 @@
+/* doctor.h - finds out why clients do not get through to a broker, or do not
+ * get its records. Connects only to the servers that it is given, and to the
+ * addresses that these tell their clients. */
+#ifndef CLI_OPS_DOCTOR_H
+#define CLI_OPS_DOCTOR_H
+
+#include "base/arena.h"
+#include "cli_ops/doctor_reach.h"
+
+enum doctor_status {
+    DOCTOR_OK,
+    DOCTOR_PROBLEM,
+    DOCTOR_SKIPPED, /* it could not be checked; text says why */
+};
+
+struct doctor_finding {
+    const char *check; /* "server", "advertised", "cluster", "groups" */
+    enum doctor_status status;
+    struct str text;
+    struct str remedy; /* null: there is nothing to do */
+};
+
+struct doctor {
+    struct doctor_names names; /* how hosts become addresses */
+    int answer_ms;             /* how long a server may be silent */
+    const volatile bool *stop; /* borrowed; NULL: never stops */
+    /* Gets each finding, valid until it returns. */
+    void (*tell)(void *arg, const struct doctor_finding *finding);
+    void *arg;
+    struct arena arena; /* of the texts; the caller resets it */
+};
+
+/* Whether clients that are given this server get through to its brokers.
+ * cluster: gets the id of its cluster, in the arena; null: unknown. */
+void doctor_check_server(struct doctor *doctor, struct str host, uint16_t port,
+                         struct str *cluster);
+/* Whether groups have left records out because they began at the end. folder:
+ * the data folder of a broker on this machine; it is asked only if it is of the
+ * cluster. */
+void doctor_check_groups(struct doctor *doctor, char *folder,
+                         struct str cluster);
+/* The same for the problems that `cluster status` reports. Says nothing about a
+ * single broker. */
+void doctor_check_cluster(struct doctor *doctor, const char *folder,
+                          struct str cluster);
+
+/* Where the broker of that data folder listens, if it runs. */
+void doctor_find_server(struct doctor *doctor, char *folder);
+
+/* Tells a finding. Texts: in the arena, or constant. */
+void doctor_tell(struct doctor *doctor, const char *check,
+                 enum doctor_status status, struct str text, struct str remedy);
+
+#endif

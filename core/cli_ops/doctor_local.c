@@ -1,0 +1,199 @@
+/* doctor_local.c - questions to the broker on this machine, by SQL: where it
+ * listens, and which groups began at the end of a topic.
+ *
+ * Clients do that by default (auto.offset.reset=latest), and people miss the
+ * records that are there. The broker does not hear of that setting. It knows
+ * which records came since it was started, and from which offset on it has sent
+ * any: a group that is behind records that were never sent has not read them.
+ * What somebody has set by hand is in offsets_history, and is left out. */
+#include "cli_ops/doctor.h"
+
+#include "cli/print.h"
+#include "cli/sql_ask.h"
+#include "cli/sql_bounds.h"
+#include "cli_ops/cluster_health.h"
+#include "sql/sql.h"
+#include <inttypes.h>
+
+enum { LOCAL_TIMEOUT_MS = 10000, LOCAL_MEMORY_BYTES = 128 << 20 };
+
+static const char local_cluster[] = "select cluster_id from cluster";
+static const char local_address[] =
+    "select host || ':' || port from broker_listeners where broker_id = "
+    "(select cast(value as integer) from settings where name = 'node.id') "
+    "order by place limit 1";
+
+/* A consumer that finds no record may never commit: then its membership tells
+ * what it reads, once it has had the time to fetch. */
+static const char groups_query[] =
+    "with unread as ("
+    "  select group_id, topic,"
+    "    min(\"offset\","
+    "        ifnull(live_lowest_read(topic, partition), \"offset\"))"
+    "    - max(live_log_start(topic, partition),"
+    "          live_opened_end(topic, partition)) as records"
+    "  from offsets o"
+    "  where not exists (select 1 from offsets_history h"
+    "    where h.group_id = o.group_id and h.topic = o.topic"
+    "    and h.partition = o.partition)"
+    "  union all"
+    "  select m.group_id, a.key,"
+    "    ifnull(live_lowest_read(a.key, p.value),"
+    "           live_high_watermark(a.key, p.value))"
+    "    - live_log_start(a.key, p.value)"
+    "  from members m, json_each(m.assignment) a, json_each(a.value) p"
+    "  where m.joined_at < ago('5s') and not exists (select 1 from offsets o"
+    "    where o.group_id = m.group_id and o.topic = a.key"
+    "    and o.partition = p.value))"
+    "select group_id, topic, sum(records) from unread where records > 0 "
+    "group by group_id, topic order by group_id, topic";
+
+struct local {
+    struct doctor *doctor;
+    struct str text; /* of the first column of the last row */
+    int found;
+};
+
+static void local_columns(void *arg, const struct str *names, size_t count)
+{
+    (void)arg;
+    (void)names;
+    (void)count;
+}
+
+/* struct sql_sink's row: keeps the text. */
+static bool local_row(void *arg, const struct sql_value *values, size_t count)
+{
+    struct local *local = arg;
+
+    (void)count;
+    local->text = arena_str(&local->doctor->arena, values[0].bytes);
+    return true;
+}
+
+/* Asks for one text. */
+static enum err local_ask(struct local *local, struct sql *sql,
+                          const char *query, struct sql_mistake *mistake)
+{
+    struct sql_sink sink = {local_columns, local_row, local};
+
+    return sql_run(sql, str_of(query), &sink, mistake);
+}
+
+/* A row of groups_query */
+static bool groups_row(void *arg, const struct sql_value *values, size_t count)
+{
+    struct local *local = arg;
+    struct arena *arena = &local->doctor->arena;
+    struct str group = values[0].bytes;
+    struct str topic = values[1].bytes;
+    int64_t records = values[2].whole;
+
+    (void)count;
+    local->found++;
+    doctor_tell(
+        local->doctor, "groups", DOCTOR_PROBLEM,
+        arena_printf(arena,
+                     "group \"%.*s\" began at the end of topic \"%.*s\": it "
+                     "has left out %s older record%s",
+                     STR_ARG(group), STR_ARG(topic),
+                     print_number(arena, records).ptr, records == 1 ? "" : "s"),
+        arena_printf(arena,
+                     "set auto.offset.reset=earliest in its consumers for new "
+                     "groups; to read these records now, stop them and run "
+                     "`tidemark group reset %.*s --topic %.*s --to first`",
+                     STR_ARG(group), STR_ARG(topic)));
+    return true;
+}
+
+/* Looks at the groups, if the broker is of that cluster. */
+static enum err groups_ask(struct local *local, struct sql *sql,
+                           struct str cluster, struct sql_mistake *mistake)
+{
+    struct sql_sink sink = {local_columns, groups_row, local};
+    enum err err = local_ask(local, sql, local_cluster, mistake);
+
+    if (!err && !str_eq(local->text, cluster)) {
+        return why_set(&mistake->why, ERR_CLOSED,
+                       "the broker on this machine is of another cluster");
+    }
+    return err ? err : sql_run(sql, str_of(groups_query), &sink, mistake);
+}
+
+void doctor_check_groups(struct doctor *doctor, char *folder,
+                         struct str cluster)
+{
+    struct sql_source source = sql_ask_source(folder);
+    struct sql_options options = {&source, LOCAL_MEMORY_BYTES};
+    struct sql_mistake mistake = {.at = SIZE_MAX};
+    struct local local = {.doctor = doctor};
+    struct sql *sql = NULL;
+    enum err err = sql_open(&options, &sql, &mistake.why);
+
+    if (!err) {
+        sql_bounds_start(sql, LOCAL_TIMEOUT_MS, LOCAL_MEMORY_BYTES);
+        err = groups_ask(&local, sql, cluster, &mistake);
+        sql_bounds_stop();
+    }
+    sql_close(sql);
+    if (err) {
+        doctor_tell(doctor, "groups", DOCTOR_SKIPPED,
+                    arena_printf(&doctor->arena,
+                                 "consumer groups were not checked: %s",
+                                 mistake.why.text),
+                    STR_NULL);
+    } else if (local.found == 0) {
+        doctor_tell(doctor, "groups", DOCTOR_OK,
+                    STR_LIT("consumer groups: none has left out older records, "
+                            "as far as the broker knows"),
+                    STR_NULL);
+    }
+}
+
+void doctor_check_cluster(struct doctor *doctor, const char *folder,
+                          struct str cluster)
+{
+    struct cluster_view view = {.folder = folder};
+    struct why why;
+
+    (void)!cluster_view_read(&view, &why);
+    if (view.is_loaded && view.state.brokers->count > 1 &&
+        str_eq(str_of(view.state.cluster_id), cluster)) {
+        const struct cluster_problem *at = cluster_health_problems(&view);
+
+        if (at == NULL) {
+            doctor_tell(
+                doctor, "cluster", DOCTOR_OK,
+                STR_LIT("cluster: all brokers run, and no copy is missing"),
+                STR_NULL);
+        }
+        for (; at != NULL; at = at->next) {
+            doctor_tell(doctor, "cluster", DOCTOR_PROBLEM, at->text,
+                        at->remedy);
+        }
+    }
+    cluster_view_close(&view);
+}
+
+void doctor_find_server(struct doctor *doctor, char *folder)
+{
+    struct sql_source source = sql_ask_source(folder);
+    struct sql_options options = {&source, LOCAL_MEMORY_BYTES};
+    struct sql_mistake mistake;
+    struct local local = {.doctor = doctor};
+    struct arena *arena = &doctor->arena;
+    struct sql *sql = NULL;
+
+    if (sql_open(&options, &sql, NULL) == ERR_NONE &&
+        local_ask(&local, sql, local_address, &mistake) == ERR_NONE &&
+        !str_is_null(local.text)) {
+        doctor_tell(doctor, "server", DOCTOR_OK,
+                    arena_printf(arena,
+                                 "the broker with the data folder \"%s\" "
+                                 "listens at %.*s",
+                                 folder, STR_ARG(local.text)),
+                    arena_printf(arena, "use this address: --server %.*s",
+                                 STR_ARG(local.text)));
+    }
+    sql_close(sql);
+}

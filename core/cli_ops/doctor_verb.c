@@ -1,0 +1,111 @@
+/* doctor_verb.c - doctor: prints what keeps clients from records, and what to
+ * do about it. */
+#include "base/mem.h"
+#include "cli/cli_private.h"
+#include "cli/folder.h"
+#include "cli/print.h"
+#include "cli_ops/doctor.h"
+#include "cli_ops/ops_commands.h"
+#include "client/client_topic.h"
+#include <stdio.h>
+
+enum { DOCTOR_ANSWER_MS = 3000 };
+
+struct doctor_out {
+    bool json;
+    bool has_problem;
+};
+
+/* struct doctor's tell */
+static void doctor_print(void *arg, const struct doctor_finding *finding)
+{
+    static const char *const names[] = {[DOCTOR_OK] = "ok",
+                                        [DOCTOR_PROBLEM] = "problem",
+                                        [DOCTOR_SKIPPED] = "skipped"};
+    struct doctor_out *out = arg;
+
+    out->has_problem |= finding->status == DOCTOR_PROBLEM;
+    if (out->json) {
+        printf("{\"check\":\"%s\",\"status\":\"%s\",\"text\":", finding->check,
+               names[finding->status]);
+        print_json_text(stdout, finding->text);
+        fputs(",\"remedy\":", stdout);
+        print_json_text(stdout, finding->remedy);
+        fputs("}\n", stdout);
+    } else {
+        printf("%-9s", names[finding->status]);
+        print_text(stdout, finding->text);
+        if (!str_is_null(finding->remedy)) {
+            fputs("\n         -> ", stdout);
+            print_text(stdout, finding->remedy);
+        }
+        fputc('\n', stdout);
+    }
+    fflush(stdout); /* the next check may take seconds */
+}
+
+/* Each server of the list. Gives the cluster of the last that answers. */
+static struct str doctor_servers(struct doctor *doctor, const char *servers)
+{
+    struct str cluster = STR_NULL;
+
+    while (*servers != '\0' && !client_stop) {
+        size_t bytes = strcspn(servers, ", ");
+        struct str found = STR_NULL;
+        struct str host;
+        uint16_t port;
+
+        /* Read once already. */
+        if (client_server(str_sub(servers, bytes), &host, &port, NULL) ==
+            ERR_NONE) {
+            doctor_check_server(doctor, host, port, &found);
+        }
+        cluster = str_is_null(found) ? cluster : found;
+        servers += bytes + strspn(servers + bytes, ", ");
+    }
+    return cluster;
+}
+
+static char *doctor_folder(const struct args *args, bool has_answered)
+{
+    char *folder = NULL;
+
+    if (has_answered && args_has(args, "server") && !args_has(args, "data") &&
+        !args_has(args, "config")) {
+        folder = folder_of_server(args_value(args, "server"), NULL);
+    }
+    return folder != NULL ? folder : folder_of_config(args);
+}
+
+int doctor_verb(const struct args *args)
+{
+    const char *servers = args_value(args, "server");
+    struct doctor_out out = {.json = args_has(args, "json")};
+    struct doctor doctor = {.names = {doctor_names_resolve, NULL},
+                            .answer_ms = DOCTOR_ANSWER_MS,
+                            .stop = &client_stop,
+                            .tell = doctor_print,
+                            .arg = &out};
+    struct client *client = NULL;
+    struct str cluster;
+    char *folder;
+    int code;
+
+    if (!cli_connect(args, &client, &code)) {
+        return code;
+    }
+    client_close(client); /* it has checked --server */
+    cli_catch_signals();
+    cluster =
+        doctor_servers(&doctor, servers == NULL ? "127.0.0.1:9092" : servers);
+    folder = client_stop ? NULL : doctor_folder(args, !str_is_null(cluster));
+    if (folder != NULL && str_is_null(cluster)) {
+        doctor_find_server(&doctor, folder);
+    } else if (folder != NULL) {
+        doctor_check_cluster(&doctor, folder, cluster);
+        doctor_check_groups(&doctor, folder, cluster);
+    }
+    mem_free(folder);
+    arena_reset(&doctor.arena);
+    return out.has_problem || client_stop ? ARGS_FAILED : ARGS_DONE;
+}

@@ -1,0 +1,152 @@
+/* ops_commands.c - the table of `tidemark doctor`, `log` and `cluster`. */
+#include "cli_ops/ops_commands.h"
+
+#include "cli/cli_options.h"
+#include "cli_ops/cluster_job.h"
+
+#define CLUSTER_TIMEOUT                                                        \
+    {                                                                          \
+        "timeout", "DURATION",                                                 \
+            "stop waiting after so long without progress\n(default: 2m)"       \
+    }
+
+static const struct args_option doctor_options[] = {
+    CLI_JSON,
+    CLI_SERVER,
+    {"data", "FOLDER",
+     "the data folder of the broker (default: that of\n"
+     "the config)"},
+    {"config", "FILE", "its config file; by default that of `tidemark serve`"},
+};
+
+static const struct args_option log_dump_options[] = {
+    {"records", NULL, "show each record, too"},
+    CLI_JSON,
+};
+
+static const struct args_option log_check_options[] = {
+    CLI_JSON,
+};
+
+static const struct args_option cluster_status_options[] = {
+    CLI_JSON,
+    CLI_DATA,
+};
+
+static const struct args_option cluster_join_options[] = {
+    CLUSTER_TIMEOUT,
+    CLI_JSON,
+    CLI_DATA,
+};
+
+static const struct args_option cluster_leave_options[] = {
+    {"force", NULL, "accept fewer copies than a topic asks for"},
+    CLI_CHANGE,
+    CLUSTER_TIMEOUT,
+    CLI_JSON,
+    CLI_DATA,
+};
+
+static const struct args_option cluster_balance_options[] = {
+    {"rate", "SIZE",
+     "bytes a second that each broker may send; 0: no\nlimit (default: 50MiB)"},
+    {"cancel", NULL, "take back the moves that are under way"},
+    CLI_CHANGE,
+    CLUSTER_TIMEOUT,
+    CLI_JSON,
+    CLI_DATA,
+};
+
+static const struct args_option cluster_elect_options[] = {
+    {"partition", "N", "the partition; required"},
+    {"broker", "ID", "its new leader; required"},
+    CLI_CHANGE,
+    CLI_JSON,
+    CLI_DATA,
+};
+
+static const struct args_command ops_table[] = {
+    {.name = "doctor",
+     .about = "Finds out why clients do not get through to a broker, or get no "
+              "records.\nConnects as they do, also to the addresses that the "
+              "broker gives them. On the\nmachine of the broker it looks at "
+              "consumer groups, too.\n\n"
+              "Exits with 0 if all is fine, 1 if there is a problem.",
+     .example = "tidemark doctor --server localhost:9092",
+     OPTIONS(doctor_options),
+     .run = doctor_verb},
+    {.name = "log dump",
+     .operands = "FOLDER",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Shows the batches in the files of a partition. FOLDER is the "
+              "folder of a\npartition, or a data folder for all partitions. Of "
+              "the journal of a\npartitioner it shows each entry. Values "
+              "are shown as stored: no serializer\ndecodes or masks them.",
+     .example = "tidemark log dump data/log/orders-0 --records",
+     OPTIONS(log_dump_options),
+     .run = log_verb_dump},
+    {.name = "log check",
+     .operands = "FOLDER",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Checks the files of partitions. Compares each batch, record, "
+              "index and\nstate file with the others, and each entry in the "
+              "journals of partitioners;\na broker may be running. Exits "
+              "with 1 when it finds a problem.",
+     .example = "tidemark log check data",
+     OPTIONS(log_check_options),
+     .run = log_verb_check},
+    {.name = "cluster status",
+     .about =
+         "Shows the brokers and their problems. Lists partitions that lack "
+         "copies or a\n"
+         "leader, with remedies. Works without a majority, too.\n\n"
+         "Exits with 0 if all partitions can be written, otherwise with 1.",
+     .example = "tidemark cluster status --server 127.0.0.1:9092",
+     OPTIONS(cluster_status_options),
+     .run = cluster_verb_status},
+    {.name = "cluster join",
+     .operands = "[ID...]",
+     .operands_max = CLUSTER_MEMBERS_MAX,
+     .about = "Takes in new brokers and waits for their copies. First list all "
+              "brokers in\n"
+              "cluster.peers, and start the new ones with empty data folders. "
+              "A single broker\n"
+              "reads its config again; a broker that is leaving stays. Without "
+              "an ID, it waits\n"
+              "for all of cluster.peers.",
+     .example = "tidemark cluster join 2 3",
+     OPTIONS(cluster_join_options),
+     .run = cluster_verb_join},
+    {.name = "cluster leave",
+     .operands = "ID...",
+     .operands_min = 1,
+     .operands_max = CLUSTER_MEMBERS_MAX,
+     .about = "Removes brokers from the cluster. Their copies move to other "
+              "brokers first, and\n"
+              "then they stop. Refuses if records would be lost. Ctrl-C only "
+              "ends the wait.",
+     .example = "tidemark cluster leave 3",
+     OPTIONS(cluster_leave_options),
+     .run = cluster_verb_leave},
+    {.name = "cluster balance",
+     .about = "Evens out copies and leaders. Shows a plan, asks, and moves "
+              "partitions while\n"
+              "clients go on. Ctrl-C only ends the wait.",
+     .example = "tidemark cluster balance --rate 20MiB",
+     OPTIONS(cluster_balance_options),
+     .run = cluster_verb_balance},
+    {.name = "cluster elect",
+     .operands = "TOPIC",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Names the leader of a partition. If the partition is offline, "
+              "all records that\n"
+              "this broker lacks are lost for good. Warns and asks first.",
+     .example = "tidemark cluster elect orders --partition 0 --broker 2",
+     OPTIONS(cluster_elect_options),
+     .run = cluster_verb_elect},
+};
+
+const struct args_group ops_commands = {ops_table, ARRAY_COUNT(ops_table)};

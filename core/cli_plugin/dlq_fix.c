@@ -1,0 +1,115 @@
+/* dlq_fix.c - turns a dead letter into the record to replay. */
+#include "cli_plugin/dlq_fix.h"
+
+#include "cli/cli_private.h"
+#include "cli/print.h"
+#include "cli_plugin/dlq_letter_core.h"
+#include "cli_plugin/option_json.h"
+#include "plugin/chain.h"
+#include "plugin/trial.h"
+
+enum { DLQ_FIX_BYTES_MAX = 256 << 20 }; /* the broker checks the real limit */
+
+int dlq_fix_open(struct dlq_fix *fix, const struct args *args, struct str topic,
+                 int32_t partitions)
+{
+    const char *name = args_value(args, "fix");
+    size_t count;
+    const char *const *given = args_values(args, "option", &count);
+    struct kit *kit = &fix->kit;
+    struct why why = {{0}};
+    struct str options;
+
+    fix->topic = topic;
+    if (name == NULL) {
+        return count == 0 ? ARGS_DONE
+                          : args_misused(args->command, "--option needs --fix");
+    }
+    if (option_json(given, count, args->arena, &options, &why)) {
+        return args_misused(args->command, "--option: %s", why.text);
+    }
+    if (kit_find(kit, name, &why)) {
+        return cli_failed(&why);
+    }
+    if (kit_load(kit, options, partitions, &why) ||
+        plugin_open(kit->program, &kit->plugin, &why)) {
+        print_text(stderr, kit_report(kit, &why));
+        return ARGS_FAILED;
+    }
+    if ((plugin_program_manifest(kit->program)->hooks &
+         PLUGIN_BIT(PLUGIN_ON_PRODUCE)) == 0) {
+        why_set(&why, ERR_INVALID,
+                "--fix: plugin \"%s\" has no on_produce(); start one with "
+                "`tidemark plugin new NAME --kind serializer`",
+                name);
+        return cli_failed(&why);
+    }
+    return ARGS_DONE;
+}
+
+/* Runs the plugin over a batch of this one record. */
+static enum err dlq_fix_run(const struct dlq_fix *fix,
+                            const struct receiver_record *in,
+                            struct arena *arena, struct chain_result *out,
+                            struct why *why)
+{
+    const struct record *record = in->record;
+    struct chain_member member = {.plugin = fix->kit.plugin,
+                                  .hooks = PLUGIN_BIT(PLUGIN_ON_PRODUCE),
+                                  .allows_key_change = true};
+    struct plugin_context context = {
+        .topic = fix->topic,
+        .client_id = dlq_letter_note(record, "client_id"),
+        .principal = dlq_letter_note(record, "principal")};
+    struct chain_input input = {.members = &member,
+                                .members_count = 1,
+                                .context = &context,
+                                .partition = in->partition,
+                                .record_bytes_max = DLQ_FIX_BYTES_MAX,
+                                .bytes_max = DLQ_FIX_BYTES_MAX};
+    struct batch_record one = {.timestamp = in->timestamp_ms,
+                               .key = record->key,
+                               .value = record->value,
+                               .headers_count = record->headers_count,
+                               .headers_encoded = record->headers};
+    struct plugin_batch batch = {0};
+
+    if (trial_batch(arena, &one, 1, &batch)) {
+        why_set(why, ERR_TOO_LARGE, "the record is too large");
+        return ERR_TOO_LARGE;
+    }
+    input.header = batch.header;
+    input.payload = batch.payload;
+    return chain_produce(&input, arena, out, why);
+}
+
+struct dlq_fixed dlq_fix_apply(const struct dlq_fix *fix,
+                               const struct receiver_record *in,
+                               struct arena *arena)
+{
+    struct dlq_fixed out = {.fate = DLQ_SEND};
+    struct record record = *in->record;
+    int64_t timestamp = in->timestamp_ms;
+    struct chain_result result;
+    struct record_iter iter;
+    struct why why;
+
+    if (fix->kit.plugin == NULL) {
+        out.record = dlq_letter_strip(&record, timestamp, arena);
+        return out;
+    }
+    if (dlq_fix_run(fix, in, arena, &result, &why)) {
+        out.fate = DLQ_FAIL;
+        out.reason = arena_str(arena, str_of(why.text));
+    } else if (result.verdicts[0].fate > CHAIN_MARKED) {
+        out.fate = result.verdicts[0].fate == CHAIN_DROP ? DLQ_DROP : DLQ_FAIL;
+        out.reason = result.verdicts[0].reason;
+    } else {
+        record_iter_init(&iter, &result.header, result.payload);
+        if (record_iter_next(&iter, &record)) {
+            timestamp = record_timestamp(&result.header, &record);
+        }
+    }
+    out.record = dlq_letter_strip(&record, timestamp, arena);
+    return out;
+}

@@ -1,0 +1,65 @@
+/* dlq_queue.h - the dead letters of one topic, and which of them still wait.
+ *
+ * Replays delete nothing. The group "tidemark.dlq.TOPIC" has a ledger for each
+ * partition (dlq_ledger_core.h). A queue ends where its partitions ended when
+ * it was opened. */
+#ifndef CLI_PLUGIN_DLQ_QUEUE_H
+#define CLI_PLUGIN_DLQ_QUEUE_H
+
+#include "base/args.h"
+#include "cli_plugin/dlq_ledger_core.h"
+#include "client/member.h"
+#include "client/receiver.h"
+
+/* Set the first three fields and zero the rest. Arrays are by partition. */
+struct dlq_queue {
+    struct client *client;
+    int64_t since_ms;   /* older dead letters are left out; 0: none is */
+    bool with_replayed; /* replayed dead letters count as waiting */
+
+    struct str topic; /* "orders" */
+    struct str name;  /* "orders.dlq" */
+    int32_t partitions;
+    struct metadata_response_topic *metadata;
+    int64_t *first; /* of the log */
+    int64_t *from;  /* the first dead letter since since_ms */
+    int64_t *end;
+    struct member *member;
+    struct member_offset *commits;
+    struct arena arena;
+};
+
+/* Reads --since. False: misuse, which it has reported. */
+MUST_USE bool dlq_queue_read_since(const struct args *args, int64_t *since_ms);
+
+/* name: of the topic or of its dead letters; borrowed. Close the queue after an
+ * error too. */
+MUST_USE enum err dlq_queue_open(struct dlq_queue *queue, struct str name,
+                                 struct why *why);
+void dlq_queue_close(struct dlq_queue *queue);
+/* Fetches the ledgers again. */
+MUST_USE enum err dlq_queue_refresh(struct dlq_queue *queue, struct why *why);
+/* The ledger as it was last fetched. */
+void dlq_queue_ledger(const struct dlq_queue *queue, int32_t partition,
+                      struct dlq_ledger *out);
+/* Stores a ledger. The member must have joined its group. */
+MUST_USE enum err dlq_queue_commit(struct dlq_queue *queue, int32_t partition,
+                                   const struct dlq_ledger *ledger,
+                                   struct why *why);
+int64_t dlq_queue_count_waiting(const struct dlq_queue *queue);
+
+struct dlq_visitor {
+    receiver_cb take;
+    void *arg;
+    bool has_enough; /* out: take() returned false */
+};
+
+/* Hands on all dead letters of a range. */
+MUST_USE enum err dlq_queue_read(struct dlq_queue *queue, int32_t partition,
+                                 struct dlq_range range,
+                                 struct dlq_visitor *visitor, struct why *why);
+/* Hands on the waiting dead letters, one partition after the other. */
+MUST_USE enum err dlq_queue_walk(struct dlq_queue *queue,
+                                 struct dlq_visitor *visitor, struct why *why);
+
+#endif

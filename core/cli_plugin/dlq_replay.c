@@ -1,0 +1,349 @@
+/* dlq_replay.c - sends the waiting dead letters to their topic again.
+ *
+ * A round gathers dead letters of one partition, sends them, puts the failed
+ * ones back, and commits the ledger. The broker acknowledges records that it
+ * sets aside again; they are counted at the end, by this run's client id. */
+#include "cli_plugin/dlq_replay.h"
+
+#include "base/mem.h"
+#include "cli/cli_private.h"
+#include "cli_plugin/dlq_letter_core.h"
+#include "client/client_topic.h"
+#include "client/place.h"
+#include "client/sender.h"
+#include <inttypes.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { DLQ_ROUND_RECORDS = 500, DLQ_ROUND_BYTES = 16 << 20 };
+
+struct dlq_item {
+    int64_t offset;
+    int64_t timestamp;
+    struct record letter;
+    struct dlq_fixed fixed;
+    bool is_refused; /* by the topic */
+    bool is_finished;
+};
+
+struct dlq_run {
+    struct dlq_replay *replay;
+    struct dlq_queue *queue;
+    struct str client_id;
+    struct sender *to_topic;
+    struct sender *to_queue;
+    /* The current partition. */
+    int32_t partition;
+    struct dlq_ledger ledger;
+    bool is_uncommitted;
+    enum err err; /* of a round that ended the reading */
+    struct why *why;
+    /* The current round. */
+    int64_t from;
+    struct dlq_item items[DLQ_ROUND_RECORDS];
+    int32_t count;
+    struct arena arena;
+};
+
+void dlq_replay_count(struct dlq_replay *replay, enum dlq_fate fate,
+                      struct str reason)
+{
+    if (replay->counts[fate]++ == 0 && fate == DLQ_FAIL && reason.len > 0) {
+        why_set(&replay->first_failure, ERR_INVALID, "%.*s", STR_ARG(reason));
+    }
+}
+
+static int64_t dlq_replay_now_ms(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+/* sender_options.refused, of the topic. */
+static void dlq_replay_note_refusal(void *arg, int64_t line, struct str reason)
+{
+    struct dlq_run *run = arg;
+    struct dlq_item *item = &run->items[line];
+
+    item->is_refused = true;
+    item->fixed.fate = DLQ_FAIL;
+    item->fixed.reason = arena_str(&run->arena, reason);
+}
+
+/* Sends the items with DLQ_SEND to the topic, or those with DLQ_FAIL back to
+ * the queue. */
+static enum err dlq_replay_send(struct dlq_run *run, enum dlq_fate fate)
+{
+    struct sender *sender = fate == DLQ_SEND ? run->to_topic : run->to_queue;
+    int64_t stored = sender_totals(sender).records;
+    int32_t known = run->count;
+    enum err err = ERR_NONE;
+
+    for (int32_t i = 0; !err && i < run->count; i++) {
+        const struct dlq_item *item = &run->items[i];
+        struct sender_record out = {item->fixed.record, i, run->partition};
+
+        if (item->fixed.fate != fate) {
+            continue;
+        }
+        if (fate == DLQ_FAIL) {
+            out.record = dlq_letter_renew(&item->letter, item->timestamp,
+                                          item->is_refused ? item->fixed.reason
+                                                           : STR_NULL,
+                                          dlq_replay_now_ms(), &run->arena);
+        }
+        err = sender_add(sender, &out, run->why);
+    }
+    err = err ? err : sender_flush(sender, run->why);
+    /* Records are stored in order, up to the first one that is too large. */
+    stored = sender_totals(sender).records - stored;
+    if (sender_refused(sender).count > 0) {
+        known = (int32_t)sender_refused(sender).line;
+    }
+    for (int32_t i = 0; i < known && stored > 0; i++) {
+        if (run->items[i].fixed.fate == fate) {
+            run->items[i].is_finished = true;
+            stored--;
+        }
+    }
+    return err;
+}
+
+static void dlq_replay_book(struct dlq_run *run)
+{
+    for (int32_t i = 0; i < run->count; i++) {
+        const struct dlq_item *item = &run->items[i];
+
+        if (item->is_finished) {
+            dlq_ledger_add(&run->ledger,
+                           (struct dlq_range){run->from, item->offset + 1});
+            dlq_replay_count(run->replay, item->fixed.fate, item->fixed.reason);
+            run->is_uncommitted = true;
+        }
+        run->from = item->offset + 1;
+    }
+}
+
+static enum err dlq_replay_commit(struct dlq_run *run, struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    if (run->is_uncommitted) {
+        err = dlq_queue_commit(run->queue, run->partition, &run->ledger, why);
+        run->is_uncommitted = err != ERR_NONE;
+    }
+    return err;
+}
+
+static void dlq_replay_clear(struct dlq_run *run)
+{
+    run->count = 0;
+    arena_reset(&run->arena);
+}
+
+static enum err dlq_replay_finish_round(struct dlq_run *run)
+{
+    enum err err = client_stop ? why_set(run->why, ERR_CANCELLED, "interrupted")
+                               : member_heartbeat(run->queue->member, run->why);
+    enum err commit_err;
+
+    if (err) {
+        return err;
+    }
+    /* Ctrl-C must not come between a record and its commit. */
+    client_set_stop(run->queue->client, NULL);
+    err = dlq_replay_send(run, DLQ_SEND);
+    err = err ? err : dlq_replay_send(run, DLQ_FAIL);
+    dlq_replay_book(run);
+    commit_err = dlq_replay_commit(run, err ? NULL : run->why);
+    client_set_stop(run->queue->client, &client_stop);
+    dlq_replay_clear(run);
+    run->replay->progress(run->replay);
+    return err ? err : commit_err;
+}
+
+/* receiver_cb */
+static bool dlq_replay_gather(void *arg, const struct receiver_record *in)
+{
+    struct dlq_run *run = arg;
+    struct dlq_item *item = &run->items[run->count++];
+    struct arena *arena = &run->arena;
+
+    *item = (struct dlq_item){
+        .offset = in->offset,
+        .timestamp = in->timestamp_ms,
+        .letter = {.key = arena_str(arena, in->record->key),
+                   .value = arena_str(arena, in->record->value),
+                   .headers = arena_str(arena, in->record->headers),
+                   .headers_count = in->record->headers_count},
+        .fixed = dlq_fix_apply(&run->replay->fix, in, arena)};
+    item->is_finished = item->fixed.fate == DLQ_DROP;
+    if (run->count == DLQ_ROUND_RECORDS ||
+        arena_used_bytes(arena) >= DLQ_ROUND_BYTES) {
+        run->err = dlq_replay_finish_round(run);
+    }
+    return !run->err;
+}
+
+/* --since adds a range to the ledger. Half of the ledger is kept for the ranges
+ * that a failed round leaves. */
+static enum err dlq_replay_check_room(const struct dlq_run *run)
+{
+    char text[DLQ_LEDGER_TEXT_BYTES];
+
+    if (run->queue->from[run->partition] <= run->ledger.done[0].end ||
+        dlq_ledger_write(&run->ledger, text).len < sizeof(text) / 2) {
+        return ERR_NONE;
+    }
+    return why_set(run->why, ERR_LIMIT,
+                   "too many replays have left out older dead letters of "
+                   "\"%.*s\": replay once without --since",
+                   STR_ARG(run->queue->topic));
+}
+
+static enum err dlq_replay_partition(struct dlq_run *run, int32_t partition)
+{
+    struct dlq_queue *queue = run->queue;
+    struct dlq_visitor visitor = {.take = dlq_replay_gather, .arg = run};
+    struct dlq_range rest = {queue->from[partition], queue->end[partition]};
+    struct dlq_range gap;
+    enum err err;
+
+    run->partition = partition;
+    run->err = ERR_NONE;
+    dlq_queue_ledger(queue, partition, &run->ledger);
+    err = dlq_replay_check_room(run);
+    while (!err && dlq_ledger_find_gap(&run->ledger, rest, &gap)) {
+        run->from = gap.from;
+        err = dlq_queue_read(queue, partition, gap, &visitor, run->why);
+        err = err ? err : run->err;
+        err = err ? err : dlq_replay_finish_round(run);
+        rest.from = gap.end;
+    }
+    dlq_replay_clear(run);
+    return err;
+}
+
+/* Joins the group and fetches the ledgers. Catches up on a commit that the
+ * coordinator refused because this member had dropped out. */
+static enum err dlq_replay_join(struct dlq_run *run, const int32_t **partitions,
+                                int32_t *count)
+{
+    struct dlq_ledger stored;
+    enum err err = member_join(run->queue->member, partitions, count, run->why);
+
+    err = err ? err : dlq_queue_refresh(run->queue, run->why);
+    if (err || !run->is_uncommitted) {
+        return err;
+    }
+    dlq_queue_ledger(run->queue, run->partition, &stored);
+    for (int32_t i = 0; i < stored.count; i++) {
+        dlq_ledger_add(&run->ledger, stored.done[i]);
+    }
+    err = dlq_replay_commit(run, run->why);
+    return err ? err : dlq_queue_refresh(run->queue, run->why);
+}
+
+static enum err dlq_replay_all(struct dlq_run *run)
+{
+    const int32_t *partitions;
+    int32_t count;
+    enum err err;
+
+    do {
+        err = dlq_replay_join(run, &partitions, &count);
+        for (int32_t i = 0; !err && i < count; i++) {
+            if (partitions[i] >= 0 && partitions[i] < run->queue->partitions) {
+                err = dlq_replay_partition(run, partitions[i]);
+            }
+        }
+    } while (member_must_join(err));
+    return err && (run->is_uncommitted || member_is_passing(err))
+               ? why_wrap(run->why, err,
+                          "the next replay may repeat up to %d records",
+                          DLQ_ROUND_RECORDS)
+               : err;
+}
+
+/* receiver_cb */
+static bool dlq_replay_note_return(void *arg, const struct receiver_record *in)
+{
+    struct dlq_run *run = arg;
+
+    if (str_eq(dlq_letter_note(in->record, "client_id"), run->client_id) &&
+        run->replay->counts[DLQ_SEND] > 0) {
+        run->replay->counts[DLQ_SEND]--;
+        dlq_replay_count(run->replay, DLQ_FAIL,
+                         dlq_letter_note(in->record, "reason"));
+    }
+    return true;
+}
+
+/* Counts the sent records that the broker has set aside again. */
+static enum err dlq_replay_count_returns(struct dlq_run *run, struct why *why)
+{
+    struct dlq_queue *queue = run->queue;
+    struct dlq_visitor visitor = {.take = dlq_replay_note_return, .arg = run};
+    int64_t *end =
+        arena_array(&queue->arena, (size_t)queue->partitions, sizeof(*end));
+    enum err err = place_find(queue->client, queue->metadata, PLACE_END, end,
+                              &queue->arena, why);
+
+    for (int32_t p = 0; !err && p < queue->partitions; p++) {
+        err = dlq_queue_read(
+            queue, p, (struct dlq_range){queue->end[p], end[p]}, &visitor, why);
+    }
+    return err;
+}
+
+static enum err dlq_replay_open_senders(struct dlq_run *run)
+{
+    struct dlq_queue *queue = run->queue;
+    struct metadata_response_topic *topic;
+    struct sender_options options = {.topic = queue->topic,
+                                     .codec = run->replay->codec,
+                                     .acks = -1,
+                                     .partition = -1,
+                                     .ignores_keys = true,
+                                     .refused = dlq_replay_note_refusal,
+                                     .arg = run};
+    /* A sender would create a missing topic. */
+    enum err err = client_topic(queue->client, queue->topic, false,
+                                &queue->arena, &topic, run->why);
+
+    err = err ? err
+              : sender_open(queue->client, &options, &run->to_topic, run->why);
+    options.topic = queue->name;
+    options.codec = CODEC_GZIP; /* a record may fit only when compressed */
+    options.refused = NULL;
+    return err ? err
+               : sender_open(queue->client, &options, &run->to_queue, run->why);
+}
+
+enum err dlq_replay_run(struct dlq_replay *replay, struct why *why)
+{
+    struct dlq_run *run = MEM_NEW(struct dlq_run);
+    struct dlq_queue *queue = &replay->queue;
+    enum err count_err = ERR_NONE;
+    enum err err;
+
+    run->replay = replay;
+    run->queue = queue;
+    run->why = why;
+    run->client_id =
+        arena_printf(&queue->arena, "tidemark-replay-%" PRIx64 "-%d",
+                     (uint64_t)dlq_replay_now_ms(), (int)getpid());
+    client_set_id(queue->client, run->client_id);
+    err = dlq_replay_open_senders(run);
+    err = err ? err : dlq_replay_all(run);
+    client_set_stop(queue->client, NULL); /* count, and leave the group */
+    if (replay->counts[DLQ_SEND] > 0) {
+        count_err = dlq_replay_count_returns(run, err ? NULL : why);
+    }
+    sender_close(run->to_topic);
+    sender_close(run->to_queue);
+    mem_free(run);
+    return err ? err : count_err;
+}

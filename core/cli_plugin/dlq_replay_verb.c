@@ -1,0 +1,187 @@
+/* dlq_replay_verb.c - dlq replay: options, the dry run, progress and summary.
+ */
+#include "cli/cli_private.h"
+#include "cli/print.h"
+#include "cli_plugin/dlq_replay.h"
+#include "cli_plugin/dlq_verb.h"
+#include <inttypes.h>
+#include <unistd.h>
+
+enum {
+    DLQ_PREVIEWS = 10, /* of each fate, for people */
+    DLQ_BAR_MS = 100,
+    DLQ_LINE_MS = 5000,
+};
+
+struct dlq_job {
+    struct dlq_replay replay;
+    const struct args *args;
+    bool is_json;
+    bool is_dry;
+    bool has_bar;
+    int64_t total;
+    int64_t told_ms;
+};
+
+static int64_t dlq_job_finished(const struct dlq_job *job)
+{
+    const int64_t *counts = job->replay.counts;
+
+    return counts[DLQ_SEND] + counts[DLQ_DROP] + counts[DLQ_FAIL];
+}
+
+static void dlq_job_show_progress(struct dlq_replay *replay)
+{
+    struct dlq_job *job = container_of(replay, struct dlq_job, replay);
+    int64_t done = MIN(dlq_job_finished(job), job->total);
+    struct arena arena = {0};
+
+    if (client_now_ms() <
+        job->told_ms + (job->has_bar ? DLQ_BAR_MS : DLQ_LINE_MS)) {
+        return;
+    }
+    job->told_ms = client_now_ms();
+    fprintf(stderr, job->has_bar ? "\r\033[K[%s] %s of %s" : "[%s] %s of %s\n",
+            print_bar(&arena, done, job->total, 20).ptr,
+            print_number(&arena, done).ptr,
+            print_number(&arena, job->total).ptr);
+    arena_reset(&arena);
+}
+
+/* receiver_cb */
+static bool dlq_job_preview(void *arg, const struct receiver_record *in)
+{
+    static const char *const actions[DLQ_FATES] = {"send", "drop", "fail"};
+    struct dlq_job *job = arg;
+    struct arena arena = {0};
+    struct dlq_fixed fixed = dlq_fix_apply(&job->replay.fix, in, &arena);
+
+    dlq_replay_count(&job->replay, fixed.fate, fixed.reason);
+    if (job->is_json) {
+        dlq_verb_begin_json(in, &fixed.record);
+        printf(",\"action\":\"%s\",\"reason\":", actions[fixed.fate]);
+        print_json_text(stdout, fixed.reason);
+        fputs("}\n", stdout);
+    } else if (job->replay.counts[fixed.fate] <= DLQ_PREVIEWS) {
+        printf("partition %" PRId32 ", offset %" PRId64 ": would %s\n",
+               in->partition, in->offset, actions[fixed.fate]);
+        dlq_verb_print(fixed.reason, &fixed.record);
+    }
+    arena_reset(&arena);
+    dlq_job_show_progress(&job->replay);
+    return !ferror(stdout);
+}
+
+static void dlq_job_print_json(const struct dlq_job *job)
+{
+    const struct dlq_replay *replay = &job->replay;
+
+    fputs("{\"topic\":", stdout);
+    print_json_text(stdout, replay->queue.topic);
+    printf(",\"dry_run\":%s,\"waiting\":%" PRId64 ",\"delivered\":%" PRId64
+           ",\"dropped\":%" PRId64 ",\"failed\":%" PRId64 ",\"reason\":",
+           job->is_dry ? "true" : "false", job->total, replay->counts[DLQ_SEND],
+           replay->counts[DLQ_DROP], replay->counts[DLQ_FAIL]);
+    print_json_text(stdout, replay->counts[DLQ_FAIL] == 0
+                                ? STR_NULL
+                                : str_of(replay->first_failure.text));
+    fputs("}\n", stdout);
+}
+
+static void dlq_job_print(const struct dlq_job *job, enum err err)
+{
+    const struct dlq_replay *replay = &job->replay;
+    struct arena *arena = job->args->arena;
+    int64_t rest = job->total - dlq_job_finished(job);
+
+    if (job->total == 0) {
+        puts("No dead letters are waiting.");
+        return;
+    }
+    printf("%s %s of %s to \"%.*s\".\n",
+           job->is_dry ? "Would send" : "Delivered",
+           print_number(arena, replay->counts[DLQ_SEND]).ptr,
+           print_number(arena, job->total).ptr, STR_ARG(replay->queue.topic));
+    if (replay->counts[DLQ_DROP] > 0) {
+        printf("The fix %s %s.\n", job->is_dry ? "would drop" : "dropped",
+               print_number(arena, replay->counts[DLQ_DROP]).ptr);
+    }
+    if (replay->counts[DLQ_FAIL] > 0) {
+        printf(
+            "%s failed %s and will wait for the next replay. First reason:\n  ",
+            print_number(arena, replay->counts[DLQ_FAIL]).ptr,
+            job->is_dry ? "in the fix" : "again");
+        print_text(stdout, str_of(replay->first_failure.text));
+        fputc('\n', stdout);
+    }
+    if (job->is_dry) {
+        puts("Nothing was changed. The topic's plugins run only in a real "
+             "replay.");
+    } else if (rest > 0) {
+        printf("Left %s to %s.\n", print_number(arena, rest).ptr,
+               err ? "the next replay" : "another running replay");
+    }
+}
+
+static int dlq_job_run(struct dlq_job *job)
+{
+    struct dlq_replay *replay = &job->replay;
+    struct dlq_visitor visitor = {.take = dlq_job_preview, .arg = job};
+    struct why why = {{0}};
+    enum err err = ERR_NONE;
+
+    job->total = dlq_queue_count_waiting(&replay->queue);
+    job->has_bar = !job->is_dry && isatty(STDERR_FILENO);
+    job->told_ms = client_now_ms();
+    if (job->is_dry) {
+        err = dlq_queue_walk(&replay->queue, &visitor, &why);
+    } else if (job->total > 0) {
+        cli_catch_signals();
+        fputs(job->has_bar ? "checking for other replays ..." : "", stderr);
+        err = dlq_replay_run(replay, &why);
+        fputs(job->has_bar ? "\r\033[K" : "", stderr);
+    }
+    if (job->is_json) {
+        dlq_job_print_json(job);
+    } else {
+        dlq_job_print(job, err);
+    }
+    if (err) {
+        return cli_failed(&why);
+    }
+    return replay->counts[DLQ_FAIL] == 0 ? ARGS_DONE : ARGS_FAILED;
+}
+
+int dlq_verb_replay(const struct args *args)
+{
+    struct dlq_job job = {.replay.progress = dlq_job_show_progress,
+                          .args = args,
+                          .is_json = args_has(args, "json"),
+                          .is_dry = args_has(args, "dry-run")};
+    const char *codec = args_value(args, "compression");
+    struct dlq_queue *queue = &job.replay.queue;
+    struct why why = {{0}};
+    int code = ARGS_MISUSED;
+
+    if (codec != NULL && !compress_find(str_of(codec), &job.replay.codec)) {
+        return args_misused(args->command,
+                            "--compression: expected none, gzip, snappy, lz4 "
+                            "or zstd, got \"%s\"",
+                            codec);
+    }
+    if (!dlq_queue_read_since(args, &queue->since_ms) ||
+        !cli_connect(args, &queue->client, &code)) {
+        return code;
+    }
+    code = dlq_queue_open(queue, str_of(args->operands[0]), &why)
+               ? cli_failed(&why)
+               : dlq_fix_open(&job.replay.fix, args, queue->topic,
+                              queue->partitions);
+    if (code == ARGS_DONE) {
+        code = dlq_job_run(&job);
+    }
+    kit_free(&job.replay.fix.kit);
+    dlq_queue_close(queue);
+    client_close(queue->client);
+    return code;
+}

@@ -1,0 +1,220 @@
+/* dlq_verb.c - dlq list and dlq show. Both only read. */
+#include "cli_plugin/dlq_verb.h"
+
+#include "cli/cli_private.h"
+#include "cli/print.h"
+#include "cli_plugin/dlq_letter_core.h"
+#include "cli_plugin/dlq_queue.h"
+#include "meta/topic_config_core.h"
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum { DLQ_SHOWN = 20 }; /* for people, without --count */
+
+static int dlq_verb_compare(const void *a, const void *b)
+{
+    return str_cmp(*(const struct str *)a, *(const struct str *)b);
+}
+
+/* The operands, or else all topics of dead letters. */
+static enum err dlq_verb_find_names(const struct args *args,
+                                    struct client *client, struct str **names,
+                                    size_t *count, struct why *why)
+{
+    struct metadata_response all = {0};
+    enum err err = ERR_NONE;
+
+    if (args->operand_count == 0) {
+        err = client_metadata(client, &(struct client_topics){.count = -1},
+                              args->arena, &all, why);
+    }
+    if (err) {
+        return err;
+    }
+    *names =
+        arena_array(args->arena, args->operand_count + (size_t)all.topics_count,
+                    sizeof(**names));
+    for (size_t i = 0; i < args->operand_count; i++) {
+        (*names)[(*count)++] = str_of(args->operands[i]);
+    }
+    for (int32_t i = 0; i < all.topics_count; i++) {
+        if (!all.topics[i].is_internal &&
+            !str_is_null(topic_name_without_dlq(all.topics[i].name))) {
+            (*names)[(*count)++] = all.topics[i].name;
+        }
+    }
+    qsort(*names, *count, sizeof(**names), dlq_verb_compare);
+    return ERR_NONE;
+}
+
+static void dlq_verb_add_row(const struct args *args,
+                             const struct dlq_queue *queue,
+                             struct print_table *table)
+{
+    int64_t waiting = dlq_queue_count_waiting(queue);
+    int64_t replayed = -waiting;
+
+    for (int32_t p = 0; p < queue->partitions; p++) {
+        replayed += queue->end[p] - queue->from[p];
+    }
+    if (args_has(args, "json")) {
+        fputs("{\"topic\":", stdout);
+        print_json_text(stdout, queue->topic);
+        printf(",\"waiting\":%" PRId64 ",\"replayed\":%" PRId64 "}\n", waiting,
+               replayed);
+        return;
+    }
+    print_table_add(table, (struct str[]){queue->topic,
+                                          print_number(args->arena, waiting),
+                                          print_number(args->arena, replayed)});
+}
+
+int dlq_verb_list(const struct args *args)
+{
+    struct print_table table = {.arena = args->arena,
+                                .titles = {"TOPIC", "WAITING", "REPLAYED"},
+                                .columns = 3};
+    struct dlq_queue unopened = {0};
+    struct why why = {{0}};
+    struct str *names = NULL;
+    size_t count = 0;
+    int code = ARGS_MISUSED;
+
+    if (!dlq_queue_read_since(args, &unopened.since_ms) ||
+        !cli_connect(args, &unopened.client, &code)) {
+        return code;
+    }
+    code = dlq_verb_find_names(args, unopened.client, &names, &count, &why)
+               ? cli_failed(&why)
+               : ARGS_DONE;
+    for (size_t i = 0; i < count; i++) {
+        struct dlq_queue queue = unopened;
+
+        if (dlq_queue_open(&queue, names[i], &why)) {
+            code = cli_failed(&why);
+        } else {
+            dlq_verb_add_row(args, &queue, &table);
+        }
+        dlq_queue_close(&queue);
+    }
+    if (table.first != NULL) {
+        print_table_out(&table, stdout);
+    } else if (code == ARGS_DONE && !args_has(args, "json")) {
+        puts("No topic keeps dead letters.");
+    }
+    client_close(unopened.client);
+    return code;
+}
+
+void dlq_verb_begin_json(const struct receiver_record *place,
+                         const struct batch_record *record)
+{
+    printf("{\"partition\":%" PRId32 ",\"offset\":%" PRId64
+           ",\"timestamp\":%" PRId64 ",",
+           place->partition, place->offset, record->timestamp);
+    print_json_bytes(stdout, "key", record->key);
+    fputc(',', stdout);
+    print_json_bytes(stdout, "value", record->value);
+    fputs(",\"headers\":[", stdout);
+    for (int32_t i = 0; i < record->headers_count; i++) {
+        fputs(i == 0 ? "{" : ",{", stdout);
+        print_json_bytes(stdout, "name", record->headers[i].key);
+        fputc(',', stdout);
+        print_json_bytes(stdout, "value", record->headers[i].value);
+        fputc('}', stdout);
+    }
+    fputc(']', stdout);
+}
+
+static void dlq_verb_print_line(const char *title, struct str text)
+{
+    if (!str_is_null(text)) {
+        printf("  %-8s", title);
+        print_text(stdout, text);
+        fputc('\n', stdout);
+    }
+}
+
+void dlq_verb_print(struct str reason, const struct batch_record *record)
+{
+    dlq_verb_print_line("reason", reason);
+    dlq_verb_print_line("key", record->key);
+    for (int32_t i = 0; i < record->headers_count; i++) {
+        fputs("  header  ", stdout);
+        print_text(stdout, record->headers[i].key);
+        fputc('=', stdout);
+        print_text(stdout, record->headers[i].value);
+        fputc('\n', stdout);
+    }
+    dlq_verb_print_line("value", str_is_null(record->value) ? STR_LIT("(null)")
+                                                            : record->value);
+    fputc('\n', stdout);
+}
+
+struct dlq_show {
+    bool is_json;
+    int64_t limit;
+    int64_t shown;
+};
+
+/* receiver_cb */
+static bool dlq_verb_show_one(void *arg, const struct receiver_record *in)
+{
+    static const char *const notes[] = {"topic",    "stage",  "plugin",
+                                        "version",  "reason", "client_id",
+                                        "principal"};
+    struct dlq_show *show = arg;
+    struct arena arena = {0};
+    struct batch_record record =
+        dlq_letter_strip(in->record, in->timestamp_ms, &arena);
+    int64_t at_ms = dlq_letter_time(in->record, in->timestamp_ms);
+    char time[PRINT_TIME_BYTES];
+
+    if (show->is_json) {
+        dlq_verb_begin_json(in, &record);
+        for (size_t i = 0; i < ARRAY_COUNT(notes); i++) {
+            printf(",\"%s\":", notes[i]);
+            print_json_text(stdout, dlq_letter_note(in->record, notes[i]));
+        }
+        printf(",\"at\":%" PRId64 "}\n", at_ms);
+    } else {
+        printf("partition %" PRId32 ", offset %" PRId64 ", %s\n", in->partition,
+               in->offset, print_time(at_ms, time));
+        dlq_verb_print_line("client", dlq_letter_note(in->record, "client_id"));
+        dlq_verb_print(dlq_letter_note(in->record, "reason"), &record);
+    }
+    arena_reset(&arena);
+    return ++show->shown < show->limit && !ferror(stdout);
+}
+
+int dlq_verb_show(const struct args *args)
+{
+    struct dlq_show show = {.is_json = args_has(args, "json")};
+    struct dlq_visitor visitor = {.take = dlq_verb_show_one, .arg = &show};
+    struct dlq_queue queue = {.with_replayed = args_has(args, "all")};
+    struct why why = {{0}};
+    int code = ARGS_MISUSED;
+    enum err err;
+
+    if (!args_number(args, "count", 1, INT64_MAX,
+                     show.is_json ? INT64_MAX : DLQ_SHOWN, &show.limit) ||
+        !dlq_queue_read_since(args, &queue.since_ms) ||
+        !cli_connect(args, &queue.client, &code)) {
+        return code;
+    }
+    err = dlq_queue_open(&queue, str_of(args->operands[0]), &why);
+    err = err ? err : dlq_queue_walk(&queue, &visitor, &why);
+    if (!err && !show.is_json) {
+        int64_t more = dlq_queue_count_waiting(&queue) - show.shown;
+
+        if (show.shown == 0) {
+            puts("No dead letters are waiting.");
+        } else if (visitor.has_enough && more > 0) {
+            printf("%s more; raise --count to see them.\n",
+                   print_number(args->arena, more).ptr);
+        }
+    }
+    dlq_queue_close(&queue);
+    client_close(queue.client);
+    return err ? cli_failed(&why) : ARGS_DONE;
+}

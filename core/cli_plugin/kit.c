@@ -1,0 +1,163 @@
+/* kit.c - a plugin's file, loaded for the verbs that try it. */
+#include "base/mem.h"
+#include "cli/cli_private.h"
+#include "cli/print.h"
+#include "cli_plugin/kit.h"
+#include "cli_plugin/option_json.h"
+#include "plugin/message.h"
+#include "run/installed.h"
+#include <stdio.h>
+
+enum { KIT_PARTITIONS = 12 }; /* of the topic, where nobody says */
+
+/* The end of a file's name, where it has it. */
+static struct str kit_without_end(struct str name, struct str end)
+{
+    if (name.len > end.len &&
+        memcmp(name.ptr + name.len - end.len, end.ptr, end.len) == 0) {
+        name.len -= end.len;
+    }
+    return name;
+}
+
+struct str kit_plugin_of(struct arena *arena, const char *operand)
+{
+    struct str whole = str_of(operand);
+    struct str begin = kit_without_end(whole, STR_LIT("_test.lua"));
+
+    return begin.len == whole.len
+               ? whole
+               : arena_printf(arena, "%.*s.lua", STR_ARG(begin));
+}
+
+/* The folder of a plugin that is given by its name alone. */
+static struct str kit_folder_of(struct kit *kit)
+{
+    const struct installed *installed = installed_find();
+    struct str own = STR_LIT("plugins");
+    struct str file =
+        arena_printf(&kit->arena, "%s/%.*s.lua", own.ptr, STR_ARG(kit->name));
+
+    if (installed == NULL || disk_exists(disk_real(), file.ptr)) {
+        return own;
+    }
+    file = arena_printf(&kit->arena, "%s/%.*s.lua", installed->plugins,
+                        STR_ARG(kit->name));
+    return disk_exists(disk_real(), file.ptr) ? str_of(installed->plugins)
+                                              : own;
+}
+
+enum err kit_find(struct kit *kit, const char *operand, struct why *why)
+{
+    const char *slash = strrchr(operand, '/');
+    struct str file = str_of(slash == NULL ? operand : slash + 1);
+    struct plugin_folder folder;
+
+    kit->name = kit_without_end(file, STR_LIT(".lua"));
+    if (slash != NULL) {
+        kit->folder = str_sub(operand, (size_t)(slash - operand));
+    } else if (kit->name.len < file.len && disk_exists(disk_real(), operand)) {
+        kit->folder = STR_LIT(".");
+    } else {
+        kit->folder = kit_folder_of(kit);
+    }
+    kit->folder = arena_str(&kit->arena, kit->folder);
+    kit->name = arena_str(&kit->arena, kit->name);
+    folder.name = kit->folder.ptr;
+    folder.path = kit->folder.len == 0 ? "/" : kit->folder.ptr;
+    return plugin_files_find(disk_real(), &folder, 1, kit->name, &kit->arena,
+                             &kit->files, why);
+}
+
+enum err kit_load(struct kit *kit, struct str options, int32_t partitions,
+                  struct why *why)
+{
+    struct plugin_spec spec = {.files = kit->files.items,
+                               .files_count = kit->files.count,
+                               .options = options,
+                               .topic = STR_LIT("test"),
+                               .partitions = partitions,
+                               .generation = 1,
+                               .kind = PLUGIN_ANY_KIND,
+                               .is_check = str_is_null(options),
+                               .complaints = &kit->complaints};
+
+    kit->complaints.arena = &kit->arena;
+    return plugin_program_new(&spec, &kit->program, why);
+}
+
+struct str kit_report(struct kit *kit, const struct why *why)
+{
+    struct str out = STR_LIT("");
+    char *report;
+
+    if (kit->complaints.count == 0) {
+        return arena_printf(&kit->arena, "%s\n", why->text);
+    }
+    report = complaint_report(&kit->complaints);
+    for (const char *at = report; *at != '\0';) {
+        struct str line = str_sub(at, strcspn(at, "\n"));
+        bool has_place = !str_is_null(message_split(line).file);
+
+        /* What has no place was given on the command line. */
+        out = arena_printf(&kit->arena, "%s%s%.*s\n", out.ptr,
+                           has_place ? "" : "--option ", STR_ARG(line));
+        at += line.len + (at[line.len] == '\n');
+    }
+    mem_free(report);
+    return out;
+}
+
+void kit_free(struct kit *kit)
+{
+    plugin_close(kit->plugin);
+    plugin_program_unref(kit->program);
+    arena_reset(&kit->arena);
+}
+
+bool kit_partitions(const struct args *args, int32_t *out)
+{
+    int64_t partitions;
+
+    if (!args_number(args, "partitions", 1, DECIDE_PARTITIONS_MAX,
+                     KIT_PARTITIONS, &partitions)) {
+        return false;
+    }
+    *out = (int32_t)partitions;
+    return true;
+}
+
+bool kit_open(struct kit *kit, const struct args *args, struct decide *decide,
+              int *code)
+{
+    size_t count;
+    const char *const *given = args_values(args, "option", &count);
+    struct str options;
+    struct why why = {{0}};
+
+    if (option_json(given, count, args->arena, &options, &why)) {
+        *code = args_misused(args->command, "--option: %s", why.text);
+        return false;
+    }
+    if (kit_find(kit, args->operands[0], &why)) {
+        *code = cli_failed(&why);
+        return false;
+    }
+    if (kit_load(kit, options, decide->partitions, &why) ||
+        plugin_open(kit->program, &kit->plugin, &why)) {
+        print_text(stderr, kit_report(kit, &why));
+        *code = ARGS_FAILED;
+        return false;
+    }
+    decide->plugin = kit->plugin;
+    decide->is_serializer =
+        plugin_program_manifest(kit->program)->kind_id == PLUGIN_SERIALIZER;
+    decide->context =
+        (struct plugin_context){.topic = STR_LIT("test"),
+                                .client_id = STR_LIT("tidemark"),
+                                .principal = STR_LIT("User:ANONYMOUS"),
+                                .host = STR_LIT("127.0.0.1"),
+                                .listener = STR_LIT("PLAINTEXT"),
+                                .is_idempotent = true};
+    return true;
+}

@@ -1,0 +1,176 @@
+/* option_json.c - options of a plugin, as a command line gives them.
+ *
+ * An object is written from all options that begin with its name: the first of
+ * them opens it, the others are found behind it and skipped later. */
+#include "base/jsonscan.h"
+#include "cli/print.h"
+#include "cli_plugin/option_json.h"
+#include <stdlib.h>
+
+enum { OPTION_DEPTH_MAX = 8, OPTION_COUNT_MAX = 1000 };
+
+struct option {
+    struct str name; /* what is left of "regions.eu" at this depth */
+    struct str value;
+};
+
+/* Whether text is one JSON value and nothing else. */
+static bool option_is_json(struct str text, struct jsonscan_value *value)
+{
+    struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
+
+    return jsonscan_read(&scan, value) && jsonscan_ends(&scan);
+}
+
+/* "0,1": only numbers, with commas between them. */
+static bool option_is_numbers(struct arena *arena, struct str text,
+                              struct str *list)
+{
+    struct jsonscan_value value;
+    struct jsonscan scan;
+    bool only_numbers = true;
+
+    *list = arena_printf(arena, "[%.*s]", STR_ARG(text));
+    if (memchr(text.ptr, ',', text.len) == NULL ||
+        !option_is_json(*list, &value)) {
+        return false;
+    }
+    scan = (struct jsonscan){.at = list->ptr, .end = list->ptr + list->len};
+    while (jsonscan_next(&scan, NULL, &value)) {
+        only_numbers = only_numbers && value.kind == JSONSCAN_NUMBER;
+    }
+    return only_numbers;
+}
+
+static enum err option_write_value(FILE *out, struct arena *arena,
+                                   struct str value, struct why *why)
+{
+    struct jsonscan_value scanned;
+    struct str list;
+
+    if (option_is_json(value, &scanned)) {
+        fwrite(value.ptr, 1, value.len, out);
+    } else if (option_is_numbers(arena, value, &list)) {
+        fwrite(list.ptr, 1, list.len, out);
+    } else if (value.len > 0 && strchr("[{\"", value.ptr[0]) != NULL) {
+        return why_set(why, ERR_INVALID,
+                       "the value %.*s begins like JSON, but is not JSON",
+                       STR_ARG(value));
+    } else {
+        print_json_text(out, value);
+    }
+    return ERR_NONE;
+}
+
+/* The name up to its first dot. */
+static struct str option_head(const struct option *option)
+{
+    const char *dot = memchr(option->name.ptr, '.', option->name.len);
+
+    return dot == NULL
+               ? option->name
+               : str_sub(option->name.ptr, (size_t)(dot - option->name.ptr));
+}
+
+static enum err option_write(FILE *out, struct arena *arena,
+                             const struct option *options, size_t count,
+                             int depth, struct why *why);
+
+/* The member that options[at] begins. */
+static enum err option_write_member(FILE *out, struct arena *arena,
+                                    const struct option *options, size_t count,
+                                    size_t at, int depth, struct why *why)
+{
+    struct option *inner = arena_array(arena, count, sizeof(*inner));
+    struct str head = option_head(&options[at]);
+    size_t inner_count = 0;
+    size_t values = 0;
+
+    if (head.len == 0) {
+        return why_set(why, ERR_INVALID, "a part of the name is empty");
+    }
+    print_json_text(out, head);
+    fputc(':', out);
+    for (size_t i = at; i < count; i++) {
+        if (str_eq(option_head(&options[i]), head)) {
+            size_t skipped = MIN(head.len + 1, options[i].name.len);
+
+            values += options[i].name.len == head.len;
+            inner[inner_count].value = options[i].value;
+            inner[inner_count++].name = str_sub(options[i].name.ptr + skipped,
+                                                options[i].name.len - skipped);
+        }
+    }
+    if (values > 0 && inner_count > 1) {
+        return why_set(why, ERR_INVALID, "\"%.*s\" is given twice",
+                       STR_ARG(head));
+    }
+    return values > 0
+               ? option_write_value(out, arena, options[at].value, why)
+               : option_write(out, arena, inner, inner_count, depth + 1, why);
+}
+
+static enum err option_write(FILE *out, struct arena *arena,
+                             const struct option *options, size_t count,
+                             int depth, struct why *why)
+{
+    const char *comma = "";
+    enum err err = ERR_NONE;
+
+    if (depth > OPTION_DEPTH_MAX) {
+        return why_set(why, ERR_INVALID, "a name has at most %d dots",
+                       OPTION_DEPTH_MAX);
+    }
+    fputc('{', out);
+    for (size_t i = 0; !err && i < count; i++) {
+        bool is_written = false;
+
+        for (size_t j = 0; j < i; j++) {
+            is_written = is_written || str_eq(option_head(&options[j]),
+                                              option_head(&options[i]));
+        }
+        if (!is_written) {
+            fputs(comma, out);
+            comma = ",";
+            err =
+                option_write_member(out, arena, options, count, i, depth, why);
+        }
+    }
+    fputc('}', out);
+    return err;
+}
+
+enum err option_json(const char *const *given, size_t count,
+                     struct arena *arena, struct str *out, struct why *why)
+{
+    struct option *options = arena_array(arena, count, sizeof(*options));
+    char *text = NULL;
+    size_t bytes = 0;
+    FILE *stream;
+    enum err err;
+
+    if (count > OPTION_COUNT_MAX) {
+        return why_set(why, ERR_INVALID, "at most %d options are read",
+                       OPTION_COUNT_MAX);
+    }
+    for (size_t i = 0; i < count; i++) {
+        const char *equal = strchr(given[i], '=');
+
+        if (equal == NULL) {
+            return why_set(why, ERR_INVALID, "expected NAME=VALUE, got \"%s\"",
+                           given[i]);
+        }
+        options[i].name = str_sub(given[i], (size_t)(equal - given[i]));
+        options[i].value = str_of(equal + 1);
+    }
+    stream = open_memstream(&text, &bytes);
+    if (stream == NULL) {
+        return why_set(why, ERR_SYSTEM, "out of memory");
+    }
+    err = option_write(stream, arena, options, count, 0, why);
+    if (fclose(stream) == 0 && !err) {
+        *out = arena_str(arena, str_sub(text, bytes));
+    }
+    free(text);
+    return err;
+}

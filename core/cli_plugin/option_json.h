@@ -1,0 +1,18 @@
+/* option_json.h - options of a plugin, as a command line gives them.
+ *
+ * "regions.eu=0,1" and "field=country" become
+ * {"regions":{"eu":[0,1]},"field":"country"}. A value is text, but for numbers,
+ * true, false, numbers with commas between them, and JSON. */
+#ifndef CLI_PLUGIN_OPTION_JSON_H
+#define CLI_PLUGIN_OPTION_JSON_H
+
+#include "base/arena.h"
+#include "base/err.h"
+
+/* given: each NAME=VALUE. out: a JSON object, in the arena.
+ * Errors: ERR_INVALID; why names the option. */
+MUST_USE enum err option_json(const char *const *given, size_t count,
+                              struct arena *arena, struct str *out,
+                              struct why *why);
+
+#endif

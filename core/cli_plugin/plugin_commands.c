@@ -1,0 +1,173 @@
+/* plugin_commands.c - the table of `tidemark plugin`. */
+#include "cli/cli_options.h"
+#include "cli_plugin/plugin_verb.h"
+
+#define PLUGIN_JSON                                                            \
+    {                                                                          \
+        "json", NULL, "print JSON, one object per line"                        \
+    }
+#define PLUGIN_OPTION                                                          \
+    {                                                                          \
+        "option", "NAME=VALUE",                                                \
+            "an option of the plugin, e.g. regions.eu=0,1; may be\n"           \
+            "repeated; JSON works, too: 'regions.us=[2]'"                      \
+    }
+#define PLUGIN_PARTITIONS                                                      \
+    {                                                                          \
+        "partitions", "N", "of the topic (default: 12)"                        \
+    }
+#define PLUGIN_GROUP                                                           \
+    {"members", "N", "assignors: size of a made-up group (default: 3)"},       \
+    {                                                                          \
+        "group", "FILE",                                                       \
+            "assignors: the group in JSON, such as\n"                          \
+            "{\"members\":[\"a\",\"b\"],\"topics\":{\"orders\":6}}"            \
+    }
+#define PLUGIN_INPUT                                                           \
+    {"keys", "SEPARATOR", "lines are KEY SEPARATOR VALUE; '\\t' is a tab"},    \
+    {                                                                          \
+        "records", NULL,                                                       \
+            "lines are records in JSON; lines of `consume --json`\n"           \
+            "are recognized without this"                                      \
+    }
+
+static const struct args_option plugin_new_options[] = {
+    {"kind", "KIND", "partitioner (default), serializer or assignor"},
+};
+
+static const struct args_option plugin_check_options[] = {
+    PLUGIN_OPTION,
+    PLUGIN_JSON,
+};
+
+static const struct args_option plugin_test_options[] = {
+    PLUGIN_JSON,
+};
+
+static const struct args_option plugin_run_options[] = {
+    PLUGIN_PARTITIONS, PLUGIN_OPTION, PLUGIN_INPUT, PLUGIN_GROUP, PLUGIN_JSON,
+};
+
+static const struct args_option plugin_bench_options[] = {
+    {"input", "FILE", "a file with a record in each line"},
+    PLUGIN_PARTITIONS,
+    PLUGIN_OPTION,
+    PLUGIN_INPUT,
+    PLUGIN_GROUP,
+    PLUGIN_JSON,
+};
+
+static const struct args_option plugin_replay_options[] = {
+    {"topic", "TOPIC", "whose records are read"},
+    {"last", "N", "about so many of its latest records (default: 10000)"},
+    PLUGIN_OPTION,
+    PLUGIN_JSON,
+    {"server", "HOST:PORT", "a broker (default: 127.0.0.1:9092)"},
+};
+
+/* Of the verbs that ask a broker on this machine. */
+static const struct args_option plugin_state_options[] = {
+    CLI_DATA,
+    PLUGIN_JSON,
+};
+
+static const struct args_command plugin_table[] = {
+    {.name = "plugin new",
+     .operands = "NAME",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Writes a small plugin to start from. Creates "
+              "plugins/NAME.lua and its\ntests plugins/NAME_test.lua; replaces "
+              "no file.",
+     .example = "tidemark plugin new by-country",
+     OPTIONS(plugin_new_options),
+     .run = plugin_verb_new},
+    {.name = "plugin check",
+     .operands = "FILE...",
+     .operands_min = 1,
+     .operands_max = ARGS_ANY,
+     .about = "Names the mistakes in plugins, without running them on records. "
+              "Exits with\n1 when it finds one.",
+     .example = "tidemark plugin check plugins/*.lua",
+     OPTIONS(plugin_check_options),
+     .run = plugin_verb_check},
+    {.name = "plugin test",
+     .operands = "FILE...",
+     .operands_min = 1,
+     .operands_max = ARGS_ANY,
+     .about = "Runs the tests of plugins. Those of plugins/x.lua are in "
+              "plugins/x_test.lua.\nExits with 1 when one fails, or none ran.",
+     .example = "tidemark plugin test plugins/by-country.lua",
+     OPTIONS(plugin_test_options),
+     .run = plugin_verb_test},
+    {.name = "plugin run",
+     .operands = "FILE",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Shows what a plugin does with records. Each line of standard "
+              "input is a\nrecord, as for `tidemark produce`. Exits with 1 "
+              "when the plugin fails for one.\nFor an assignor, it shows the "
+              "plan for a group.",
+     .example = "echo '{\"country\":\"de\"}' | tidemark plugin run "
+                "plugins/by-country.lua",
+     OPTIONS(plugin_run_options),
+     .run = plugin_verb_run},
+    {.name = "plugin bench",
+     .operands = "FILE",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Measures a plugin with the records of a file. Prints time "
+              "and memory,\nand how many records are moved, changed or "
+              "refused.\nAn assignor is measured with a group.",
+     .example = "tidemark plugin bench plugins/by-country.lua --input "
+                "records.json",
+     OPTIONS(plugin_bench_options),
+     .run = plugin_verb_bench},
+    {.name = "plugin replay",
+     .operands = "FILE",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Shows what a plugin would do with the latest records of a "
+              "topic. Prints\nhow many it would move, change or refuse. "
+              "Changes nothing.",
+     .example = "tidemark plugin replay plugins/by-country.lua --topic orders "
+                "--last 100000",
+     OPTIONS(plugin_replay_options),
+     .run = plugin_verb_replay},
+    {.name = "plugin types",
+     .about =
+         "Prints what plugins can use, for editors. With this file the Lua "
+         "language\nserver completes names and shows what they mean.",
+     .example = "tidemark plugin types > plugins/types/tidemark.d.lua",
+     .run = plugin_verb_types},
+    {.name = "plugin list",
+     .about =
+         "Lists the plugins of a broker on this machine. Prints the topics "
+         "that have\nthem, and whether they work or are left alone after "
+         "too many failures.",
+     .example = "tidemark plugin list --data /srv/tidemark",
+     OPTIONS(plugin_state_options),
+     .run = plugin_verb_list},
+    {.name = "plugin stats",
+     .about = "Counts what plugins do. Starts at 0 with the broker, and with "
+              "each new version\nof a plugin or its options.",
+     .example = "tidemark plugin stats --json",
+     OPTIONS(plugin_state_options),
+     .run = plugin_verb_stats},
+    {.name = "plugin metrics",
+     .about =
+         "Lists what plugins count with tm.metric. A restart of the broker "
+         "begins anew.",
+     .example = "tidemark plugin metrics",
+     OPTIONS(plugin_state_options),
+     .run = plugin_verb_metrics},
+    {.name = "plugin errors",
+     .about = "Lists the last 100 errors of plugins since the broker was "
+              "started.",
+     .example = "tidemark plugin errors",
+     OPTIONS(plugin_state_options),
+     .run = plugin_verb_errors},
+};
+
+const struct args_group plugin_commands = {plugin_table,
+                                           ARRAY_COUNT(plugin_table)};

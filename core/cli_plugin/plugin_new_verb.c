@@ -1,0 +1,137 @@
+/* plugin_new_verb.c - plugin new: a plugin to start from, and its tests.
+ *
+ * Both files are made before one is written, so that no file is replaced and
+ * nothing is left of an attempt that fails. */
+#include "base/must.h"
+#include "cli/cli_private.h"
+#include "cli_plugin/plugin_templates.h"
+#include "cli_plugin/plugin_verb.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { PLUGIN_NEW_NAME_MAX = 60 };
+
+struct plugin_new_file {
+    const char *path;
+    const char *text; /* with "%s" for the name */
+    int fd;
+};
+
+/* Writes the text with the name in it. */
+static bool plugin_new_write(const struct plugin_new_file *file,
+                             const char *name)
+{
+    const char *at = file->text;
+    bool is_written;
+    FILE *out;
+
+    must(file->fd >= 0);
+    out = fdopen(file->fd, "w");
+    if (out == NULL) {
+        close(file->fd);
+        return false;
+    }
+    for (const char *mark = strstr(at, "%s"); mark != NULL;
+         mark = strstr(at, "%s")) {
+        fwrite(at, 1, (size_t)(mark - at), out);
+        fputs(name, out);
+        at = mark + 2;
+    }
+    fputs(at, out);
+    is_written = ferror(out) == 0;
+    return fclose(out) == 0 && is_written;
+}
+
+/* Makes the file, empty. Errors: ERR_EXISTS, ERR_DISK. */
+static enum err plugin_new_make(struct plugin_new_file *file, struct why *why)
+{
+    file->fd = open(file->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    if (file->fd >= 0) {
+        return ERR_NONE;
+    }
+    if (errno == EEXIST) {
+        return why_set(why, ERR_EXISTS,
+                       "%s exists already and was not changed; choose another "
+                       "name",
+                       file->path);
+    }
+    return why_set(why, ERR_DISK, "could not create %s: %s", file->path,
+                   strerror(errno));
+}
+
+static enum err plugin_new_files(struct plugin_new_file files[2],
+                                 const char *name, struct why *why)
+{
+    enum err err = plugin_new_make(&files[0], why);
+
+    if (err) {
+        return err;
+    }
+    err = plugin_new_make(&files[1], why);
+    if (err) {
+        close(files[0].fd);
+        unlink(files[0].path);
+        return err;
+    }
+    for (int i = 0; i < 2; i++) {
+        if (!err && !plugin_new_write(&files[i], name)) {
+            err = why_set(why, ERR_DISK, "could not write %s: %s",
+                          files[i].path, strerror(errno));
+        }
+    }
+    if (err) {
+        unlink(files[0].path);
+        unlink(files[1].path);
+    }
+    return err;
+}
+
+/* The manifest takes these names, and every disk does. */
+static bool plugin_new_is_name(const char *name)
+{
+    size_t bytes = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-");
+
+    return bytes > 0 && bytes <= PLUGIN_NEW_NAME_MAX && name[bytes] == '\0' &&
+           name[0] != '-';
+}
+
+int plugin_verb_new(const struct args *args)
+{
+    const char *name = args->operands[0];
+    const char *kind = args_value(args, "kind");
+    const struct plugin_template *start =
+        plugin_templates_find(kind == NULL ? "partitioner" : kind);
+    struct plugin_new_file files[2] = {{0}};
+    struct why why = {{0}};
+
+    if (start == NULL) {
+        return args_misused(
+            args->command,
+            "--kind: expected partitioner, serializer or assignor, got \"%s\"",
+            kind);
+    }
+    if (!plugin_new_is_name(name)) {
+        return args_misused(args->command,
+                            "\"%s\" cannot be the name of a plugin: use small "
+                            "letters, digits and \"-\", as in \"by-country\"",
+                            name);
+    }
+    files[0].text = start->source;
+    files[1].text = start->tests;
+    files[0].path = arena_printf(args->arena, "plugins/%s.lua", name).ptr;
+    files[1].path = arena_printf(args->arena, "plugins/%s_test.lua", name).ptr;
+    if (mkdir("plugins", 0777) != 0 && errno != EEXIST) {
+        why_set(&why, ERR_DISK, "could not create the folder plugins: %s",
+                strerror(errno));
+        return cli_failed(&why);
+    }
+    if (plugin_new_files(files, name, &why)) {
+        return cli_failed(&why);
+    }
+    printf("created %s and %s\nnext: tidemark plugin test %s\n", files[0].path,
+           files[1].path, files[0].path);
+    return ARGS_DONE;
+}

@@ -1,0 +1,124 @@
+/* plugin_verb.c - plugin check: the mistakes in the files of plugins. */
+#include "cli/cli_private.h"
+#include "cli/print.h"
+#include "cli_plugin/kit.h"
+#include "cli_plugin/option_json.h"
+#include "cli_plugin/plugin_verb.h"
+#include "plugin/message.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+/* Prints the faults as a list of objects. report: a line for each. */
+static void plugin_verb_json_errors(struct str report)
+{
+    const char *at = report.ptr;
+    const char *end = at + report.len;
+    const char *comma = "";
+
+    fputs(",\"errors\":[", stdout);
+    while (at < end) {
+        const char *stop = memchr(at, '\n', (size_t)(end - at));
+        struct message message;
+
+        stop = stop == NULL ? end : stop;
+        message = message_split(str_sub(at, (size_t)(stop - at)));
+        printf("%s{\"file\":", comma);
+        print_json_text(stdout, message.file);
+        printf(",\"line\":%" PRId32 ",\"message\":", message.line);
+        print_json_text(stdout, message.text);
+        fputc('}', stdout);
+        comma = ",";
+        at = stop + 1;
+    }
+    fputc(']', stdout);
+}
+
+/* Prints a plugin that is good. */
+static void plugin_verb_manifest(const struct plugin_manifest *manifest,
+                                 const char *file, bool json)
+{
+    if (json) {
+        fputs(",\"kind\":", stdout);
+        print_json_text(stdout, manifest->kind);
+        fputs(",\"name\":", stdout);
+        print_json_text(stdout, manifest->name);
+        fputs(",\"version\":", stdout);
+        print_json_text(stdout, manifest->version);
+        return;
+    }
+    printf("%s: good: %.*s %.*s", file, STR_ARG(manifest->kind),
+           STR_ARG(manifest->name));
+    if (manifest->version.len > 0) {
+        printf(" %.*s", STR_ARG(manifest->version));
+    }
+    if (manifest->options_count > 0) {
+        printf(", %zu option%s", manifest->options_count,
+               manifest->options_count == 1 ? "" : "s");
+    }
+    fputc('\n', stdout);
+}
+
+/* Checks one file; gives how many mistakes it has. */
+static size_t plugin_verb_check_one(const struct args *args,
+                                    const char *operand, struct str options)
+{
+    struct kit kit = {.program = NULL};
+    bool json = args_has(args, "json");
+    struct why why = {{0}};
+    struct str report = STR_LIT("");
+    size_t errors = 0;
+
+    if (kit_find(&kit, operand, &why) || kit_load(&kit, options, 0, &why)) {
+        report = kit_report(&kit, &why);
+    }
+    for (size_t i = 0; i < report.len; i++) {
+        errors += report.ptr[i] == '\n';
+    }
+    if (json) {
+        fputs("{\"file\":", stdout);
+        print_json_text(stdout, str_of(operand));
+        printf(",\"good\":%s", errors == 0 ? "true" : "false");
+    }
+    if (errors == 0) {
+        plugin_verb_manifest(plugin_program_manifest(kit.program), operand,
+                             json);
+    } else if (!json) {
+        print_text(stderr, report);
+    }
+    if (json) {
+        plugin_verb_json_errors(report);
+        fputs("}\n", stdout);
+    }
+    kit_free(&kit);
+    return errors;
+}
+
+int plugin_verb_check(const struct args *args)
+{
+    size_t count;
+    const char *const *given = args_values(args, "option", &count);
+    struct str options = STR_NULL;
+    struct why why = {{0}};
+    size_t errors = 0;
+    size_t plugins = 0;
+
+    if (count > 0 && option_json(given, count, args->arena, &options, &why)) {
+        return args_misused(args->command, "--option: %s", why.text);
+    }
+    for (size_t i = 0; i < args->operand_count; i++) {
+        const char *file = args->operands[i];
+
+        if (kit_plugin_of(args->arena, file).ptr == file) { /* not tests */
+            errors += plugin_verb_check_one(args, file, options);
+            plugins++;
+        }
+    }
+    if (plugins == 0) {
+        fprintf(stderr, "%s: these are tests: see `tidemark plugin test`\n",
+                args->operands[0]);
+    }
+    if (errors > 0 && !args_has(args, "json")) {
+        fprintf(stderr, "%zu error%s\n", errors, errors == 1 ? "" : "s");
+    }
+    return errors == 0 ? ARGS_DONE : ARGS_FAILED;
+}

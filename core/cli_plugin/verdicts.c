@@ -1,0 +1,68 @@
+/* verdicts.c - sums up a serializer's decisions. */
+#include "cli_plugin/verdicts.h"
+
+#include "cli/print.h"
+#include <inttypes.h>
+
+void verdicts_add(struct verdicts *verdicts, const struct decision *decision)
+{
+    verdicts->records++;
+    verdicts->sent_bytes += (int64_t)decision->value.len;
+    verdicts->stored_bytes += (int64_t)decision->stored_bytes;
+    verdicts->changed += decision->is_changed;
+    if (decision->why != NULL) {
+        verdicts->failed++;
+    } else if (verdicts->fates[decision->fate]++ == 0 &&
+               decision->reason != NULL) {
+        why_set(&verdicts->reasons[decision->fate], ERR_INVALID, "%s",
+                decision->reason);
+    }
+}
+
+void verdicts_print(const struct verdicts *verdicts, const char *error,
+                    struct arena *arena)
+{
+    struct print_table table = {
+        .arena = arena,
+        .titles = {"verdict", "records", "first reason"},
+        .columns = 3};
+
+    printf("%s of %s values would reach consumers changed\n"
+           "values: %s bytes sent, %s bytes stored\n\n",
+           print_number(arena, verdicts->changed).ptr,
+           print_number(arena, verdicts->records).ptr,
+           print_number(arena, verdicts->sent_bytes).ptr,
+           print_number(arena, verdicts->stored_bytes).ptr);
+    for (enum chain_fate fate = 0; fate < CHAIN_FATES; fate++) {
+        if (fate == CHAIN_KEEP || verdicts->fates[fate] > 0) {
+            print_table_add(
+                &table,
+                (struct str[]){str_of(chain_fate_name(fate)),
+                               print_number(arena, verdicts->fates[fate]),
+                               str_of(verdicts->reasons[fate].text)});
+        }
+    }
+    if (verdicts->failed > 0) {
+        print_table_add(&table,
+                        (struct str[]){STR_LIT("error"),
+                                       print_number(arena, verdicts->failed),
+                                       str_of(error)});
+    }
+    print_table_out(&table, stdout);
+}
+
+void verdicts_print_json(const struct verdicts *verdicts, const char *error)
+{
+    printf(",\"records\":%" PRId64 ",\"changed\":%" PRId64
+           ",\"sent_bytes\":%" PRId64 ",\"stored_bytes\":%" PRId64
+           ",\"failed\":%" PRId64 ",\"error\":",
+           verdicts->records, verdicts->changed, verdicts->sent_bytes,
+           verdicts->stored_bytes, verdicts->failed);
+    print_json_text(stdout, verdicts->failed == 0 ? STR_NULL : str_of(error));
+    fputs(",\"verdicts\":{", stdout);
+    for (enum chain_fate fate = 0; fate < CHAIN_FATES; fate++) {
+        printf("%s\"%s\":%" PRId64, fate == CHAIN_KEEP ? "" : ",",
+               chain_fate_name(fate), verdicts->fates[fate]);
+    }
+    fputs("}}\n", stdout);
+}

@@ -1,0 +1,26 @@
+/* verdicts.h - sums up a serializer's decisions for `plugin bench` and `plugin
+ * replay`. */
+#ifndef CLI_PLUGIN_VERDICTS_H
+#define CLI_PLUGIN_VERDICTS_H
+
+#include "cli_plugin/decide.h"
+
+/* Zero has counted nothing. */
+struct verdicts {
+    int64_t records;
+    int64_t fates[CHAIN_FATES];
+    struct why reasons[CHAIN_FATES]; /* the first of each fate */
+    int64_t changed;
+    int64_t failed;
+    int64_t sent_bytes; /* of values */
+    int64_t stored_bytes;
+};
+
+void verdicts_add(struct verdicts *verdicts, const struct decision *decision);
+/* Prints a table. error: the first failure, if there is one. */
+void verdicts_print(const struct verdicts *verdicts, const char *error,
+                    struct arena *arena);
+/* Prints the last members of a JSON object, and closes it. */
+void verdicts_print_json(const struct verdicts *verdicts, const char *error);
+
+#endif

@@ -1,0 +1,68 @@
+/* configs.c - configs of topics: as options have them, as brokers tell them. */
+#include "client/configs.h"
+
+#include "base/units.h"
+#include <inttypes.h>
+
+enum { CONFIGS_RESOURCE_TOPIC = 2 }; /* DescribeConfigs' number for topics */
+
+bool configs_parse(const struct args *args, const char *text,
+                   struct arena *arena, struct str *name, struct str *value)
+{
+    const char *equal = strchr(text, '=');
+    int64_t number;
+
+    if (equal == NULL || equal == text) {
+        args_misused(args->command, "--config: expected KEY=VALUE, got \"%s\"",
+                     text);
+        return false;
+    }
+    *name = str_sub(text, (size_t)(equal - text));
+    *value = str_of(equal + 1);
+    if (units_named(*name, *value, &number)) {
+        *value = arena_printf(arena, "%" PRId64, number);
+    }
+    return true;
+}
+
+enum err configs_ask(struct client *client, struct str topic,
+                     struct arena *arena,
+                     struct describe_configs_response_result *out,
+                     struct why *why)
+{
+    struct describe_configs_request_resource resource;
+    struct describe_configs_response response;
+    struct describe_configs_request request;
+    struct exchange x = {.arena = arena};
+    enum err err =
+        client_exchange(client, CLIENT_ANY, &x, API_DESCRIBE_CONFIGS, 4, why);
+
+    describe_configs_response_result_init(out);
+    if (err) {
+        return err == ERR_UNSUPPORTED ? ERR_NONE : err;
+    }
+    describe_configs_request_resource_init(&resource);
+    resource.resource_type = CONFIGS_RESOURCE_TOPIC;
+    resource.resource_name = topic;
+    resource.configuration_keys_count = -1;
+    describe_configs_request_init(&request);
+    request.resources = &resource;
+    request.resources_count = 1;
+    err = EXCHANGE_ASK(describe_configs, &x, &request, &response, why);
+    if (!err && response.results_count == 1 &&
+        response.results[0].error_code == 0) {
+        *out = response.results[0];
+    }
+    return err;
+}
+
+struct str configs_value(const struct describe_configs_response_result *configs,
+                         struct str name)
+{
+    for (int32_t i = 0; i < configs->configs_count; i++) {
+        if (str_eq(configs->configs[i].name, name)) {
+            return configs->configs[i].value;
+        }
+    }
+    return STR_NULL;
+}

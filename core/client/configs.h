@@ -1,0 +1,31 @@
+/* configs.h - configs of topics: as options have them, as brokers tell them. */
+#ifndef CLIENT_CONFIGS_H
+#define CLIENT_CONFIGS_H
+
+#include "base/args.h"
+#include "client/client.h"
+#include "wire/describe_configs.h"
+
+enum {
+    CONFIGS_SOURCE_TOPIC = 1,  /* config_source: set for this topic */
+    CONFIGS_SOURCE_BROKER = 4, /* by the settings of the broker */
+};
+
+/* Splits a --config KEY=VALUE and turns "7d" and "16MiB" into numbers. The
+ * value may be in the arena. False: misuse, which was reported. */
+MUST_USE bool configs_parse(const struct args *args, const char *text,
+                            struct arena *arena, struct str *name,
+                            struct str *value);
+
+/* All configs of the topic, in the arena; an empty list where the broker does
+ * not offer DescribeConfigs or refuses it. */
+MUST_USE enum err configs_ask(struct client *client, struct str topic,
+                              struct arena *arena,
+                              struct describe_configs_response_result *out,
+                              struct why *why);
+
+/* The value of one of them; null: it is not there. */
+struct str configs_value(const struct describe_configs_response_result *configs,
+                         struct str name);
+
+#endif

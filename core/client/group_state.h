@@ -1,0 +1,36 @@
+/* group_state.h - all that the brokers tell of a consumer group: its members,
+ * their partitions, what it has committed and how far it is behind. */
+#ifndef CLIENT_GROUP_STATE_H
+#define CLIENT_GROUP_STATE_H
+
+#include "client/client.h"
+#include "wire/describe_groups.h"
+
+/* A partition that the group has committed an offset of, or that a member has.
+ */
+struct group_partition {
+    struct str topic;
+    int32_t index;
+    int64_t committed; /* -1: nothing */
+    int64_t end;       /* -1: the topic is gone */
+    /* NULL: nobody has it. */
+    const struct describe_groups_response_described_group_member *member;
+};
+
+struct group_state {
+    struct describe_groups_response_described_group *group;
+    struct group_partition *partitions; /* sorted by topic and index */
+    size_t partitions_count;
+};
+
+/* The end minus the committed offset; -1: one of the two is not known. */
+int64_t group_partition_lag(const struct group_partition *partition);
+
+/* out: in the arena.
+ * Errors: ERR_GROUP_ID_NOT_FOUND, other codes of the broker, and those of
+ *         exchange.h. */
+MUST_USE enum err group_state_ask(struct client *client, struct str group,
+                                  struct arena *arena, struct group_state *out,
+                                  struct why *why);
+
+#endif

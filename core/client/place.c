@@ -1,0 +1,409 @@
+/* place.c - turns "first", "10m" or a time into offsets.
+ *
+ * 1. place_parse() reads the text: an offset, a distance from the end, or a
+ *    time for ListOffsets (which has negative times for the first and the next
+ *    offset).
+ * 2. place_offsets() turns that into an offset for each partition.
+ * 3. place_find() asks the leaders of all partitions for a time. A partition
+ *    without a record so late gives its end, for which it asks once more.
+ *
+ * `consume --json` prints times as milliseconds since 1970. As text they look
+ * like offsets; a number of 13 digits is a time unless a log is so long. */
+#include "base/units.h"
+#include "client/client_topic.h"
+#include "client/place.h"
+#include "wire/list_offsets.h"
+#include <ctype.h>
+#include <inttypes.h>
+#include <time.h>
+
+enum { PLACE_KNOWN_MS = 2000 };
+
+/* Reads a number of min to max digits and moves behind it. */
+static bool place_digits(const char **at, int min, int max, int *out)
+{
+    int count = 0;
+
+    *out = 0;
+    while (count < max && isdigit((unsigned char)**at)) {
+        *out = *out * 10 + *(*at)++ - '0';
+        count++;
+    }
+    return count >= min;
+}
+
+/* ":SS" and a fraction, where they are there. A fraction of a millisecond
+ * counts as a whole one: records of the millisecond before are earlier. */
+static bool place_seconds(const char **at, int *seconds, int *ms)
+{
+    int scale = 100;
+    bool more = false;
+
+    if (**at != ':') {
+        return true;
+    }
+    (*at)++;
+    if (!place_digits(at, 1, 2, seconds)) {
+        return false;
+    }
+    if (**at != '.' && **at != ',') {
+        return true;
+    }
+    (*at)++;
+    if (!isdigit((unsigned char)**at)) {
+        return false;
+    }
+    for (; isdigit((unsigned char)**at); (*at)++) {
+        more = more || (scale == 0 && **at != '0');
+        *ms += (**at - '0') * scale;
+        scale /= 10;
+    }
+    *ms += more ? 1 : 0;
+    return true;
+}
+
+/* Moves behind one of the characters in set; false when none is there. */
+static bool place_one_of(const char **at, const char *set)
+{
+    if (**at == '\0' || strchr(set, **at) == NULL) {
+        return false;
+    }
+    (*at)++;
+    return true;
+}
+
+/* Nothing, "Z", "UTC", "+01:00", "+0100" or "+01", to the end of the text. */
+static bool place_zone(const char *at, int *minutes)
+{
+    int hour;
+    int minute = 0;
+    int sign;
+
+    *minutes = 0;
+    (void)place_one_of(&at, " ");
+    if (*at == '\0' || strcmp(at, "Z") == 0 || strcmp(at, "z") == 0 ||
+        strcmp(at, "UTC") == 0) {
+        return true;
+    }
+    sign = *at == '-' ? -1 : 1;
+    if (!place_one_of(&at, "+-") || !place_digits(&at, 2, 2, &hour)) {
+        return false;
+    }
+    (void)place_one_of(&at, ":");
+    if (*at != '\0' && !place_digits(&at, 2, 2, &minute)) {
+        return false;
+    }
+    *minutes = sign * (hour * 60 + minute);
+    return *at == '\0' && hour < 24 && minute < 60;
+}
+
+/* "2026-11-25", then perhaps " 10:00" or "T10:00", seconds, and a zone; in
+ * UTC without one. */
+static bool place_time(const char *at, int64_t *out_ms)
+{
+    struct tm tm = {0};
+    struct tm same;
+    int minutes = 0;
+    int ms = 0;
+    time_t seconds;
+
+    if (!place_digits(&at, 4, 4, &tm.tm_year) || !place_one_of(&at, "-") ||
+        !place_digits(&at, 1, 2, &tm.tm_mon) || !place_one_of(&at, "-") ||
+        !place_digits(&at, 1, 2, &tm.tm_mday)) {
+        return false;
+    }
+    tm.tm_year -= 1900;
+    tm.tm_mon -= 1;
+    if (*at != '\0' &&
+        (!place_one_of(&at, "Tt ") || !place_digits(&at, 1, 2, &tm.tm_hour) ||
+         !place_one_of(&at, ":") || !place_digits(&at, 1, 2, &tm.tm_min) ||
+         !place_seconds(&at, &tm.tm_sec, &ms) || !place_zone(at, &minutes))) {
+        return false;
+    }
+    same = tm;
+    seconds = timegm(&same); /* makes March 2 of February 30 */
+    *out_ms = (int64_t)seconds * 1000 + ms - minutes * INT64_C(60000);
+    return same.tm_mon == tm.tm_mon && same.tm_mday == tm.tm_mday &&
+           same.tm_hour == tm.tm_hour && same.tm_min == tm.tm_min;
+}
+
+enum err place_parse(const char *text, int64_t now_ms, struct place *out,
+                     struct why *why)
+{
+    static const struct {
+        const char *word;
+        int64_t number;
+    } words[] = {{"first", PLACE_FIRST},
+                 {"earliest", PLACE_FIRST},
+                 {"end", PLACE_END},
+                 {"latest", PLACE_END}};
+    int64_t ms;
+
+    *out = (struct place){.kind = PLACE_TIME};
+    for (size_t i = 0; i < ARRAY_COUNT(words); i++) {
+        if (strcmp(text, words[i].word) == 0) {
+            out->number = words[i].number;
+            return ERR_NONE;
+        }
+    }
+    if (text[0] == '-' && str_to_i64(str_of(text + 1), &out->number) &&
+        out->number >= 0) {
+        out->kind = PLACE_LAST;
+        return ERR_NONE;
+    }
+    if (str_to_i64(str_of(text), &out->number) && out->number >= 0) {
+        out->kind = PLACE_OFFSET;
+        return ERR_NONE;
+    }
+    if (units_duration(str_of(text), &ms)) {
+        out->number = MAX(now_ms - ms, 0);
+        return ERR_NONE;
+    }
+    if (place_time(text, &ms)) {
+        out->number = MAX(ms, 0);
+        return ERR_NONE;
+    }
+    return why_set(why, ERR_INVALID,
+                   "expected first, end, an offset, -100 (the last 100 of each "
+                   "partition), a duration such as 10m (ago) or a time such as "
+                   "2026-11-25T10:00:00Z, got \"%s\"",
+                   text);
+}
+
+/* Puts the partitions that a node leads into a request; gives their number. */
+static int32_t place_request(const struct metadata_response_topic *topic,
+                             int32_t node, int64_t timestamp_ms,
+                             struct list_offsets_request_partition *parts)
+{
+    int32_t count = 0;
+
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        if (topic->partitions[i].leader_id == node) {
+            list_offsets_request_partition_init(&parts[count]);
+            parts[count].partition_index = topic->partitions[i].partition_index;
+            parts[count].timestamp = timestamp_ms;
+            count++;
+        }
+    }
+    return count;
+}
+
+/* One answer; its partitions may come in any order. */
+static enum err place_answer(const struct metadata_response_topic *topic,
+                             const struct list_offsets_response *response,
+                             int64_t *out, struct why *why)
+{
+    enum err failed = ERR_NONE;
+
+    for (int32_t t = 0; t < response->topics_count; t++) {
+        for (int32_t p = 0; p < response->topics[t].partitions_count; p++) {
+            const struct list_offsets_response_partition *part =
+                &response->topics[t].partitions[p];
+            enum err err = client_error(part->error_code);
+
+            if (err) {
+                failed = why_set(why, err, "partition \"%.*s-%" PRId32 "\": %s",
+                                 STR_ARG(topic->name), part->partition_index,
+                                 err_text(err));
+                continue;
+            }
+            for (int32_t i = 0; i < topic->partitions_count; i++) {
+                if (topic->partitions[i].partition_index ==
+                    part->partition_index) {
+                    out[i] = part->offset;
+                }
+            }
+        }
+    }
+    return failed;
+}
+
+/* One search for a time in all partitions of a topic. Borrows everything. */
+struct place_search {
+    struct client *client;
+    const struct metadata_response_topic *topic;
+    int64_t timestamp_ms; /* or one of PLACE_ */
+    int64_t *out;         /* an offset a partition; -1: none known yet */
+    struct arena *arena;
+};
+
+/* Asks one leader for its partitions. */
+static enum err place_ask(const struct place_search *search, int32_t node,
+                          struct why *why)
+{
+    const struct metadata_response_topic *topic = search->topic;
+    struct arena *arena = search->arena;
+    struct list_offsets_response response;
+    struct list_offsets_request request;
+    struct list_offsets_request_topic asked;
+    struct exchange x = {.arena = arena};
+    enum err err =
+        client_exchange(search->client, node, &x, API_LIST_OFFSETS, 7, why);
+
+    if (err) {
+        return err;
+    }
+    list_offsets_request_topic_init(&asked);
+    asked.name = topic->name;
+    asked.partitions = arena_array(arena, (size_t)topic->partitions_count,
+                                   sizeof(*asked.partitions));
+    asked.partitions_count =
+        place_request(topic, node, search->timestamp_ms, asked.partitions);
+    list_offsets_request_init(&request);
+    request.replica_id = -1;
+    request.topics = &asked;
+    request.topics_count = 1;
+    err = EXCHANGE_ASK(list_offsets, &x, &request, &response, why);
+    return err ? err : place_answer(topic, &response, search->out, why);
+}
+
+/* Updates the leaders in the topic, where the metadata names new ones. */
+static void place_follow_leaders(const struct place_search *search)
+{
+    const struct metadata_response_topic *topic = search->topic;
+    struct metadata_response_topic *now;
+    struct arena arena = {0};
+    enum err err = client_topic_for(search->client, topic->name, false,
+                                    CLIENT_NO_LEADERS, &arena, &now, NULL);
+
+    for (int32_t i = 0; !err && i < topic->partitions_count; i++) {
+        int32_t index = topic->partitions[i].partition_index;
+
+        if (index >= 0 && index < now->partitions_count &&
+            now->partitions[index].leader_id >= 0) {
+            topic->partitions[i].leader_id = now->partitions[index].leader_id;
+        }
+    }
+    arena_reset(&arena);
+}
+
+/* Asks every leader, and waits so long for a failover. */
+static enum err place_ask_all(const struct place_search *search,
+                              int patience_ms, struct why *why)
+{
+    const struct metadata_response_topic *topic = search->topic;
+    int64_t deadline_ms = client_now_ms() + patience_ms;
+
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        search->out[i] = -1;
+    }
+    for (;;) {
+        enum err failed = ERR_NONE;
+
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            if (client_is_first_of_leader(topic, i)) {
+                enum err err =
+                    place_ask(search, topic->partitions[i].leader_id, why);
+
+                failed = err ? err : failed;
+            }
+        }
+        if (!client_retry(search->client, failed, deadline_ms)) {
+            return failed;
+        }
+        place_follow_leaders(search);
+    }
+}
+
+enum err place_find_known(struct client *client,
+                          const struct metadata_response_topic *topic,
+                          int64_t timestamp_ms, int64_t *out,
+                          struct arena *arena, struct why *why)
+{
+    struct place_search search = {client, topic, timestamp_ms, out, arena};
+    enum err err = place_ask_all(&search, PLACE_KNOWN_MS, why);
+
+    return client_is_failover(client, err) ? ERR_NONE : err;
+}
+
+enum err place_find(struct client *client,
+                    const struct metadata_response_topic *topic,
+                    int64_t timestamp_ms, int64_t *out, struct arena *arena,
+                    struct why *why)
+{
+    struct place_search search = {client, topic, timestamp_ms, out, arena};
+    bool late = false;
+    enum err err = place_ask_all(&search, CLIENT_FAILOVER_MS, why);
+
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        late = late || out[i] < 0;
+    }
+    if (!err && late && timestamp_ms != PLACE_END) {
+        int64_t *end =
+            arena_array(arena, (size_t)topic->partitions_count, sizeof(*end));
+
+        err = place_find(client, topic, PLACE_END, end, arena, why);
+        for (int32_t i = 0; !err && i < topic->partitions_count; i++) {
+            out[i] = out[i] < 0 ? end[i] : out[i];
+        }
+    }
+    return err;
+}
+
+/* Whether no partition has so many offsets: the number is a time. */
+static bool place_is_time(const struct metadata_response_topic *topic,
+                          int64_t number, const int64_t *end)
+{
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        if (number <= end[i]) {
+            return false;
+        }
+    }
+    return number >= PLACE_TIME_MIN;
+}
+
+/* Refuses an offset outside the log, with the side it is on. */
+static enum err place_check(const struct metadata_response_topic *topic,
+                            int64_t offset, const int64_t *first,
+                            const int64_t *end, struct why *why)
+{
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        bool before = offset < first[i];
+
+        if (before || offset > end[i]) {
+            return why_set(
+                why, ERR_OFFSET_OUT_OF_RANGE,
+                "\"%.*s-%" PRId32 "\" has no offset %" PRId64
+                ": it is %s, which is %" PRId64
+                "; use --from %s, or choose a partition with --partition",
+                STR_ARG(topic->name), topic->partitions[i].partition_index,
+                offset, before ? "before the first offset" : "beyond the end",
+                before ? first[i] : end[i], before ? "first" : "end");
+        }
+    }
+    return ERR_NONE;
+}
+
+enum err place_offsets(struct client *client,
+                       const struct metadata_response_topic *topic,
+                       const struct place *place, bool inside, int64_t *out,
+                       struct arena *arena, struct why *why)
+{
+    size_t count = (size_t)topic->partitions_count;
+    int64_t *first = arena_array(arena, count, sizeof(*first));
+    int64_t *end = arena_array(arena, count, sizeof(*end));
+    enum err err;
+
+    if (place->kind == PLACE_TIME) {
+        return place_find(client, topic, place->number, out, arena, why);
+    }
+    err = place_find(client, topic, PLACE_FIRST, first, arena, why);
+    if (!err) {
+        err = place_find(client, topic, PLACE_END, end, arena, why);
+    }
+    if (err) {
+        return err;
+    }
+    if (place->kind == PLACE_OFFSET &&
+        place_is_time(topic, place->number, end)) {
+        return place_find(client, topic, place->number, out, arena, why);
+    }
+    for (size_t i = 0; i < count; i++) {
+        out[i] = place->kind == PLACE_OFFSET
+                     ? place->number
+                     : MAX(first[i], end[i] - place->number);
+    }
+    return inside && place->kind == PLACE_OFFSET
+               ? place_check(topic, place->number, first, end, why)
+               : ERR_NONE;
+}

@@ -1,0 +1,57 @@
+/* place.h - turns "first", "10m" or a time into offsets. */
+#ifndef CLIENT_PLACE_H
+#define CLIENT_PLACE_H
+
+#include "client/client.h"
+
+/* ListOffsets' special timestamps. */
+enum { PLACE_FIRST = -2, PLACE_END = -1 };
+
+/* Asks the leaders for the offset of a time (milliseconds since 1970, or one of
+ * the above) in each partition of the topic, into out, in its order. A time
+ * after the last record gives the end. After a failover it updates the leaders
+ * in the topic's partitions. */
+MUST_USE enum err place_find(struct client *client,
+                             const struct metadata_response_topic *topic,
+                             int64_t timestamp_ms, int64_t *out,
+                             struct arena *arena, struct why *why);
+
+/* The same for PLACE_FIRST or PLACE_END, in a cluster that may be in trouble: a
+ * partition whose leader does not answer gets -1. */
+MUST_USE enum err place_find_known(struct client *client,
+                                   const struct metadata_response_topic *topic,
+                                   int64_t timestamp_ms, int64_t *out,
+                                   struct arena *arena, struct why *why);
+
+/* Smaller numbers are always offsets: this is in 2001. */
+#define PLACE_TIME_MIN INT64_C(1000000000000)
+
+enum place_kind {
+    PLACE_TIME,   /* number: for place_find() */
+    PLACE_OFFSET, /* number: an offset, or a time where no log is so long */
+    PLACE_LAST,   /* number: so many offsets before the end */
+};
+
+/* "first", "end", "123", "-100", "10m" (ago), a time or a date. */
+struct place {
+    enum place_kind kind;
+    int64_t number;
+};
+
+/* now_ms: since 1970.
+ * Errors: ERR_INVALID, why says what is accepted. */
+MUST_USE enum err place_parse(const char *text, int64_t now_ms,
+                              struct place *out, struct why *why);
+
+/* The offset of the place in each partition of the topic, into out, in its
+ * order.
+ *
+ * inside: an offset must lie in the log or at its end.
+ * Errors: ERR_OFFSET_OUT_OF_RANGE, and those of place_find(). */
+MUST_USE enum err place_offsets(struct client *client,
+                                const struct metadata_response_topic *topic,
+                                const struct place *place, bool inside,
+                                int64_t *out, struct arena *arena,
+                                struct why *why);
+
+#endif

@@ -1,0 +1,325 @@
+/* plugin.c - a plugin of the user, loaded and called.
+ *
+ * plugin_load.c gives the hooks, which are kept in the state's registry. Each
+ * kind of plugin has its own file that calls them through plugin_private.h.
+ *
+ * Invariant: between two calls no record is there for the script. */
+#include "plugin/plugin.h"
+
+#include "base/mem.h"
+#include "base/must.h"
+#include "plugin/plugin_load.h"
+#include "plugin/plugin_private.h"
+#include "script/secret.h"
+#include "tm/tm_shared.h"
+
+#include <lauxlib.h>
+#include <stdatomic.h>
+
+struct plugin_program {
+    _Atomic uint32_t refs;
+    struct arena arena; /* what spec, manifest and fields point to */
+    struct plugin_spec spec;
+    struct plugin_manifest manifest;
+    const struct names_field *fields; /* where the manifest is written */
+    struct tm_shared *shared;
+};
+
+/* --- loading --- */
+
+/* What plugin_fill() needs. */
+struct plugin_opening {
+    struct plugin *plugin;
+    struct plugin_load *load;
+};
+
+static int plugin_fill(lua_State *lua)
+{
+    struct plugin_opening *opening = lua_touserdata(lua, 1);
+    struct plugin *plugin = opening->plugin;
+
+    plugin_load_run(lua, opening->load);
+    plugin->close_ref = luaL_ref(lua, LUA_REGISTRYINDEX);
+    for (int hook = PLUGIN_HOOKS - 1; hook >= 0; hook--) {
+        plugin->hook_refs[hook] = luaL_ref(lua, LUA_REGISTRYINDEX);
+    }
+    plugin->record = plugin_record_new(lua);
+    plugin->record_ref = luaL_ref(lua, LUA_REGISTRYINDEX);
+    lua_gc(lua, LUA_GCINC, 400, 200, 13); /* measured: garbage is short-lived */
+    return 0;
+}
+
+/* Opens a state of the program. load: gets the manifest, and complaints. */
+static enum err plugin_open_with(struct plugin_program *program,
+                                 struct plugin_load *load, struct plugin **out,
+                                 struct why *why)
+{
+    const struct plugin_limits *limits = &program->spec.limits;
+    struct plugin *plugin = MEM_NEW(struct plugin);
+    struct plugin_opening opening = {plugin, load};
+    enum err err;
+
+    plugin->program = plugin_program_ref(program);
+    plugin->close_ref = plugin->all_ref = LUA_NOREF;
+    plugin->host.shared = program->shared;
+    load->host = &plugin->host;
+    err = vm_open(&plugin->vm, limits->memory_bytes, limits->load_ms, why);
+    plugin->vm.host = &plugin->host;
+    err = err ? err : vm_run(&plugin->vm, plugin_fill, &opening, why);
+    arena_reset(&plugin->host.scratch);
+    if (err) {
+        plugin_close(plugin);
+        return err;
+    }
+    *out = plugin;
+    return ERR_NONE;
+}
+
+enum err plugin_open(struct plugin_program *program, struct plugin **out,
+                     struct why *why)
+{
+    struct arena arena = {0};
+    struct plugin_load load = {.spec = &program->spec,
+                               .fields = program->fields,
+                               .complaints = {.arena = &arena},
+                               .arena = &arena};
+    enum err err = plugin_open_with(program, &load, out, why);
+
+    if (load.complaints.count > 0) {
+        err = complaint_tell(&load.complaints, ERR_INVALID, why);
+    }
+    if (!err) { /* the names in load die with the arena */
+        (*out)->host.plugin = program->manifest.name.ptr;
+    }
+    arena_reset(&arena);
+    return err;
+}
+
+static int plugin_call_close(lua_State *lua)
+{
+    const struct plugin *plugin = lua_touserdata(lua, 1);
+
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, plugin->close_ref);
+    lua_call(lua, 0, 0);
+    return 0;
+}
+
+void plugin_close(struct plugin *plugin)
+{
+    struct why why;
+
+    if (plugin == NULL) {
+        return;
+    }
+    if (plugin->close_ref != LUA_NOREF && plugin->close_ref != LUA_REFNIL &&
+        vm_run_watched(&plugin->vm, plugin_call_close, plugin,
+                       plugin->program->spec.limits.batch_ns_max, &why)) {
+        trace(TRACE_WARN, "plugin %s: close failed: %s", plugin->host.plugin,
+              why.text);
+    }
+    vm_close(&plugin->vm);
+    tm_host_fini(&plugin->host);
+    plugin_program_unref(plugin->program);
+    mem_free(plugin);
+}
+
+/* A copy of spec, with nothing in it that is the caller's. */
+static struct plugin_spec plugin_copy_spec(struct arena *arena,
+                                           const struct plugin_spec *spec)
+{
+    struct plugin_spec copy = *spec;
+    struct plugin_file *files =
+        arena_array(arena, (size_t)spec->files_count, sizeof(files[0]));
+
+    for (int32_t i = 0; i < spec->files_count; i++) {
+        files[i].name = arena_str(arena, spec->files[i].name);
+        files[i].text = arena_str(arena, spec->files[i].text);
+    }
+    copy.files = files;
+    copy.options = arena_str(arena, spec->options);
+    copy.topic = arena_str(arena, spec->topic);
+    copy.complaints = NULL;
+    copy.before = NULL;
+    if (spec->limits.memory_bytes == 0) {
+        copy.limits = plugin_kind_limits(spec->kind);
+    }
+    return copy;
+}
+
+enum err plugin_program_new(const struct plugin_spec *spec,
+                            struct plugin_program **out, struct why *why)
+{
+    struct plugin_program *program = MEM_NEW(struct plugin_program);
+    struct plugin_load load = {.spec = &program->spec,
+                               .complaints = {.arena = &program->arena},
+                               .arena = &program->arena,
+                               .checks_samples = true};
+    struct plugin *trial = NULL;
+    struct why reason = {0};
+    enum err err;
+
+    must(spec->files_count > 0);
+    program->refs = 1;
+    program->spec = plugin_copy_spec(&program->arena, spec);
+    program->shared = spec->before == NULL
+                          ? tm_shared_new()
+                          : tm_shared_ref(spec->before->shared);
+    err = secret_resolve(&program->arena, &program->spec.options, &reason);
+    err = err ? err : plugin_load_check(&load, &reason);
+    program->fields = load.fields;
+    err = err ? err : plugin_open_with(program, &load, &trial, &reason);
+    program->manifest = load.manifest;
+    plugin_close(trial);
+    if (err) {
+        if (load.complaints.count == 0) {
+            plugin_load_complain(&load, &reason);
+        }
+        err = complaint_tell(&load.complaints, err, &reason);
+        if (spec->complaints != NULL) {
+            complaint_add_all(spec->complaints, &load.complaints);
+        }
+        plugin_program_unref(program);
+        return why_set(why, err, "%s", reason.text);
+    }
+    if (spec->limits.memory_bytes == 0) {
+        program->spec.limits = plugin_kind_limits(load.manifest.kind_id);
+    }
+    *out = program;
+    return ERR_NONE;
+}
+
+const struct plugin_manifest *
+plugin_program_manifest(const struct plugin_program *program)
+{
+    return &program->manifest;
+}
+
+struct plugin_program *plugin_program_ref(struct plugin_program *program)
+{
+    atomic_fetch_add(&program->refs, 1);
+    return program;
+}
+
+void plugin_program_unref(struct plugin_program *program)
+{
+    if (program != NULL && atomic_fetch_sub(&program->refs, 1) == 1) {
+        tm_shared_unref(program->shared);
+        arena_reset(&program->arena);
+        mem_free(program);
+    }
+}
+
+size_t plugin_program_metrics(const struct plugin_program *program,
+                              struct arena *arena,
+                              const struct plugin_metric **out)
+{
+    static const char *const kinds[] = {[TM_COUNTER] = "counter",
+                                        [TM_GAUGE] = "gauge",
+                                        [TM_SUMMARY] = "summary"};
+    struct tm_shared *shared = program->shared;
+    struct plugin_metric *metrics;
+    size_t count = 0;
+
+    must(pthread_mutex_lock(&shared->lock) == 0);
+    metrics = arena_array(arena, map_count(&shared->series_by_text),
+                          sizeof(metrics[0]));
+    for (struct list *node = shared->series.next; node != &shared->series;
+         node = node->next) {
+        const struct tm_series *series =
+            container_of(node, struct tm_series, node);
+
+        metrics[count] =
+            (struct plugin_metric){.name = arena_str(arena, series->name),
+                                   .labels = arena_str(arena, series->labels),
+                                   .kind = kinds[series->kind],
+                                   .value = series->value,
+                                   .count = series->count};
+        count++;
+    }
+    must(pthread_mutex_unlock(&shared->lock) == 0);
+    *out = metrics;
+    return count;
+}
+
+/* --- calling --- */
+
+void plugin_set_text(lua_State *lua, const char *name, struct str text)
+{
+    if (!str_is_null(text)) {
+        lua_pushlstring(lua, text.ptr, text.len);
+        lua_setfield(lua, -2, name);
+    }
+}
+
+void plugin_push_context(lua_State *lua, const struct plugin_context *context,
+                         const struct batch_header *header)
+{
+    lua_createtable(lua, 0, 8);
+    plugin_set_text(lua, "topic", context->topic);
+    plugin_set_text(lua, "client_id", context->client_id);
+    plugin_set_text(lua, "principal", context->principal);
+    plugin_set_text(lua, "host", context->host);
+    plugin_set_text(lua, "listener", context->listener);
+    lua_pushboolean(lua, context->is_idempotent);
+    lua_setfield(lua, -2, "idempotent");
+    lua_pushboolean(lua, (header->attributes & BATCH_TRANSACTIONAL) != 0);
+    lua_setfield(lua, -2, "transactional");
+    lua_newtable(lua);
+    lua_setfield(lua, -2, "batch");
+}
+
+void plugin_push_hook(struct plugin *plugin, enum plugin_hook hook)
+{
+    lua_rawgeti(plugin->vm.lua, LUA_REGISTRYINDEX, plugin->hook_refs[hook]);
+}
+
+void plugin_refuse(struct plugin *plugin, enum plugin_hook hook,
+                   const char *text)
+{
+    lua_State *lua = plugin->vm.lua;
+    lua_Debug at = {0};
+
+    plugin_push_hook(plugin, hook);
+    if (lua_isfunction(lua, -1)) {
+        lua_getinfo(lua, ">S", &at);
+    }
+    if (at.linedefined > 0) {
+        luaL_error(lua, "%s:%d: %s", at.short_src, at.linedefined, text);
+    }
+    luaL_error(lua, "%s", text); /* a function of the host, such as print */
+}
+
+uint64_t plugin_seed(const struct batch_header *header)
+{
+    if (header->producer_id < 0) {
+        return header->crc;
+    }
+    return (uint64_t)header->producer_id * UINT64_C(0x9e3779b97f4a7c15) ^
+           (uint64_t)header->producer_epoch << 32 ^
+           (uint64_t)header->base_sequence;
+}
+
+int64_t plugin_budget_ns(const struct plugin *plugin, int32_t records,
+                         size_t bytes)
+{
+    const struct plugin_limits *limits = &plugin->program->spec.limits;
+
+    return MIN(limits->batch_ns + limits->record_ns * records +
+                   limits->byte_ns * (int64_t)bytes,
+               limits->batch_ns_max);
+}
+
+enum err plugin_call(struct plugin *plugin, lua_CFunction body, void *arg,
+                     int64_t budget_ns, struct why *why)
+{
+    enum err err = vm_run_watched(&plugin->vm, body, arg, budget_ns, why);
+
+    plugin->record->is_there = false;
+    tm_host_trim(&plugin->host);
+    return err;
+}
+
+size_t plugin_memory_bytes(const struct plugin *plugin)
+{
+    return plugin->vm.used_bytes;
+}

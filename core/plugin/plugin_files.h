@@ -1,0 +1,48 @@
+/* plugin_files.h - finds the source of a plugin, with what it requires.
+ *
+ * "by-country" is by-country.lua in one of the folders for plugins, and
+ * require "lib.geo" is lib/geo.lua beside it. Which files a plugin needs is
+ * read from its text, without running it: only names that are written out
+ * count. */
+#ifndef PLUGIN_PLUGIN_FILES_H
+#define PLUGIN_PLUGIN_FILES_H
+
+#include "plugin/plugin.h"
+#include "run/file.h"
+
+enum {
+    PLUGIN_FILES_MAX = 32,             /* of a plugin */
+    PLUGIN_FILE_BYTES_MAX = 256 << 10, /* of each */
+};
+
+/* A folder for plugins. */
+struct plugin_folder {
+    const char *path;
+    /* What its files are called in messages and where they are stored, without
+     * the place where it is on this machine: "plugins". */
+    const char *name;
+};
+
+struct plugin_files {
+    struct plugin_file *items; /* the plugin, then what it requires */
+    int32_t count;
+};
+
+/* Finds a plugin by its name, in the first of the folders that has it. out: in
+ * the arena.
+ * Errors: ERR_NOT_FOUND (why names the nearest one, and the folders),
+ *         ERR_INVALID (what cannot be a name), ERR_TOO_LARGE, ERR_LIMIT,
+ *         ERR_DISK. */
+MUST_USE enum err plugin_files_find(struct disk *disk,
+                                    const struct plugin_folder *folders,
+                                    size_t folder_count, struct str name,
+                                    struct arena *arena,
+                                    struct plugin_files *out, struct why *why);
+
+/* Finds what a source requires that is in no folder itself. */
+MUST_USE enum err
+plugin_files_of_text(struct disk *disk, const struct plugin_folder *folder,
+                     struct plugin_file text, struct arena *arena,
+                     struct plugin_files *out, struct why *why);
+
+#endif

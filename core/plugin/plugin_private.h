@@ -1,0 +1,49 @@
+/* plugin_private.h - the inside of a plugin, for the files of script/ that call
+ * its hooks. */
+#ifndef PLUGIN_PLUGIN_PRIVATE_H
+#define PLUGIN_PLUGIN_PRIVATE_H
+
+#include "plugin/plugin.h"
+#include "plugin/plugin_record.h"
+#include "script/vm.h"
+
+struct plugin {
+    struct vm vm;
+    struct tm_host host;
+    struct plugin_program *program;
+    struct plugin_record *record; /* in the state */
+    int hook_refs[PLUGIN_HOOKS];  /* functions, in the registry */
+    int close_ref;
+    int record_ref;
+    int all_ref; /* the list of partitions */
+};
+
+/* The processor time for a call with so many records and bytes. An assignor's
+ * time depends on neither. */
+int64_t plugin_budget_ns(const struct plugin *plugin, int32_t records,
+                         size_t bytes);
+
+/* Runs body(lua) under the watchdog, with arg as light userdata at index 1.
+ * Errors: ERR_LIMIT (time or memory), ERR_INVALID (the script raised). */
+MUST_USE enum err plugin_call(struct plugin *plugin, lua_CFunction body,
+                              void *arg, int64_t budget_ns, struct why *why);
+
+/* Pushes the hook's function, or nil. */
+void plugin_push_hook(struct plugin *plugin, enum plugin_hook hook);
+
+/* Raises an error about a hook's result, with the line where the hook begins:
+ * the line of its return is no longer known. MAY_LJMP. */
+void plugin_refuse(struct plugin *plugin, enum plugin_hook hook,
+                   const char *text);
+
+/* Sets a field of the table at the top, unless text is null. MAY_LJMP. */
+void plugin_set_text(lua_State *lua, const char *name, struct str text);
+
+/* Pushes the argument ctx for a batch. MAY_LJMP. */
+void plugin_push_context(lua_State *lua, const struct plugin_context *context,
+                         const struct batch_header *header);
+
+/* The seed of tm.random. A batch that is sent again has the same seed. */
+uint64_t plugin_seed(const struct batch_header *header);
+
+#endif

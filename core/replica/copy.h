@@ -1,0 +1,160 @@
+/* copy.h - a replica as one of several copies, for the files that connect them:
+ *
+ *   replication.c  the node's and each loop's part: start, stop, the tick
+ *   copy.c         passes a replica's events on to the files below
+ *   feeder.c       the leader's end of a link: sends updates
+ *   feed.c         one session there: reads the log, minds the traffic limit
+ *   isr.c          asks the controller for other in-sync replicas
+ *   fetcher.c      the follower's end of a link: sends reports
+ *   follower.c     carries out an update on the follower's log
+ *
+ * A link joins the two loops that own the replicas, so nothing here crosses
+ * threads. The follower keeps one call, the poll, waiting at the leader. All
+ * work is found through lists of what has changed: idle partitions cost
+ * nothing. */
+#ifndef REPLICA_COPY_H
+#define REPLICA_COPY_H
+
+#include "base/map.h"
+#include "base/trace.h"
+#include "replica/replica_private.h"
+#include "replica/replication.h"
+#include "rpc/mesh.h"
+
+/* Kinds of MESH_FETCH; each carries a CopyRequest. */
+enum {
+    COPY_HELLO,  /* a call: opens the channel, without any session */
+    COPY_POLL,   /* a call: answered with a CopyReply once there are updates */
+    COPY_REPORT, /* a message, while a poll waits */
+};
+
+enum {
+    COPY_VERSION = 0,
+    COPY_TICK_MS = 100,
+    COPY_ITEMS_MAX = 1024, /* reports or updates in one message */
+    COPY_BATCH_BYTES_MAX = MESH_BODY_BYTES_MAX - (8 << 20),
+    COPY_NAME_BYTES = TOPIC_NAME_BYTES_MAX + 16,
+};
+
+/* The copies that one loop owns. */
+struct copies {
+    struct replication *replication;
+    struct controller *controller;
+    struct mesh *mesh;
+    struct env *env;
+    struct map by_partition;
+    struct list fetchers;
+    struct list feeders;
+    struct list watched; /* copy.watched: leaders that need the tick */
+    struct list asking;  /* copy.asking: leaders that want another ISR */
+    struct list cutting; /* copy.due: followers that must shorten their log */
+    struct env_task send;
+    struct env_timer tick;
+    struct env_timer cut;
+    struct controller_change change; /* of ISRs */
+    struct env_timer change_pause;
+    struct trace_gate warnings;
+    struct call stop;
+    int64_t last_session;
+    bool is_ticking;
+    bool is_changing;
+    bool is_gathering; /* change_pause runs */
+    bool is_stopping;
+};
+
+struct replication {
+    struct replication_options options;
+    /* The traffic limit of moves allows more bytes from this time on. */
+    _Atomic int64_t move_at_us;
+    struct env_fence fence;
+    unsigned stopped_count;
+    void (*closed)(void *arg);
+    void *closed_arg;
+    struct copies loops[];
+};
+
+/* Lives as long as its replica. */
+struct copy {
+    struct replica *replica;
+    struct copies *copies;
+    /* As a leader: */
+    struct list feeds;
+    struct list watched;
+    struct list asking;
+    /* As a follower: */
+    struct fetcher *fetcher; /* NULL: it does not follow */
+    struct list member;      /* of the fetcher */
+    struct list due;         /* in a queue of the fetcher, or in `cutting` */
+    struct replica_step cut;
+    bool is_repairing;         /* that cut is queued, and removes damage */
+    struct replica_trim *trim; /* under way; NULL: none */
+    enum err told_err;         /* the last one that was logged */
+};
+
+/* replication.c */
+/* Runs the fetchers, feeders and isr_send() at the end of this turn. */
+void replication_send_soon(struct copies *copies);
+/* Calls copy_tick() once, within COPY_TICK_MS. */
+void replication_watch(struct copies *copies, struct copy *copy);
+
+/* copy.c */
+/* After replica_core_assign(), which gave is_new. Creates replica->copy when it
+ * is first needed. */
+void copy_assign(struct replica *replica,
+                 const struct topic_partition *partition, bool is_new);
+/* The log or the core has changed. */
+void copy_changed(struct copy *copy, const struct replica_ends *ends);
+void copy_tick(struct copy *copy);
+void copy_close(struct copy *copy);
+/* NULL: this loop has none. */
+struct copy *copy_find(struct copies *copies, struct uuid topic_id,
+                       int32_t partition);
+/* From the image, for this turn. NULL: a deleted topic, or a journal. */
+const struct topic *copy_topic(const struct copy *copy);
+/* "orders-3", for messages. */
+const char *copy_name(const struct copy *copy, char text[COPY_NAME_BYTES]);
+/* Logs that copying failed, unless err is the same as last time. */
+void copy_warn(struct copy *copy, const char *action, int32_t node,
+               enum err err);
+
+/* feeder.c */
+void feeder_take_call(struct copies *copies, struct mesh_request *request);
+void feeder_take_message(struct copies *copies, int32_t from, struct str body);
+void feeders_send(struct copies *copies);
+void feeders_close(struct copies *copies);
+
+/* feed.c */
+/* Queues the updates that the leader owes, and ends feeds without a session. */
+void feeds_offer(struct copy *copy, const struct replica_ends *ends,
+                 bool is_tick);
+/* Ends all feeds of the copy; their followers are told. */
+void feeds_end(struct copy *copy);
+
+/* isr.c */
+/* Sets is_eligible of the leader's followers. */
+void isr_check_brokers(struct copy *copy);
+void isr_send(struct copies *copies);
+
+/* fetcher.c */
+/* Begins to follow core.leader. */
+void fetcher_join(struct copy *copy);
+/* A copy that does not follow is accepted. */
+void fetcher_leave(struct copy *copy);
+/* Queues a report, which begins a session if there is none. */
+void fetcher_queue(struct copy *copy);
+/* Ends the session, and begins another one after a pause. */
+void fetcher_retry(struct copy *copy);
+void fetchers_send(struct copies *copies);
+void fetchers_close(struct copies *copies);
+
+/* follower.c */
+/* Gives whether the update's session goes on. */
+bool follower_take(struct copy *copy, const struct copy_reply_update *update);
+/* Deletes the records that the leader has deleted. */
+void follower_trim(struct copy *copy, const struct replica_ends *ends);
+/* Cuts a damaged log, to fetch it again, if others have all its records. */
+void follower_repair(struct copy *copy,
+                     const struct topic_partition *partition);
+void follower_cut_next(struct env_timer *timer);
+
+#endif

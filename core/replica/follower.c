@@ -1,0 +1,181 @@
+/* follower.c - carries out a leader's update on the follower's log.
+ *
+ * Records are written at once, and synced by the log's own group commit.
+ * Shortening a log blocks for some syncs, so a loop cuts one log a turn. */
+#include "replica/copy.h"
+
+#include "base/mem.h"
+
+static void follower_queue_cut(struct copy *copy, struct replica_step step)
+{
+    copy->cut = step;
+    list_remove(&copy->due);
+    list_push(&copy->copies->cutting, &copy->due);
+    env_timer_set(copy->copies->env, &copy->copies->cut, 1);
+}
+
+/* Errors: ERR_BUSY (a disk thread is storing the log's start), and those of
+ * log_truncate(). */
+static enum err follower_cut(struct replica *replica, struct replica_step step)
+{
+    enum err err;
+
+    if (!list_is_empty(&replica->trims)) {
+        return ERR_BUSY;
+    }
+    err = step.kind == STEP_RESTART
+              ? log_restart_at(replica->log, step.offset, NULL)
+              : log_truncate(replica->log, step.offset, NULL);
+    if (!err) {
+        replica_watch_disk(replica);
+        replica_advance(replica);
+    }
+    return err;
+}
+
+static void follower_fail(struct copy *copy, enum err err)
+{
+    if (err != ERR_BUSY) {
+        copy_warn(copy, "copy from", copy->replica->core.leader, err);
+    }
+    fetcher_retry(copy);
+}
+
+void follower_cut_next(struct env_timer *timer)
+{
+    struct copies *copies = container_of(timer, struct copies, cut);
+    struct list *node = list_pop(&copies->cutting);
+    char name[COPY_NAME_BYTES];
+    struct copy *copy;
+    int64_t old_end;
+    enum err err;
+
+    if (node == NULL) {
+        return;
+    }
+    env_timer_set(copies->env, timer, 1);
+    copy = container_of(node, struct copy, due);
+    old_end = log_end_offset(copy->replica->log);
+    err = follower_cut(copy->replica, copy->cut);
+    if (copy->is_repairing && !err) {
+        copy->replica->core.is_damaged = false;
+    }
+    copy->is_repairing = false;
+    if (err) {
+        follower_fail(copy, err);
+        return;
+    }
+    trace(TRACE_INFO,
+          "partition \"%s\": this copy ended at offset %lld; it follows broker "
+          "%d from offset %lld",
+          copy_name(copy, name), (long long)old_end, copy->replica->core.leader,
+          (long long)log_end_offset(copy->replica->log));
+    fetcher_retry(copy);
+}
+
+/* Only before the first session of a leader epoch: later, the leader may be
+ * about to add it to the ISR for the records that it has reported. A copy that
+ * cannot be spared now stays damaged, and resigns if it becomes the leader. */
+void follower_repair(struct copy *copy, const struct topic_partition *partition)
+{
+    struct replica *replica = copy->replica;
+    struct replica_core *core = &replica->core;
+    struct replica_ends ends = replica_ends(replica);
+    int64_t offset = replica->damaged_offset;
+    bool is_empty = ends.start == ends.end;
+
+    if (!core->is_damaged ||
+        broker_ids_have(partition->isr, partition->isr_count, core->node) ||
+        broker_ids_have(partition->elr, partition->elr_count, core->node) ||
+        (!is_empty && !replica_core_has_enough(core))) {
+        return;
+    }
+    if (offset < ends.start && !is_empty) {
+        core->is_damaged = false; /* retention has deleted it */
+        return;
+    }
+    copy->is_repairing = true;
+    if (offset > ends.start) {
+        /* At the batch before it: the search must not reach the damage. */
+        follower_queue_cut(copy,
+                           (struct replica_step){STEP_TRUNCATE, offset - 1});
+    } else {
+        /* A log that lost all segments starts at its former end. As a leader
+         * it would make the other copies delete their records too. */
+        follower_queue_cut(copy, (struct replica_step){STEP_RESTART, offset});
+    }
+}
+
+static enum err follower_append(struct replica *replica,
+                                const struct copy_reply_update *update)
+{
+    struct str batches =
+        str_sub(update->records.ptr, (size_t)update->records.bytes);
+    int64_t end = log_end_offset(replica->log);
+    struct batch_header first;
+    enum err err = ERR_NONE;
+
+    /* DeleteRecords can leave the start of a log inside a batch. */
+    if (end == log_start_offset(replica->log) &&
+        !batch_parse(batches.ptr, batches.len, &first) &&
+        first.base_offset >= 0 && first.base_offset < end) {
+        err = follower_cut(
+            replica, (struct replica_step){STEP_RESTART, first.base_offset});
+    }
+    replica_want_retention(replica);
+    return err ? err : log_copy(replica->log, batches, update->epoch);
+}
+
+bool follower_take(struct copy *copy, const struct copy_reply_update *update)
+{
+    struct replica *replica = copy->replica;
+    struct replica_ends ends = replica_ends(replica);
+    struct replica_step step =
+        follower_core_take(&replica->core, update, &ends);
+
+    if (step.kind == STEP_RETRY) {
+        fetcher_retry(copy);
+    } else if (step.kind == STEP_TRUNCATE || step.kind == STEP_RESTART) {
+        follower_queue_cut(copy, step);
+    }
+    if (step.kind != STEP_APPEND) {
+        return false;
+    }
+    if (update->records.bytes > 0) {
+        enum err err = follower_append(replica, update);
+
+        if (err) {
+            follower_fail(copy, err);
+            return false;
+        }
+        copy->told_err = ERR_NONE;
+    }
+    replica_advance(replica);
+    return true;
+}
+
+static void follower_trimmed(struct replica_trim *trim)
+{
+    struct copy *copy = trim->replica->copy;
+    enum err err = trim->err;
+
+    mem_free(trim);
+    copy->trim = NULL;
+    if (err && copy->fetcher != NULL) {
+        follower_fail(copy, err);
+    }
+    replica_advance(copy->replica);
+}
+
+void follower_trim(struct copy *copy, const struct replica_ends *ends)
+{
+    int64_t start = follower_core_wanted_start(&copy->replica->core);
+
+    if (start > ends->start && copy->trim == NULL) {
+        copy->trim = MEM_NEW(struct replica_trim);
+        copy->trim->replica = copy->replica;
+        copy->trim->offset = start;
+        copy->trim->done = follower_trimmed;
+        replica_trim_copy(copy->trim);
+    }
+}

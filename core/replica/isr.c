@@ -1,0 +1,118 @@
+/* isr.c - asks the controller for other in-sync replicas.
+ *
+ * A loop has one command in flight, for all its partitions that want a change.
+ * The answer does not matter: a leader learns of success from the partition's
+ * next state, and asks again if none comes. */
+#include "replica/copy.h"
+
+/* Applying a command copies its topics on every node. So when thousands of
+ * followers return one by one, their changes are gathered for this time. */
+enum { ISR_GATHER_MS = 200 };
+
+void isr_check_brokers(struct copy *copy)
+{
+    const struct image *image = controller_image(copy->copies->controller);
+
+    isr_core_check_brokers(&copy->replica->core, image->brokers);
+}
+
+static void isr_warn_if_left_out(struct copy *copy, int32_t node,
+                                 const struct command_alter_isr_partition *ask)
+{
+    char name[COPY_NAME_BYTES];
+
+    for (int32_t i = 0; i < ask->isr_count; i++) {
+        if (ask->isr[i].broker_id == node) {
+            return;
+        }
+    }
+    trace_gated(&copy->copies->warnings, env_now_ms(copy->copies->env), 2,
+                "partition \"%s\": taking broker %d out of the in-sync "
+                "replicas: %s",
+                copy_name(copy, name), node,
+                node == copy->replica->core.node
+                    ? "its disk is slow, full or damaged"
+                    : "it has fallen behind; check its disk and network");
+}
+
+/* False: the leader wants no change any more. */
+static bool isr_describe(struct copy *copy, struct arena *arena,
+                         struct command_alter_isr_partition *ask)
+{
+    struct replica_core *core = &copy->replica->core;
+    struct replica_ends ends = replica_ends(copy->replica);
+
+    if (!isr_core_propose(core, &ends, arena, ask)) {
+        return false;
+    }
+    ask->topic_id = copy->replica->topic_id;
+    ask->index = copy->replica->partition;
+    replication_watch(copy->copies, copy);
+    isr_warn_if_left_out(copy, core->node, ask);
+    for (int32_t i = 0; i < core->followers_count; i++) {
+        if (core->followers[i].is_in_sync) {
+            isr_warn_if_left_out(copy, core->followers[i].node, ask);
+        }
+    }
+    return true;
+}
+
+static void isr_resume(struct env_timer *timer)
+{
+    struct copies *copies = container_of(timer, struct copies, change_pause);
+
+    copies->is_gathering = false;
+    replication_send_soon(copies);
+}
+
+static void isr_changed(struct controller_change *change)
+{
+    struct copies *copies = container_of(change, struct copies, change);
+    bool was_full =
+        change->command.alter_isr.partitions_count == COPY_ITEMS_MAX;
+
+    controller_change_end(change);
+    copies->is_changing = false;
+    if (copies->is_stopping) {
+        call_return(&copies->stop);
+        return;
+    }
+    copies->is_gathering = true;
+    copies->change_pause.fire = isr_resume;
+    env_timer_set(copies->env, &copies->change_pause,
+                  was_full ? 0 : ISR_GATHER_MS);
+}
+
+void isr_send(struct copies *copies)
+{
+    struct controller_change *change = &copies->change;
+    struct command_alter_isr *alter = &change->command.alter_isr;
+    struct list *node;
+
+    if (copies->is_changing || copies->is_gathering ||
+        list_is_empty(&copies->asking)) {
+        return;
+    }
+    *change = (struct controller_change){.controller = copies->controller,
+                                         .done = isr_changed,
+                                         .command.type = COMMAND_ALTER_ISR};
+    *alter = (struct command_alter_isr){
+        .broker_id = controller_node_id(copies->controller),
+        .broker_epoch = controller_broker_epoch(copies->controller),
+        .partitions = arena_array(&change->arena, COPY_ITEMS_MAX,
+                                  sizeof(*alter->partitions))};
+    while (alter->partitions_count < COPY_ITEMS_MAX &&
+           (node = list_pop(&copies->asking)) != NULL) {
+        if (isr_describe(container_of(node, struct copy, asking),
+                         &change->arena,
+                         &alter->partitions[alter->partitions_count])) {
+            alter->partitions_count++;
+        }
+    }
+    if (alter->partitions_count == 0) {
+        arena_reset(&change->arena);
+        return;
+    }
+    copies->is_changing = true;
+    controller_change(change);
+}

@@ -1,0 +1,244 @@
+/* replica_append.c - a client's batch, until it is answered.
+ *
+ * replica_append() -> (mail) -> replica_append_run() -> log_append() ->
+ * replica_append_written() -> waits for the flushed end, then with acks=all for
+ * the high watermark -> call_return() -> (mail) -> append->done.
+ *
+ * A wait that takes too long is given up within a second of its deadline. The
+ * clock ticks only while something is in flight. */
+#include "replica/replica_private.h"
+
+#include "replica/copy.h"
+
+enum {
+    APPEND_TICK_MS = 1000,
+    APPEND_WARY_MS = 1000, /* see replica_append_may_overtake() */
+};
+
+static void replica_append_finish(struct replica_append *append, enum err err)
+{
+    append->err = err;
+    append->log_start_offset = log_start_offset(append->replica->log);
+    list_remove(&append->node);
+    call_return(&append->call);
+}
+
+/* Fails the waiting appends that have a deadline up to until_ms. Those that are
+ * not written yet stay: the log holds their bytes. */
+static void replica_appends_give_up(struct replica *replica, int64_t until_ms,
+                                    enum err err)
+{
+    struct list late;
+
+    list_init(&late);
+    list_each_safe(node, &replica->appends)
+    {
+        struct replica_append *append =
+            container_of(node, struct replica_append, node);
+
+        if (append->waits && append->deadline_ms <= until_ms) {
+            watch_cancel(&append->waiter);
+            list_remove(node);
+            list_push(&late, node);
+        }
+    }
+    while (!list_is_empty(&late)) {
+        replica_append_finish(
+            container_of(late.next, struct replica_append, node), err);
+    }
+}
+
+void replica_appends_fail(struct replica *replica, enum err err)
+{
+    replica_appends_give_up(replica, INT64_MAX, err);
+}
+
+void replica_appends_tick(struct env_timer *timer)
+{
+    struct replica *replica = container_of(timer, struct replica, appends_tick);
+
+    replica_appends_give_up(replica, env_now_ms(replica->env),
+                            ERR_REQUEST_TIMED_OUT);
+    replica->ticking =
+        replica_is_open(replica) && !list_is_empty(&replica->appends);
+    if (replica->ticking) {
+        env_timer_set(replica->env, timer, APPEND_TICK_MS);
+    }
+}
+
+/* Waits for the next thing that acks asks for. False: it has answered. */
+static bool replica_append_wait(struct replica_append *append)
+{
+    struct replica *replica = append->replica;
+    int64_t end = append->log_append.last_offset + 1;
+    enum err err = ERR_NONE;
+
+    if ((append->on_disk || (append->acks != 0 && replica->flush_commit)) &&
+        watch_wait(log_flushed_watch(replica->log), &append->waiter, end)) {
+        return true;
+    }
+    if (append->acks == -1 && !replica_core_has_enough(&replica->core)) {
+        err = ERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
+    } else if (append->acks == -1 &&
+               watch_wait(&replica->committed, &append->waiter, end)) {
+        return true;
+    }
+    replica_append_finish(append, err);
+    return false;
+}
+
+static void replica_append_woken(struct waiter *waiter)
+{
+    (void)replica_append_wait(
+        container_of(waiter, struct replica_append, waiter));
+}
+
+static void replica_append_refused(struct replica_append *append, enum err err)
+{
+    struct replica *replica = append->replica;
+
+    if (file_err_passes(err) && replica->copy != NULL) {
+        isr_core_fault(&replica->core);
+        replica_advance(replica);
+    }
+    if (err == ERR_CANCELLED) {
+        append->base_offset = -1;
+        err = ERR_NOT_LEADER_OR_FOLLOWER;
+    }
+    /* Clients do not know our limits, but they retry after a disk error. */
+    replica_append_finish(append, err == ERR_LIMIT ? ERR_DISK : err);
+}
+
+static void replica_append_written(struct log_append *log_append, enum err err)
+{
+    struct replica_append *append =
+        container_of(log_append, struct replica_append, log_append);
+    struct replica *replica = append->replica;
+
+    append->base_offset = log_append->base_offset;
+    if (err != ERR_NONE) {
+        replica_append_refused(append, err);
+        return;
+    }
+    if (!log_append->duplicate) {
+        uint64_t records =
+            (uint64_t)(log_append->last_offset - log_append->base_offset) + 1;
+
+        counter_add(&replica->records_in, records);
+        meter_add(&replica->rate, env_now_ms(replica->env), records);
+        counter_add(&replica->bytes_in, log_append->bytes);
+    }
+    if (!replica_leads(replica)) {
+        replica_append_finish(append, replica_refusal(replica));
+        return;
+    }
+    if (!replica->flush_commit || replica->copy != NULL) {
+        replica_advance(replica);
+    }
+    replica_want_retention(replica);
+    append->waiter.wake = replica_append_woken;
+    if (append->on_disk && !replica->flush_commit) {
+        log_flush(replica->log);
+    }
+    if (replica_append_wait(append)) {
+        append->waits = true;
+        if (append->written != NULL) {
+            append->written(append);
+        }
+    }
+}
+
+bool replica_is_wary(const struct replica *replica)
+{
+    return replica->copy != NULL &&
+           env_now_ms(replica->env) - replica->writable_at_ms < APPEND_WARY_MS;
+}
+
+/* An unknown producer may begin with any sequence. But if the partition has
+ * just become writable, the producer's first batch may have been refused. If
+ * the next one were taken, the retry of the first would be out of order for
+ * ever. */
+static bool replica_append_may_overtake(const struct replica_append *append)
+{
+    const struct replica *replica = append->replica;
+    struct batch_header batch;
+
+    return replica_is_wary(replica) && !append->through_guest &&
+           !batch_header_parse(append->batch, append->bytes, &batch) &&
+           batch.producer_id >= 0 && batch.base_sequence > 0 &&
+           producer_state_find(&replica->producers, batch.producer_id) == NULL;
+}
+
+static enum err replica_append_check(const struct replica_append *append)
+{
+    const struct replica *replica = append->replica;
+
+    if (!replica_leads(replica)) {
+        return replica_refusal(replica);
+    }
+    if (append->acks == -1 && !replica_core_has_enough(&replica->core)) {
+        return ERR_NOT_ENOUGH_REPLICAS;
+    }
+    if (replica->copy != NULL && append->bytes > COPY_BATCH_BYTES_MAX) {
+        return ERR_MESSAGE_TOO_LARGE;
+    }
+    if (((replica->guest != NULL || replica->needs_guest) &&
+         !append->through_guest) ||
+        replica_append_may_overtake(append)) {
+        return ERR_NOT_LEADER_OR_FOLLOWER;
+    }
+    return ERR_NONE;
+}
+
+/* On the owner loop. */
+static void replica_append_run(struct call *call)
+{
+    struct replica_append *append =
+        container_of(call, struct replica_append, call);
+    struct replica *replica = append->replica;
+    enum err err = replica_append_check(append);
+
+    list_push(&replica->appends, &append->node);
+    append->base_offset = -1;
+    append->waits = false;
+    if (err != ERR_NONE) {
+        replica_append_finish(append, err);
+        return;
+    }
+    append->deadline_ms =
+        env_now_ms(replica->env) + MAX(append->timeout_ms, APPEND_TICK_MS);
+    if (!replica->ticking) {
+        replica->ticking = true;
+        env_timer_set(replica->env, &replica->appends_tick, APPEND_TICK_MS);
+    }
+    append->log_append =
+        (struct log_append){.batch = append->batch,
+                            .bytes = append->bytes,
+                            .client = append->client,
+                            .leader_epoch = replica->core.leader_epoch,
+                            .from_client = true,
+                            .is_in_order = append->is_in_order,
+                            .done = replica_append_written};
+    log_append(replica->log, &append->log_append);
+}
+
+static void replica_append_returned(struct call *call)
+{
+    struct replica_append *append =
+        container_of(call, struct replica_append, call);
+
+    append->done(append);
+}
+
+void replica_append(struct replica_append *append)
+{
+    append->call.run = replica_append_run;
+    append->call.done = replica_append_returned;
+    list_init(&append->node);
+    call_start(&append->call, append->replica->loop);
+}
+
+bool replica_append_is_written(const struct replica_append *append)
+{
+    return append->waits;
+}

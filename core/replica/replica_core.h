@@ -1,0 +1,220 @@
+/* replica_core.h - the rules by which the copies of a partition stay equal.
+ *
+ * A follower begins a *session*: it reports where its log ends, and in which
+ * epoch. If that log is not a prefix of the leader's, the leader says where to
+ * cut it, and the follower begins again. Otherwise the leader sends *updates*
+ * with all that it writes, before its own sync. The follower sends *reports* of
+ * what is durable: synced, or with flush = "async" written. Messages may come
+ * late or twice. After a loss the caller ends the session.
+ *
+ * Invariants:
+ * 1. The high watermark is at most the durable end of the leader, of all
+ *    in-sync replicas (the ISR), and of all that were proposed for the ISR.
+ * 2. A proposal counts until the partition epoch changes, whatever the
+ *    controller answers: only then is it sure not to be applied later.
+ * 3. The high watermark stands still while the ISR is too small. So replicas
+ *    that leave it then have all committed records (KIP-966).
+ * 4. A follower joins only with all that any leader may have committed.
+ *
+ * Time passes only in isr_core_tick(), so a leader that was paused does not
+ * blame its followers. Pure. Source: KIP-101, KIP-279, KIP-497, KIP-903. */
+#ifndef REPLICA_REPLICA_CORE_H
+#define REPLICA_REPLICA_CORE_H
+
+#include "log/epochs_core.h"
+#include "meta/brokers_core.h"
+#include "meta/command_core.h"
+#include "meta/topic_core.h"
+#include "wire/copies.h"
+
+/* The numbers of these two travel between brokers. */
+enum replica_report_kind {
+    REPORT_BEGIN,
+    REPORT_PROGRESS,
+    REPORT_END,
+};
+
+enum replica_update_kind {
+    UPDATE_RECORDS,   /* those from offset on, if any; none is above epoch */
+    UPDATE_RETRY,     /* there is no such session, or cannot be yet */
+    UPDATE_DIVERGED,  /* in the leader's log, epoch ends at offset */
+    UPDATE_RESTART,   /* the logs do not overlap: start empty at offset */
+    UPDATE_ELSEWHERE, /* another loop of the leader has the partition */
+};
+
+enum replica_role { REPLICA_IDLE, REPLICA_LEADER, REPLICA_FOLLOWER };
+
+/* This node's log, at the time of a call. */
+struct replica_ends {
+    int64_t start;
+    int64_t durable;
+    int64_t end;
+    const struct epochs *epochs;
+};
+
+/* An offset that a disk has yet to reach. */
+struct replica_goal {
+    int64_t offset; /* 0: none */
+    int64_t waited_ms;
+};
+
+/* What a leader knows of a follower. */
+struct replica_follower {
+    int32_t node;
+    bool is_eligible; /* broker_epoch is that of a live broker */
+    bool is_in_sync;
+    bool is_proposed;
+    bool keeps_up; /* it reached its last goal quickly */
+    bool has_session;
+    int64_t broker_epoch;
+    int64_t session;
+    int64_t start;
+    int64_t durable;
+    struct replica_goal goal;
+    int64_t sent_end;
+    int64_t sent_start;
+    int64_t sent_watermark;
+};
+
+/* What a follower knows of its session. */
+struct replica_session {
+    int64_t number; /* 0: there is none */
+    int64_t broker_epoch;
+    int64_t next_offset;
+    int64_t leader_start;
+    int64_t leader_watermark;
+    int64_t reported_start;
+    int64_t reported_durable;
+};
+
+/* The caller may read all of it. */
+struct replica_core {
+    int32_t node;
+    enum replica_role role;
+    int32_t leader;
+    int32_t leader_epoch;
+    int32_t partition_epoch;
+    int32_t isr_count;
+    int32_t min_insync;
+    int32_t followers_count;
+    struct replica_follower *followers;
+    int64_t lag_ms; /* the caller sets it: a follower may lag so long */
+    int64_t high_watermark;
+    int64_t epoch_start;
+    struct replica_goal goal; /* of the leader's own disk */
+    int64_t fault_ms;         /* since its first fault; -1: there was none */
+    bool is_faulty;
+    bool is_damaged;  /* the caller sets it: a leader resigns when it can */
+    int64_t pause_ms; /* until the next proposal */
+    struct replica_session session;
+};
+
+/* It has no role yet. */
+void replica_core_init(struct replica_core *core, int32_t node,
+                       int64_t high_watermark);
+void replica_core_fini(struct replica_core *core);
+
+/* Takes the role that the partition gives this node; NULL: none. An older state
+ * is ignored. Gives whether role or leader epoch changed: then all sessions
+ * have ended, and a leader's epoch begins at log_end. */
+bool replica_core_assign(struct replica_core *core,
+                         const struct topic_partition *partition,
+                         int64_t log_end);
+/* Moves the high watermark. Call it after any event or change of the log. */
+void replica_core_advance(struct replica_core *core,
+                          const struct replica_ends *log);
+/* Whether it leads, and has committed all that earlier leaders may have. */
+bool replica_core_is_settled(const struct replica_core *core);
+
+/* Whether the ISR is large enough for acks=all. */
+static inline bool replica_core_has_enough(const struct replica_core *core)
+{
+    return core->isr_count >= core->min_insync;
+}
+
+/* ---- The leader ---- */
+
+/* NULL: it does not lead, or node is not a follower. */
+struct replica_follower *replica_core_follower(const struct replica_core *core,
+                                               int32_t node);
+/* Whether the high watermark waits for it. It also waits for a follower that is
+ * about to join: under load the slowest one would otherwise never reach it. */
+bool replica_core_waits_for(const struct replica_follower *follower);
+/* The UPDATE_RETRY that ends the session of this report. */
+struct copy_reply_update
+replica_core_retry(const struct copy_request_report *report);
+/* Takes a REPORT_BEGIN. False: it is refused, and *refusal is to be sent. */
+bool replica_core_accept(struct replica_core *core, int32_t from,
+                         const struct copy_request_report *report,
+                         const struct replica_ends *log,
+                         struct copy_reply_update *refusal);
+/* Takes any other report. */
+void replica_core_hear(struct replica_core *core, int32_t from,
+                       const struct copy_request_report *report);
+/* Whether the follower needs an update. A new high watermark alone can wait for
+ * the next records or tick, and counts only with_watermark. */
+bool replica_core_owes(const struct replica_core *core,
+                       const struct replica_follower *follower,
+                       const struct replica_ends *log, bool with_watermark);
+/* The update for the records from follower->sent_end to next_offset. */
+struct copy_reply_update replica_core_send(const struct replica_core *core,
+                                           struct replica_follower *follower,
+                                           const struct replica_ends *log,
+                                           int64_t next_offset);
+/* Whether the logs of all in-sync followers start at offset or later. */
+bool replica_core_all_start_at(const struct replica_core *core, int64_t offset);
+
+/* ---- The ISR (isr_core.c) ---- */
+
+/* Notes which followers the controller would let in. Call it after a session
+ * begins, after replica_core_assign(), and with each tick. */
+void isr_core_check_brokers(struct replica_core *core,
+                            const struct brokers *brokers);
+/* Lets time pass. Gives whether more ticks are needed without a new event. */
+bool isr_core_tick(struct replica_core *core, int64_t elapsed_ms);
+/* The log refused a write or a read. If that goes on, the leader resigns. */
+void isr_core_fault(struct replica_core *core);
+
+/* Whether isr_core_propose() has something to propose. */
+bool isr_core_wants_change(const struct replica_core *core,
+                           const struct replica_ends *log);
+/* The request for the controller, but for its topic and index; false: there is
+ * none. An ISR without the leader means that it resigns. */
+bool isr_core_propose(struct replica_core *core, const struct replica_ends *log,
+                      struct arena *arena,
+                      struct command_alter_isr_partition *out);
+
+/* ---- The follower (follower_core.c) ---- */
+
+/* Begins a session. number: above all earlier ones of this broker_epoch. */
+struct copy_request_report follower_core_begin(struct replica_core *core,
+                                               const struct replica_ends *log,
+                                               int64_t broker_epoch,
+                                               int64_t number);
+void follower_core_end_session(struct replica_core *core);
+/* False: the leader has been told all. */
+bool follower_core_report(struct replica_core *core,
+                          const struct replica_ends *log,
+                          struct copy_request_report *out);
+
+/* What a follower does with an update. From STEP_RETRY on, its session has
+ * ended, and it begins another one afterwards. */
+struct replica_step {
+    enum {
+        STEP_IGNORE,
+        STEP_APPEND, /* if that fails, end the session */
+        STEP_RETRY,
+        STEP_TRUNCATE, /* at offset */
+        STEP_RESTART,  /* empty, at offset */
+    } kind;
+    int64_t offset;
+};
+
+/* Takes an update from the leader. */
+struct replica_step follower_core_take(struct replica_core *core,
+                                       const struct copy_reply_update *update,
+                                       const struct replica_ends *log);
+/* The offset below which a follower should delete its records. */
+int64_t follower_core_wanted_start(const struct replica_core *core);
+
+#endif

@@ -1,0 +1,43 @@
+/* replica_manager.h - keeps the logs of this node in line with the metadata.
+ *
+ * To reconcile a topic is to open the partitions that the state assigns to this
+ * node, to remove the others, and to give each open replica its role and
+ * settings. Only the state counts, not the command that made it, so an
+ * installed snapshot is handled like any other change.
+ *
+ * The controller drives it through struct controller_replicas. Control loop. */
+#ifndef REPLICA_REPLICA_MANAGER_H
+#define REPLICA_REPLICA_MANAGER_H
+
+#include "cluster/controller.h"
+#include "replica/replicas.h"
+
+struct replica_manager;
+
+struct replica_manager_options {
+    struct loops *loops;
+    struct replicas *replicas; /* open replicas are published here */
+    const char *data_folder;
+    int64_t retention_check_ms;
+    int64_t replica_lag_ms; /* a follower that lags longer leaves the ISR */
+    uint32_t disk_threads;  /* 0: unknown */
+    uint32_t producers_max; /* that a partition remembers; 0: any number */
+    uint64_t reserve_bytes; /* appends are refused when less disk is free */
+    /* A log has failed, and the node cannot go on. Any loop. */
+    void (*failed)(void *arg, const struct why *why);
+    void *arg;
+};
+
+/* Call it between controller_open() and controller_start(): it notes which
+ * topics exist, to recognise those that were deleted while this node was down.
+ * Opens no log yet. controller_close() closes and frees the manager. */
+struct replica_manager *
+replica_manager_open(struct controller *controller,
+                     const struct replica_manager_options *options);
+/* The table of calls for controller_start(). */
+struct controller_replicas *
+replica_manager_calls(struct replica_manager *manager);
+/* The number of replicas that are open. */
+int32_t replica_manager_open_count(const struct replica_manager *manager);
+
+#endif

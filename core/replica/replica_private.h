@@ -1,0 +1,126 @@
+/* replica_private.h - struct replica, for the files that share the work on it:
+ *
+ *   replica.c         open, close, the guest, small questions
+ *   replica_role.c    leading and following; moves the high watermark
+ *   replica_append.c  a client's batch, until it is answered
+ *   replica_trim.c    raising the start of the log
+ *   replica_read.c    readers on any loop: their waits and their counters
+ *   replica_retain.c  retention, compaction, idle files
+ *
+ * copy.h has the part that only replicas with copies need. */
+#ifndef REPLICA_REPLICA_PRIVATE_H
+#define REPLICA_REPLICA_PRIVATE_H
+
+#include "base/counter.h"
+#include "base/meter.h"
+#include "log/producer_state_core.h"
+#include "replica/replica.h"
+#include "replica/replica_core.h"
+
+#include <stdatomic.h>
+
+/* What one loop has of a replica.
+ *
+ * News for it: the high watermark has moved. in_flight: the mail is on its way;
+ * it will see everything that was published before it arrives.
+ *
+ * And what it has read: each loop counts by itself, so that readers on several
+ * loops write to no common place. */
+struct replica_news {
+    struct mail mail;
+    struct replica *replica;
+    struct list waiters; /* of that loop */
+    _Atomic bool in_flight;
+    struct counter records_out; /* that loop counts */
+    struct counter bytes_out;
+    _Atomic int64_t read_at_ms;  /* 0: never */
+    _Atomic int64_t lowest_read; /* one more than that offset; 0: never */
+};
+
+struct replica {
+    struct loops *loops;
+    struct loop *loop;
+    struct env *env;
+    struct log *log;
+    int64_t opened_end; /* the log's end at first */
+    struct producer_state producers;
+    struct replica_core core;
+    struct replication *replication; /* NULL: see struct replica_options */
+    struct copy *copy;               /* NULL: it never had other copies */
+    char *topic_name; /* for messages */
+    struct uuid topic_id;
+    int32_t partition;
+    _Atomic int32_t leader_epoch;
+    _Atomic bool leads;
+    _Atomic bool is_settled;
+    int64_t writable_at_ms; /* when it last began to take acks=all */
+    int64_t damaged_offset; /* as found at open; -1: none */
+    struct watch committed; /* the high watermark */
+    bool flush_commit;
+    bool removing;
+    int64_t retention_check_ms;
+    struct wall *wall;
+    struct waiter flushed;
+    int64_t retention_at_ms; /* when it is due; INT64_MAX: never */
+    struct env_timer retention;
+    _Atomic bool read;    /* somebody asked for the log: was_read was sent */
+    struct mail was_read; /* sent again only after read_is_known was cleared */
+    bool read_is_known;   /* was_read has arrived; the owner loop's */
+    bool ticking;         /* appends_tick is set */
+    struct env_timer appends_tick;
+    struct list appends; /* in flight */
+    struct list trims;   /* the first one is under way */
+    struct list trimmed; /* stored here; they wait for the followers */
+    struct replica_guest *guest;
+    /* Its topic has serializers. A batch that was checked just before they were
+     * attached must not be stored unencoded under a codec's leader epoch. */
+    bool needs_guest;
+    _Atomic bool is_full; /* the guest */
+    void (*closed)(void *arg);
+    void *closed_arg;
+    struct env_fence fence;
+    struct counter records_in; /* the owner loop counts */
+    struct counter bytes_in;
+    struct meter rate; /* of records_in */
+    _Atomic uint32_t interest;
+    _Atomic bool open;
+    unsigned loops_count;
+    struct replica_news news[];
+};
+
+/* replica_role.c */
+/* Watches the log's flushed end: at open, and again after a truncation. */
+void replica_watch_disk(struct replica *replica);
+/* partition: NULL gives it no role. */
+void replica_take_role(struct replica *replica,
+                       const struct topic_partition *partition);
+/* Ends the guest and answers or wakes everybody that waits. */
+void replica_dismiss(struct replica *replica);
+struct replica_ends replica_ends(const struct replica *replica);
+/* After any change of the log or the core: acts on what follows from it. */
+void replica_advance(struct replica *replica);
+/* Why it takes nothing from clients; ERR_NONE: it does. */
+enum err replica_refusal(const struct replica *replica);
+
+/* replica_append.c */
+void replica_appends_tick(struct env_timer *timer);
+/* Fails the appends that are written and wait. */
+void replica_appends_fail(struct replica *replica, enum err err);
+
+/* replica_trim.c */
+/* Owner loop. replica_trim() on a follower. */
+void replica_trim_copy(struct replica_trim *trim);
+/* Answers the trims that need not wait for followers any longer. */
+void replica_trims_answer(struct replica *replica);
+
+/* replica_read.c */
+void replica_deliver_news(struct mail *mail);
+/* Wakes the waiters of all loops. */
+void replica_tell(struct replica *replica);
+
+/* replica_retain.c */
+void replica_retain_init(struct replica *replica);
+/* The log has grown: retention looks at it within retention_check_ms. */
+void replica_want_retention(struct replica *replica);
+
+#endif

@@ -1,0 +1,177 @@
+/* replica_role.c - leading and following, and the high watermark.
+ *
+ * replica_core.c decides. Every event ends in replica_advance(), which shows
+ * the result to readers, to the other copies and to waiting appends. */
+#include "replica/replica_private.h"
+
+#include "base/must.h"
+#include "replica/copy.h"
+
+struct replica_ends replica_ends(const struct replica *replica)
+{
+    int64_t end = log_end_offset(replica->log);
+
+    return (struct replica_ends){
+        .start = log_start_offset(replica->log),
+        .durable = replica->flush_commit ? log_flushed_end(replica->log) : end,
+        .end = end,
+        .epochs = log_epochs(replica->log)};
+}
+
+/* Other loops see the high watermark before they see that it is settled, and
+ * both before they see that the replica leads. */
+static void replica_publish(struct replica *replica)
+{
+    const struct replica_core *core = &replica->core;
+    bool is_settled = replica_core_is_settled(core);
+    bool is_news = core->high_watermark > log_visible_end(replica->log);
+
+    log_set_visible_end(replica->log, core->high_watermark);
+    if (is_settled != replica_is_settled(replica)) {
+        atomic_store(&replica->is_settled, is_settled);
+        is_news = true;
+    }
+    if (core->role == REPLICA_LEADER && !replica_leads(replica)) {
+        atomic_store(&replica->leads, true);
+    }
+    if (is_news) {
+        replica_tell(replica);
+    }
+}
+
+void replica_advance(struct replica *replica)
+{
+    struct replica_ends ends;
+
+    if (!replica_is_open(replica)) {
+        return;
+    }
+    ends = replica_ends(replica);
+    replica_core_advance(&replica->core, &ends);
+    replica_publish(replica);
+    if (replica->copy != NULL) {
+        copy_changed(replica->copy, &ends);
+    }
+    watch_advance(&replica->committed, replica->core.high_watermark);
+    replica_trims_answer(replica);
+}
+
+static void replica_flushed(struct waiter *waiter)
+{
+    struct replica *replica = container_of(waiter, struct replica, flushed);
+
+    replica_watch_disk(replica);
+    replica_advance(replica);
+}
+
+void replica_watch_disk(struct replica *replica)
+{
+    replica->flushed.wake = replica_flushed;
+    watch_cancel(&replica->flushed);
+    must(watch_wait(log_flushed_watch(replica->log), &replica->flushed,
+                    log_flushed_end(replica->log) + 1));
+}
+
+enum err replica_refusal(const struct replica *replica)
+{
+    if (!replica_is_open(replica)) {
+        return replica->removing ? ERR_UNKNOWN_TOPIC_OR_PARTITION
+                                 : ERR_STOPPING;
+    }
+    return replica_leads(replica) ? ERR_NONE : ERR_NOT_LEADER_OR_FOLLOWER;
+}
+
+static void replica_end_guest(struct replica *replica, enum err err)
+{
+    struct replica_guest *guest = replica->guest;
+
+    if (guest != NULL) {
+        replica->guest = NULL;
+        replica_set_full(replica, false);
+        guest->closing(guest, err);
+    }
+}
+
+void replica_dismiss(struct replica *replica)
+{
+    atomic_store(&replica->leads, false);
+    atomic_store(&replica->is_settled, false);
+    replica_end_guest(replica, replica_refusal(replica));
+    replica_appends_fail(replica, replica_refusal(replica));
+    replica_trims_answer(replica);
+    replica_tell(replica);
+}
+
+/* If it was the leader before, its appends wait on: its log was not cut. */
+static void replica_begin_epoch(struct replica *replica)
+{
+    int32_t epoch = replica->core.leader_epoch;
+
+    if (log_last_epoch(replica->log) < epoch) {
+        enum err err = log_begin_epoch(replica->log, epoch, NULL);
+
+        (void)err; /* a log that fails here is ending the process already */
+    }
+    atomic_store(&replica->is_settled, replica_core_is_settled(&replica->core));
+    atomic_store(&replica->leader_epoch, epoch);
+    replica_end_guest(replica, ERR_NOT_LEADER_OR_FOLLOWER);
+    replica_tell(replica);
+}
+
+void replica_take_role(struct replica *replica,
+                       const struct topic_partition *partition)
+{
+    struct replica_core *core = &replica->core;
+    bool was_writable = replica_leads(replica) && replica_core_has_enough(core);
+    bool is_new =
+        replica_core_assign(core, partition, log_next_offset(replica->log));
+
+    if (!was_writable) {
+        replica->writable_at_ms = env_now_ms(replica->env);
+    }
+    copy_assign(replica, partition, is_new);
+    if (is_new && core->role == REPLICA_LEADER) {
+        replica_begin_epoch(replica);
+    } else if (is_new) {
+        log_end_epoch(replica->log);
+        replica_dismiss(replica);
+        atomic_store(&replica->leader_epoch, core->leader_epoch);
+    }
+    replica_advance(replica);
+    if (!replica_core_has_enough(core)) {
+        watch_wake_all(&replica->committed); /* these appends fail now */
+    }
+}
+
+void replica_assign(struct replica *replica, const struct topic *topic)
+{
+    const struct topic_partition *partition = NULL;
+
+    must(loop_is_current(replica->loop) && replica_is_open(replica));
+    if (topic != NULL) {
+        must(replica->partition < topic->partitions_count);
+        partition = &topic->partitions[replica->partition];
+        replica->needs_guest = lineup_count(topic->serializers) > 0;
+    }
+    /* Most changes of a topic concern only a few of its partitions. */
+    if (partition == NULL || replica->core.role == REPLICA_IDLE ||
+        partition->leader_epoch != replica->core.leader_epoch ||
+        partition->partition_epoch != replica->core.partition_epoch) {
+        replica_take_role(replica, partition);
+    }
+}
+
+bool replica_leads(const struct replica *replica)
+{
+    return atomic_load(&replica->leads);
+}
+
+bool replica_is_settled(const struct replica *replica)
+{
+    return atomic_load(&replica->is_settled);
+}
+
+int32_t replica_leader_epoch(const struct replica *replica)
+{
+    return atomic_load(&replica->leader_epoch);
+}

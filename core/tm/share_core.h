@@ -1,0 +1,22 @@
+/* share_core.h - ready-made ways to share partitions among members.
+ *
+ * Each fills in the plan of a seating. A partition goes only to a subscriber of
+ * its topic, and to nobody if there is none. A member's load is the weight of
+ * its partitions; equal weights, also 0, balance their number.
+ * Pure; any thread. */
+#ifndef TM_SHARE_CORE_H
+#define TM_SHARE_CORE_H
+
+#include "tm/seating_core.h"
+
+/* Gives each partition that the plan lacks to the least loaded member, the
+ * heaviest first. Its owner wins a tie. Returns how many it added. */
+int32_t share_rest(struct seating *seating);
+/* Balances the loads and moves few partitions. A member may keep more than its
+ * share by the fraction slack, unless another member would stay idle. The plan
+ * must be empty. */
+void share_sticky(struct seating *seating, double slack);
+/* Cuts each topic into one consecutive range for each subscriber. */
+void share_ranges(struct seating *seating);
+
+#endif

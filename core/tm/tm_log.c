@@ -1,0 +1,125 @@
+/* tm_log.c - tm.log: lines in the broker's log, not too many of them.
+ *
+ * Each place in the source has a gate of its own, by its file and line, so that
+ * a busy line does not silence a rare one. */
+#include "tm/tm.h"
+
+#include "base/map.h"
+#include "script/vm.h"
+#include <lauxlib.h>
+#include <stdio.h>
+
+enum { TM_LOG_A_SECOND = 5, TM_LOG_BYTES_MAX = 1024 };
+
+/* The gate of the line that called. */
+static struct trace_gate *tm_log_gate(lua_State *lua)
+{
+    struct tm_host *host = tm_host_of(lua);
+    lua_Debug at;
+    uint64_t place = 0;
+
+    if (lua_getstack(lua, 1, &at)) {
+        lua_getinfo(lua, "Sl", &at);
+        place = map_hash(str_of(at.short_src)) + (uint64_t)at.currentline;
+    }
+    return &host->gates[place % ARRAY_COUNT(host->gates)];
+}
+
+/* Pushes string.format(...) of the arguments; a single one is the text itself,
+ * whatever it is. */
+static void tm_log_push_text(lua_State *lua)
+{
+    int count = lua_gettop(lua);
+
+    if (count <= 1) {
+        lua_settop(lua, 1);
+        luaL_tolstring(lua, 1, NULL);
+        return;
+    }
+    lua_pushliteral(lua, "");
+    luaL_getmetafield(lua, -1, "__index");
+    lua_getfield(lua, -1, "format");
+    lua_replace(lua, count + 1);
+    lua_settop(lua, count + 1);
+    lua_insert(lua, 1);
+    lua_call(lua, count, 1);
+}
+
+static int tm_log_write(lua_State *lua, enum trace_level level)
+{
+    const char *plugin = tm_host_of(lua)->plugin;
+    char more[64] = "";
+    uint32_t held;
+    struct str text;
+
+    if (!trace_gate_pass(tm_log_gate(lua), tm_now_ms(), TM_LOG_A_SECOND,
+                         &held)) {
+        return 0;
+    }
+    tm_log_push_text(lua);
+    text = tm_check_str(lua, -1);
+    if (held > 0) {
+        snprintf(more, sizeof(more), " (and %u lines like it)", held);
+    }
+    trace(level, "plugin %s: %.*s%s%s", plugin,
+          (int)MIN(text.len, (size_t)TM_LOG_BYTES_MAX), text.ptr,
+          text.len > TM_LOG_BYTES_MAX ? "..." : "", more);
+    return 0;
+}
+
+static int tm_log_debug(lua_State *lua)
+{
+    return tm_log_write(lua, TRACE_DEBUG);
+}
+
+static int tm_log_info(lua_State *lua)
+{
+    return tm_log_write(lua, TRACE_INFO);
+}
+
+static int tm_log_warn(lua_State *lua)
+{
+    return tm_log_write(lua, TRACE_WARN);
+}
+
+static int tm_log_error(lua_State *lua)
+{
+    return tm_log_write(lua, TRACE_ERROR);
+}
+
+int tm_log_print(lua_State *lua)
+{
+    int count = lua_gettop(lua);
+    luaL_Buffer out;
+
+    luaL_buffinit(lua, &out);
+    for (int i = 1; i <= count; i++) {
+        if (i > 1) {
+            luaL_addchar(&out, ' ');
+        }
+        luaL_tolstring(lua, i, NULL);
+        luaL_addvalue(&out);
+    }
+    luaL_pushresult(&out);
+    lua_replace(lua, 1);
+    lua_settop(lua, 1);
+    return tm_log_write(lua, TRACE_INFO);
+}
+
+static const struct tm_function functions[] = {
+    {"debug", tm_log_debug, "(format: any, ...: any)",
+     "Writes a line that is seen only where the broker says more than usual."},
+    {"info", tm_log_info, "(format: any, ...: any)",
+     "Writes a line, formatted as string.format does; print() does it too."},
+    {"warn", tm_log_warn, "(format: any, ...: any)", "Writes a warning."},
+    {"error", tm_log_error, "(format: any, ...: any)",
+     "Writes an error, and goes on."},
+};
+
+const struct tm_module tm_log = {
+    .name = "log",
+    .sentence = "Lines in the broker's log: from each place 5 a second, of "
+                "1 KiB at most.",
+    .functions = functions,
+    .count = ARRAY_COUNT(functions),
+};

@@ -1,0 +1,31 @@
+/* tm_msgpack.h - what the files of tm.msgpack share. Only for files of script/.
+ * Writers add to the output of tm. MAY_LJMP, all that take a state. */
+#ifndef TM_TM_MSGPACK_H
+#define TM_TM_MSGPACK_H
+
+#include "tm/tm.h"
+
+struct msgpack {
+    const uint8_t *at;
+    const uint8_t *end;
+    int depth;
+};
+
+/* Writes the first byte, then a number of 0, 1, 2, 4 or 8 bytes. */
+void msgpack_head(lua_State *lua, int first, uint64_t number, int bytes);
+/* Writes the head of a text or table; a size below limit takes one byte. */
+void msgpack_size(lua_State *lua, size_t size, int small, size_t limit,
+                  int first);
+void msgpack_write_integer(lua_State *lua, int64_t number);
+void msgpack_write_text(lua_State *lua, struct str text);
+
+/* Reads an unsigned number of 1, 2, 4 or 8 bytes. */
+bool msgpack_number(struct msgpack *in, size_t bytes, uint64_t *out);
+/* Pushes a value. False: the bytes are damaged, and parts may be pushed. */
+bool msgpack_read(lua_State *lua, struct msgpack *in);
+
+/* tm.msgpack.from_json() and tm.msgpack.to_json(). */
+int tm_msgpack_from_json(lua_State *lua);
+int tm_msgpack_to_json(lua_State *lua);
+
+#endif
