@@ -255,7 +255,7 @@ static void steps_start(struct admin_call *call)
     steps->call = call;
     steps->options =
         (struct steps_options){.controller = call->options->controller,
-                               .crews = call->options->crews,
+                               .plugins = call->options->plugins,
                                .topic_defaults = call->options->topic_defaults};
     steps->env = loop_env(controller_loop(call->options->controller));
     steps->items =

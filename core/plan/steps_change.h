@@ -5,11 +5,11 @@
 
 #include "plan/step.h"
 
-struct crews;
+struct plugin_manager;
 
 struct steps_options {
     struct controller *controller;
-    struct crews *crews;
+    struct plugin_manager *plugins;
     struct topic_create_defaults topic_defaults;
 };
 
