@@ -61,7 +61,7 @@ build/gen/sql/texts.c: scripts/embed.lua core/docs/sql.md schema/live.sql
 GEN_base := build/gen/base/errors.c
 GEN_meta := build/gen/meta/schema.c
 GEN_sql := build/gen/sql/texts.c
-ifneq ($(filter-out help deps clean run test fmt tidy debian deb package-test,$(or $(MAKECMDGOALS),all)),)
+ifneq ($(filter-out bench help deps clean run test fmt tidy debian deb package-test,$(or $(MAKECMDGOALS),all)),)
 ifeq ($(RAFT)$(shell pkg-config --exists 'raft >= 0.22.1' 'raft < 0.23' 2>&1 || echo no),no)
 $(error there is no libraft >= 0.22.1 and < 0.23 here: run make deps)
 endif
@@ -130,7 +130,7 @@ $(PROGRAMS): $(OUT)/lib/test.a $(ARCHIVES)
 
 # What people type.  A part of the tests is an executable tests/<part>/run that
 # closes with "N passed, N failed"; its C programs are built below $(OUT)/<part>.
-PARTS := sim golden it crash cluster bench house
+PARTS := sim golden it crash cluster house
 .PHONY: all run install uninstall deb debhelper test unit unit-programs $(PARTS) it-san chaos fuzz fuzzers \
     debian package-test tidy fmt lint deps clean help
 all: $(BIN) ## the release build, build/tidemark; V=1 shows the commands; STATIC=1 needs only libc
@@ -155,13 +155,18 @@ golden: ## the wire against bytes of Kafka's own classes
 it: $(BIN) ## real clients against a real broker; SAN=... works
 crash: $(BIN) ## kill -9, failing disks, power cuts; ROUNDS=500; SAN=... works
 cluster: $(BIN) $(SHIMS) ## several brokers that fail, join and leave; SAN=... works
-bench: $(BIN) ## rates, CPU, start-up and size beside the peers
 house: $(ARCHIVES) ## what the pure objects may refer to
 $(foreach p,$(PARTS),$(eval $(p): $(filter $(OUT)/$(p)/%,$(PROGRAMS) $(SHIMS))))
 $(PARTS):
 	@OUT=$(OUT) SAN=$(SAN) HELPERS=$(OUT)/$@ tests/$@/run
 chaos: $(BIN) $(SHIMS) ## random faults in a cluster under load; HOURS=0.1 SEED=N
 	@OUT=$(OUT) HOURS=$(or $(HOURS),0.1) tests/cluster/run -n0 -s --reruns 0 chaos.py
+.PHONY: bench bench-programs
+bench: ## figures beside Apache Kafka; T="CASE ...": these, SHORT=1: a quick look
+	+@scripts/deps build bench && $(MAKE) -s all && tests/bench/run $(T)
+bench-programs: $(filter $(OUT)/bench/%,$(PROGRAMS)) $(OUT)/bench/load
+$(OUT)/bench/load: $(OBJ)/tests/bench/librdkafka/load.o
+	$(call say,ld $@) $(CC) $(LDFLAGS) -o $@ $< -lrdkafka
 it-san: ## the end-to-end tests under both pairs of sanitizers
 	+@$(MAKE) it SAN=address,undefined && $(MAKE) it SAN=thread
 fuzz: ## libFuzzer on what parses, one after another; T=name S=seconds

@@ -1,9 +1,10 @@
 """The few requests that the runner itself makes, as bytes."""
+import contextlib
 import socket
 import struct
 import time
 
-PRODUCE, METADATA, OFFSET_COMMIT, API_VERSIONS = 0, 3, 8, 18
+PRODUCE, LIST_OFFSETS, METADATA, OFFSET_COMMIT, API_VERSIONS = 0, 2, 3, 8, 18
 CREATE_TOPICS, DELETE_TOPICS, DESCRIBE_QUORUM = 19, 20, 55
 # One record, "x", without a time. Its offset is in no checksum.
 BATCH = bytes.fromhex(
@@ -44,14 +45,20 @@ def first_answer(port, started, limit_s=60):
             time.sleep(0.0002)
 
 
-def auto_create(port, topic):
-    """Asks for the topic until it has a leader."""
-    for _ in range(100):
-        answer = ask(port, METADATA, 1, struct.pack(">i", 1) + text(topic))
-        if struct.pack(">h", 0) + text(topic) in answer:
-            return
-        time.sleep(0.05)
-    raise TimeoutError(f"topic {topic} has no leader")
+def wait_for(what, ready, limit_s=180):
+    """A request that fails counts as not ready."""
+    deadline = time.monotonic() + limit_s
+    while time.monotonic() < deadline:
+        with contextlib.suppress(OSError, RuntimeError):
+            if ready():
+                return
+        time.sleep(0.01)
+    raise TimeoutError(f"not within {limit_s} s: {what}")
+
+
+def wait_for_leader(port, topic, partitions=1):
+    wait_for(f"the broker leads {topic}",
+             lambda: record_count(port, topic, range(partitions)) >= 0)
 
 
 def broker_count(port):
@@ -110,6 +117,20 @@ def produce_to_all(port, topic, partitions):
             ">ihqq", answer[at:at + partitions * 22]):
         if code:
             raise RuntimeError(f"partition {index}: error {code}")
+
+
+def record_count(port, topic, partitions):
+    """The sum of the end offsets of these partitions."""
+    body = struct.pack(">ii", -1, 1) + text(topic)
+    body += struct.pack(">i", len(partitions)) + b"".join(
+        struct.pack(">iq", i, -1) for i in partitions)
+    answer = ask(port, LIST_OFFSETS, 1, body)[8 + len(text(topic)):]
+    count = 0
+    for index, code, _, offset in struct.iter_unpack(">ihqq", answer):
+        if code:
+            raise RuntimeError(f"partition {index}: error {code}")
+        count += offset
+    return count
 
 
 def commit_to_all(port, group, topic, partitions, offset):

@@ -5,21 +5,21 @@ of a whole broker, for all joins and syncs, the script and the store."""
 import contextlib
 import json
 import pathlib
-import resource
 import statistics
 import subprocess
 import sys
+from collections.abc import Iterator
 
 import brokers
+from options import PAIRS, ROOT, SHRINK
+from results import Row, above, progress, short
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.append(str(ROOT / "tests/it"))
 
-from clients import PROGRAM  # noqa: E402
 from consumers import Consumer, complete, rebalance  # noqa: E402
 from wire import Connection  # noqa: E402
 
-MEMBERS, PARTITIONS, GOAL_MS = 1000, 10_000, 100
+MEMBERS, PARTITIONS, GOAL_MS = 1000 // SHRINK, 10_000 // SHRINK, 100
 TOPICS = [f"t{n}" for n in range(10)]
 SHIPPED = ("lag-aware", "rack-aware", "canary")
 CONFIG = """
@@ -57,8 +57,9 @@ class Broker(brokers.Tidemark):
 def script_ms(name: str) -> float:
     options = ["--option", "match=00$"] if name == "canary" else []
     return json.loads(subprocess.run(
-        [PROGRAM, "plugin", "bench", ROOT / f"plugins/{name}.lua", "--json",
-         "--members", str(MEMBERS), "--partitions", str(PARTITIONS), *options],
+        [brokers.TIDEMARK, "plugin", "bench", ROOT / f"plugins/{name}.lua",
+         "--members", str(MEMBERS), "--partitions", str(PARTITIONS), "--json",
+         *options],
         check=True, capture_output=True).stdout)["ms"]
 
 
@@ -86,24 +87,19 @@ def rebalance_ms(broker: Broker, group: str, rounds: int) -> float:
         return statistics.median(spent)
 
 
-def run(rounds: int) -> tuple[int, int]:
-    """Prints the table; gives how many goals are met and how many not."""
-    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+def run() -> Iterator[Row]:
     broker = Broker()
-    broker.begin()
-    met = []
     try:
-        plain = rebalance_ms(broker, "plain", rounds)
-        print("| assignor | script, ms | rebalance, ms | adds, ms | goal |\n"
-              "| --- | --- | --- | --- | --- |\n"
-              f"| none | - | {plain:.0f} | - | - |")
+        broker.begin()
+        plain = rebalance_ms(broker, "plain", PAIRS)
         for name in SHIPPED:
-            alone, whole = script_ms(name), rebalance_ms(broker, name, rounds)
-            met.append(max(alone, whole - plain) <= GOAL_MS)
-            print(f"| {name} | {alone:.0f} | {whole:.0f} | {whole - plain:.0f} "
-                  f"| <= {GOAL_MS}: {'met' if met[-1] else 'NOT MET'} |",
-                  flush=True)
+            progress(name)
+            alone, whole = script_ms(name), rebalance_ms(broker, name, PAIRS)
+            yield Row({"assignor": f"`{name}`", "script, ms": short(alone),
+                       "rebalance, ms": short(whole),
+                       "ratio to no assignor": short(whole / plain)},
+                      {"script": alone, "rebalance": whole, "plain": plain},
+                      above(max(alone, whole - plain), GOAL_MS,
+                            f"{name}: added ms"))
     finally:
         broker.end()
-    return sum(met), len(met) - sum(met)

@@ -1,5 +1,5 @@
 """Three brokers with one face: begin() makes an empty topic, end() takes its
-data away again. All are pinned to core 0, clients to core 1.
+data away again. All are pinned to the first core, clients to the last.
 
 The data goes at once, and memory is touched before each run: this kind of
 machine hands free memory back to its host, and a page that is touched anew
@@ -16,12 +16,13 @@ import subprocess
 import tempfile
 import time
 
+import apache_kafka
 import ask
+from options import FIFO, OUT, TMP
 
-REFERENCE = pathlib.Path(os.environ["REFERENCE"])
 TIDEMARK = os.environ["TIDEMARK"]
-BROKER_CPU, CLIENT_CPU = "0", "1"
-FIFO = os.environ.get("FIFO", "0") != "0"
+CPUS = os.sched_getaffinity(0)
+BROKER_CPU, CLIENT_CPU = str(min(CPUS)), str(max(CPUS))
 START_S = 60
 
 
@@ -29,9 +30,9 @@ def free_port():
     """Below the ephemeral range, so that no client's own port takes it."""
     while True:
         port = random.randrange(10_000, 30_000)
-        with socket.socket() as probe:
-            if probe.connect_ex(("127.0.0.1", port)) != 0:
-                return port
+        with socket.socket() as probe, contextlib.suppress(OSError):
+            probe.bind(("127.0.0.1", port))
+            return port
 
 
 def cpu_s(pid):
@@ -39,9 +40,14 @@ def cpu_s(pid):
     return time.clock_gettime(~pid << 3 | 2)
 
 
-def rss_mb(pid):
-    with open(f"/proc/{pid}/smaps_rollup") as f:
-        return int(re.search(r"Rss:\s+(\d+)", f.read())[1]) / 1024
+def idle_memory(pids):
+    """Private memory is the anonymous part. The kernel's Private_Clean would
+    count a library's code or not, depending on which other programs run."""
+    text = "".join(pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text()
+                   for pid in pids)
+    return {figure: sum(map(int, re.findall(rf"\n{line}: +(\d+)", text))) / 1024
+            for figure, line in (("idle_private_mb", "Anonymous"),
+                                 ("idle_rss_mb", "Rss"))}
 
 
 def wakeups(pid):
@@ -68,7 +74,7 @@ def touch_memory(size):
     """Writes and removes a file of so many bytes: the pages that the next run
     takes were used just now, and are not fetched from the machine's host."""
     chunk = bytes(1 << 20)
-    with tempfile.TemporaryFile(dir=REFERENCE / "tmp", buffering=0) as file:
+    with tempfile.TemporaryFile(dir=TMP, buffering=0) as file:
         for _ in range(int(size) >> 20):
             file.write(chunk)
 
@@ -78,24 +84,35 @@ class Process:
 
     def __init__(self):
         self.process, self.dir, self.topic = None, None, "t"
+        self.log = TMP / f"{self.name}.log"
 
     def spawn(self, before=()):
         self.started = time.monotonic()
         os.sched_setaffinity(0, {int(BROKER_CPU)})
         try:
-            self.process = subprocess.Popen(
-                [*before, *self.command()], stdout=subprocess.DEVNULL,
-                stderr=open(REFERENCE / "tmp" / "broker.log", "wb"))
+            with open(self.log, "wb") as log:
+                self.process = subprocess.Popen([*before, *self.command()],
+                                                stdout=log, stderr=log)
         finally:
-            os.sched_setaffinity(0, range(os.cpu_count()))
+            os.sched_setaffinity(0, CPUS)
         self.pid = self.process.pid
 
-    def begin(self, topic_configs=None):
-        self.end()
+    def start(self):
+        """Starts it on an empty folder."""
         self.port = free_port()
-        self.dir = tempfile.mkdtemp(dir=REFERENCE / "tmp", prefix="data.")
+        self.dir = tempfile.mkdtemp(dir=TMP, prefix="data.")
         self.spawn()
-        ask.first_answer(self.port, self.started, START_S)
+        ask.wait_for(f"{self.name} answers; see {self.log}",
+                     lambda: self.process.poll() is not None
+                     or ask.ask(self.port, ask.API_VERSIONS, 0))
+        if self.process.poll() is not None:
+            raise RuntimeError(f"{self.name} did not start: "
+                               + self.log.read_text()[:600])
+
+    def begin(self, topic_configs=None, partitions=1):
+        self.end()
+        self.partitions = partitions
+        self.start()
         self.make_topic()
 
     def make_topic(self):
@@ -117,8 +134,6 @@ class Process:
             shutil.rmtree(self.dir)
             self.dir = None
 
-    close = end
-
     @property
     def boot(self):
         return f"127.0.0.1:{self.port}"
@@ -133,8 +148,8 @@ class Floor(Process):
         self.sync = sync
 
     def command(self):
-        return [REFERENCE / "bin" / "floor2", str(self.port), self.dir, "crc",
-                "write", "coal", "cc=cubic", *["fsync"] * self.sync]
+        return [OUT / "floor", str(self.port), self.dir,
+                "sync" if self.sync else "async"]
 
 
 class Tidemark(Process):
@@ -150,40 +165,35 @@ class Tidemark(Process):
                 "--set", f"storage.flush={self.flush}"]
 
     def make_topic(self):
-        ask.auto_create(self.port, self.topic)
+        ask.create_topic(self.port, self.topic, {}, self.partitions)
+        ask.wait_for_leader(self.port, self.topic, self.partitions)
 
 
-class Kafka:
+class Kafka(Process):
     """Started once, warmed, and kept; each run has a topic of its own."""
     name = "kafka"
 
     def __init__(self):
+        super().__init__()
         self.topic, self.count = None, 0
-        self.dir = tempfile.mkdtemp(dir=REFERENCE / "tmp", prefix="kafka.")
-        done = subprocess.run(
-            [REFERENCE / "kafka.sh", "start", "1",
-             "log.segment.delete.delay.ms=0"],
-            env={**os.environ, "KAFKA_CPUS": BROKER_CPU, "DATA": self.dir},
-            capture_output=True, text=True, timeout=600)
-        if done.returncode:
-            shutil.rmtree(self.dir)
-            raise RuntimeError(done.stderr.strip()[-300:])
-        self.boot, pid, _ = done.stdout.split()[-3:]
-        self.pid, self.port = int(pid), int(self.boot.rpartition(":")[2])
 
-    def begin(self, topic_configs=None):
+    def command(self):
+        return apache_kafka.prepare(self.dir, 1, self.port, {1: free_port()})
+
+    def begin(self, topic_configs=None, partitions=1):
         self.end()
         self.count += 1
         self.topic = f"t{self.count}"
-        ask.create_topic(self.port, self.topic, topic_configs or {})
-        ask.auto_create(self.port, self.topic)
+        ask.create_topic(self.port, self.topic, topic_configs or {}, partitions)
+        ask.wait_for_leader(self.port, self.topic, partitions)
 
     def end(self):
-        if self.topic:
-            ask.delete_topic(self.port, self.topic)
-            self.topic = None
-            time.sleep(0.5)
+        """Waits for the files to go, so that the next run does not pay."""
+        topic, self.topic = self.topic, None
+        if topic and self.process.poll() is None:
+            ask.delete_topic(self.port, topic)
+            ask.wait_for(f"Kafka deletes {topic}", lambda: not any(
+                pathlib.Path(self.dir).glob(f"*/{topic}-*")))
 
     def close(self):
-        subprocess.run([REFERENCE / "kafka.sh", "stop", self.dir], timeout=60)
-        shutil.rmtree(self.dir)
+        super().end()

@@ -11,10 +11,13 @@ import time
 
 import ask
 import brokers
-from brokers import CLIENT_CPU, FIFO, REFERENCE
+import warmup
+from brokers import CLIENT_CPU
+from options import FIFO, OUT, TMP
+from results import expect
 
 CLIENT_S = 180  # no run of a client takes longer
-FRAMING = {100: 9, 1024: 11}  # of a record, in bytes
+IDEMPOTENT = ("acks=all", "enable.idempotence=true")
 
 
 class Goal:
@@ -28,6 +31,12 @@ class Goal:
     def holds(self, value):
         return value <= self.most if self.most else value >= self.least
 
+    def is_missed(self, runs, ratios):
+        values = ratios[self.beside] if self.beside else runs["tidemark"]
+        if self.where and not self.holds(statistics.median(runs[self.where])):
+            return False
+        return bool(values) and not self.holds(statistics.median(values))
+
     def __str__(self):
         bound = f"<= {self.most:.4g}" if self.most else f">= {self.least:.4g}"
         return bound + (f" x {self.beside}" if self.beside else "")
@@ -36,53 +45,97 @@ class Goal:
 class Case:
     sync = False
     kafka = True
+    floor = True
     keeps = False  # data and broker are used for all runs
     goals = ()
 
 
-def client(broker, command, units, cpu="cpu_ns"):
-    """Runs a reference client; gives its rate and the broker's CPU a unit."""
+def client(broker, units, program, *words):
+    """Runs a load program. Returns its rate, the broker's CPU time for a unit,
+    and the share of that time which a JVM spent compiling."""
     pin = ["chrt", "-f", "10"] if FIFO else []
     pids = getattr(broker, "pids", None) or [broker.pid]
     with contextlib.ExitStack() as stack:
         for pid in pids:
             stack.enter_context(brokers.real_time(pid))
+        compiled = sum(map(warmup.compiler_s, pids))
         before = sum(map(brokers.cpu_s, pids))
         done = subprocess.run(
-            [*pin, "taskset", "-c", CLIENT_CPU, *command],
-            env={**os.environ, "TOPIC": broker.topic},
+            [*pin, "taskset", "-c", CLIENT_CPU, OUT / program,
+             *map(str, words)],
             capture_output=True, text=True, timeout=CLIENT_S)
         spent = sum(map(brokers.cpu_s, pids)) - before
-    output = done.stdout + done.stderr
-    if done.returncode or re.search(r"[1-9]\d* failed|%[1-9]\d* errors",
-                                    output):
-        raise RuntimeError(f"{command[0]} failed: {output[-300:]}")
-    found = re.findall(r"([\d.]+) msgs/s and|consumed in \d+ms: ([\d.]+) "
-                       r"msgs/s|\b\w*(?:_per_s|reqs_s)=([\d.]+)", output)
-    if not found:
-        raise RuntimeError(f"{command[0]} says nothing of a rate: {output}")
-    return {"rate": float("".join(found[-1])), cpu: spent / units * 1e9}
+        compiled = sum(map(warmup.compiler_s, pids)) - compiled
+    if done.returncode:
+        raise RuntimeError(f"{broker.name}: {done.stderr.strip()[-300:]}")
+    return {"rate": float(done.stdout), "cpu_ns": spent / units * 1e9,
+            "compiling": compiled / spent}
 
 
-def program(name):
-    return str(REFERENCE / "bin" / name)
+def load(broker, mode, count, size, *properties):
+    return client(broker, count, "load", mode, broker.boot, broker.topic, count,
+                  size, *properties)
+
+
+@contextlib.contextmanager
+def storing(broker, count, partitions=(0,)):
+    """Checks that the partitions grow by exactly so many records."""
+    before = ask.record_count(broker.port, broker.topic, partitions)
+    yield
+    expect(ask.record_count(broker.port, broker.topic, partitions) - before,
+           count, f"records stored by {broker.name}")
+
+
+def small_batches(kafka, scale):
+    """A JVM compiles code after thousands of calls. With large batches, the
+    code that runs once for each request would need minutes to get there."""
+    count = int(100_000 * scale)
+    runs = [load(kafka, "produce", count, 100, "batch.num.messages=20", *more)
+            for more in (("acks=1",), IDEMPOTENT)]
+    runs.append(load(kafka, "consume", count, 100,
+                     "max.partition.fetch.bytes=4000"))
+    return {name: statistics.mean(run[name] for run in runs)
+            for name in runs[0]}
 
 
 class Produce(Case):
     def __init__(self, size, count, idempotent=False, goals=()):
         self.size, self.count, self.goals = size, count, goals
         self.sync = idempotent
-        self.more = ["-X", "enable.idempotence=true"] if idempotent else []
+        self.title = f"produce {size} B" + ", synced" * idempotent
 
     def run(self, broker, scale):
         count = int(self.count * scale)
         broker.begin({"flush.messages": "1"} if self.sync else {})
         brokers.touch_memory(1.5 * self.size * count)
-        return client(broker, [
-            program("rdkafka_performance"), "-P", "-t", broker.topic, "-p",
-            "0", "-b", broker.boot, "-s", str(self.size), "-c", str(count),
-            "-a", "all" if self.sync else "1", "-X", "linger.ms=5",
-            *self.more], count)
+        with storing(broker, count):
+            return load(broker, "produce", count, self.size,
+                        *(IDEMPOTENT if self.sync else ("acks=1",)))
+
+
+class Partitions(Case):
+    """Bursts of records with random keys. Both brokers have their defaults, so
+    Tidemark syncs each partition and Kafka does not."""
+    sync = True
+    floor = False
+    keeps = True
+
+    def __init__(self, partitions, count):
+        self.partitions, self.count = partitions, count
+        self.title = f"produce to {partitions} partitions"
+        self.seeded = set()
+
+    def run(self, broker, scale):
+        count = int(self.count * scale)
+        if broker not in self.seeded:
+            self.seeded.add(broker)
+            broker.begin(partitions=self.partitions)
+            # The first write creates a partition's files.
+            ask.produce_to_all(broker.port, broker.topic, self.partitions)
+        brokers.touch_memory(100 * count)
+        with storing(broker, count, range(self.partitions)):
+            return load(broker, "bursts", count, 100, *IDEMPOTENT,
+                        "compression.type=lz4", "linger.ms=20")
 
 
 class Consume(Case):
@@ -90,6 +143,7 @@ class Consume(Case):
 
     def __init__(self, size, count, goals):
         self.size, self.count, self.goals = size, count, goals
+        self.title = f"consume {size} B"
         self.seeded = set()
 
     def run(self, broker, scale):
@@ -97,38 +151,38 @@ class Consume(Case):
         if broker not in self.seeded:
             self.seeded.add(broker)
             broker.begin()
-            subprocess.run([program("prodc"), broker.boot, str(self.size),
-                            str(count), "none", "batch"], check=True,
-                           env={**os.environ, "TOPIC": broker.topic},
-                           capture_output=True, timeout=CLIENT_S)
-        return client(broker, [
-            program("rdkafka_performance"), "-C", "-t", broker.topic, "-p",
-            "0", "-b", broker.boot, "-o", "0", "-B", "1000", "-c",
-            str(count)], count)
+            load(broker, "produce", count, self.size, "acks=1")
+            os.sync()  # or the first run would pay for writing them
+        return load(broker, "consume", count, self.size)
 
 
 class Tiny(Case):
     """One record a request, 50 requests a write, 200 on their way."""
+    title = "produce one record a request"
 
     def run(self, broker, scale):
-        count = int(100_000 * scale)
+        # Kafka is far slower here; its run is still the longest.
+        count = int((20_000 if broker.name == "kafka" else 200_000) * scale)
         broker.begin()
-        return client(broker, [program("rawprod"), str(broker.port), "1",
-                               "100", str(count), "200", "50"], count)
+        brokers.touch_memory(250 * count)
+        with storing(broker, count):
+            return client(broker, count, "requests", "produce", broker.port,
+                          broker.topic, count)
 
 
 class Commit(Case):
     """OffsetCommit by 16 groups with one request each on its way. Ours are on
     disk when they are answered, and so are the floor's here."""
+    title = "commit offsets of 16 groups"
     sync = True
     goals = (Goal("rate", "kafka", least=1.2),
              Goal("cpu_ns", "kafka", most=0.5))
 
     def run(self, broker, scale):
-        count = int(60_000 * scale)
+        count = int(20_000 * scale)
         broker.begin()
-        return client(broker, [program("rawcommit"), str(broker.port), "16",
-                               str(count)], count)
+        return client(broker, count, "requests", "commit", broker.port,
+                      broker.topic, count)
 
 
 def syncs_of_a_start(broker):
@@ -136,7 +190,7 @@ def syncs_of_a_start(broker):
     if not shutil.which("strace"):
         return None
     broker.kill(signal.SIGTERM)
-    told = REFERENCE / "tmp" / "syncs"
+    told = TMP / "syncs"
     # -D: the broker stays our child, strace is beside it.
     broker.spawn(before=("strace", "-D", "-f", "-qq", "-o", str(told), "-e",
                          "trace=fsync,fdatasync"))
@@ -152,7 +206,7 @@ def syncs_of_a_start(broker):
 def sync_ms():
     """What one fdatasync of 4 KiB takes here and now: the median of 20."""
     times = []
-    with tempfile.TemporaryFile(dir=REFERENCE / "tmp", buffering=0) as file:
+    with tempfile.TemporaryFile(dir=TMP, buffering=0) as file:
         for _ in range(20):
             file.write(bytes(4096))
             began = time.monotonic()
@@ -165,33 +219,31 @@ class Start(Case):
     """From exec to the first answer, on a folder that is there and was left
     in order, beside what one sync takes and how many it makes; then memory and
     wake-ups of the idle process with one topic."""
+    title = "one broker with one topic"
     kafka = False
     keeps = True
-    IDLE_S = 3
-    goals = (Goal("start_ms", None, most=10), Goal("idle_rss_mb", None,
-                                                   most=6))
+    IDLE_S = 1
+    goals = (Goal("start_ms", None, most=10),
+             Goal("idle_private_mb", None, most=6))
 
     def run(self, broker, scale):
         if broker.dir is None:
             broker.begin()
-            client(broker, [
-                program("rdkafka_performance"), "-P", "-t", broker.topic,
-                "-p", "0", "-b", broker.boot, "-s", "100", "-c", "100000",
-                "-a", "1"], 1)
+            load(broker, "produce", 100_000, 100, "acks=1")
         syncs = syncs_of_a_start(broker)
         broker.kill(signal.SIGTERM)
         one_sync_ms = sync_ms()
         broker.spawn()
         with brokers.real_time(broker.pid):
             start_ms = ask.first_answer(broker.port, broker.started)
-        time.sleep(2)  # what is put off by a second has been done
+        time.sleep(2)  # Tidemark defers some work of a start by a second
         before = brokers.wakeups(broker.pid)
         time.sleep(self.IDLE_S * min(scale, 1))
         woken = brokers.wakeups(broker.pid) - before
         return {"start_ms": start_ms,
                 **({} if syncs is None else {"start_syncs": syncs}),
                 "sync_ms": one_sync_ms,
-                "idle_rss_mb": brokers.rss_mb(broker.pid),
+                **brokers.idle_memory([broker.pid]),
                 "idle_wakeups_s": woken / (self.IDLE_S * min(scale, 1))}
 
 
@@ -205,6 +257,7 @@ def produce_goals(cpu):
 
 
 CASES = {
+    "start": Start(),
     "produce100": Produce(100, 2_000_000, goals=produce_goals(1.36)),
     "produce1k": Produce(1024, 500_000, goals=produce_goals(1.25)),
     "consume100": Consume(100, 3_000_000, path_goals(1.3)),
@@ -213,7 +266,8 @@ CASES = {
                           goals=(Goal("rate", "floor", least=0.8),
                                  Goal("rate", None, least=1e6,
                                       where="floor"))),
+    "partitions12": Partitions(12, 1_000_000),
+    "partitions100": Partitions(100, 500_000),
     "tiny": Tiny(),
     "commit16": Commit(),
-    "start": Start(),
 }

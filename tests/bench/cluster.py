@@ -1,6 +1,5 @@
 """Three brokers beside three of Apache Kafka: start, memory, the cost of three
 copies, and how long writes pause when a leader fails."""
-import contextlib
 import os
 import signal
 import time
@@ -8,8 +7,13 @@ from collections.abc import Iterator
 
 import ask
 import brokers
-from cases import Case, Goal, client, program
-from trios import NODES, KafkaTrio, TidemarkTrio, Trio, wait_for
+import compare
+import warmup
+from ask import wait_for
+from cases import IDEMPOTENT, Case, Goal, load, small_batches, storing
+from options import PAIRS, SCALE, WITH_KAFKA
+from results import Row, progress
+from trios import NODES, KafkaTrio, TidemarkTrio, Trio
 
 Figures = dict[str, float]
 
@@ -17,8 +21,9 @@ Figures = dict[str, float]
 class Start(Case):
     """From exec on empty folders until each broker knows all three; then their
     memory with one topic. It is measured once, when the brokers start."""
+    title = "start on empty folders"
     goals = (Goal("start_ms", None, most=3000),
-             Goal("idle_rss_mb", None, most=30))
+             Goal("idle_private_mb", None, most=30))
 
     def run(self, trio: TidemarkTrio | KafkaTrio) -> Figures:
         trio.prepare()
@@ -28,24 +33,22 @@ class Start(Case):
         start_ms = (time.monotonic() - began) * 1e3
         trio.begin(leader=1)
         write(trio, asked=1)
-        rss_mb = sum(map(brokers.rss_mb, trio.pids))
+        memory = brokers.idle_memory(trio.pids)
         trio.end()
-        return {"start_ms": start_ms, "idle_rss_mb": rss_mb}
+        return {"start_ms": start_ms, **memory}
 
 
 class Produce(Case):
     """100 B, idempotent, acks=all; the CPU time is that of all three."""
     goals = (Goal("cpu_ns", "kafka", most=1 / 3),)
-    warm_runs = 3
+    title = "produce 100 B, synced"
 
     def run(self, trio: Trio, scale: float) -> Figures:
-        count = int(2_000_000 * scale)
+        count = int(1_000_000 * scale)
         trio.begin(leader=1)
         brokers.touch_memory(len(NODES) * 150 * count)
-        figures = client(trio, [
-            program("rdkafka_performance"), "-P", "-t", trio.topic, "-p", "0",
-            "-b", trio.boot, "-s", "100", "-c", str(count), "-a", "all",
-            "-X", "linger.ms=5", "-X", "enable.idempotence=true"], count)
+        with storing(trio, count):
+            figures = load(trio, "produce", count, 100, *IDEMPOTENT)
         trio.end()
         return figures
 
@@ -64,11 +67,12 @@ def write(trio: Trio, asked: int, failed: int | None = None) -> None:
 
 class Failure(Case):
     """From a signal to the leader until the next acknowledged write."""
-    warm_runs = 0
 
     def __init__(self, how: int, is_controller: bool, most_ms: int) -> None:
         self.how, self.is_controller = how, is_controller
         self.goals = (Goal("pause_ms", None, most=most_ms),)
+        self.title = (f"{signal.Signals(how).name} to the leader"
+                      + ", which is also the controller" * is_controller)
 
     def run(self, trio: Trio, _scale: float) -> Figures:
         controller = ask.quorum_leader(trio.ports[1])
@@ -99,26 +103,43 @@ CASES = {
 }
 
 
-def series(case: Produce | Failure, trios: list[Trio], pairs: int,
-           scale: float) -> list[dict[str, Figures]]:
-    """Kafka needs half a minute to recover from a failure, and its pause is a
-    fixed time-out, so it fails only in the first turn."""
-    for kafka in trios[1:] * case.warm_runs:
-        case.run(kafka, scale)
-    later = trios[:1] if isinstance(case, Failure) else trios
-    return [{trio.name: case.run(trio, scale)
-             for trio in (later if turn else trios)} for turn in range(pairs)]
+class Trios:
+    """Cases of three brokers. They share the brokers."""
 
+    def __init__(self) -> None:
+        self.trios: list[Trio] = []
+        self.started: compare.Turn = {}
 
-def run(names: list[str], with_kafka: bool, pairs: int,
-        scale: float) -> Iterator[tuple[str, list[dict[str, Figures]]]]:
-    """The name and the turns of each case."""
-    kinds = (TidemarkTrio, KafkaTrio) if with_kafka else (TidemarkTrio,)
-    with contextlib.ExitStack() as stack:
-        trios = [stack.enter_context(contextlib.closing(kind()))
-                 for kind in kinds]
-        started = {trio.name: Start().run(trio) for trio in trios}
-        for name in names:
-            case = CASES[name]
-            yield name, ([started] if isinstance(case, Start) else
-                         series(case, trios, pairs, scale))
+    def start(self) -> None:
+        for kind in (TidemarkTrio, *[KafkaTrio] * WITH_KAFKA):
+            progress(f"starting three brokers of {compare.BROKERS[kind.name]}")
+            self.trios.append(kind())
+            self.started[kind.name] = Start().run(self.trios[-1])
+
+    def warm_kafka(self, case: Produce) -> bool:
+        kafka = self.trios[1]
+        kafka.begin(leader=1, syncs=False)
+        warmup.until_steady("small batches",
+                            lambda: small_batches(kafka, SCALE / 2))
+        kafka.end()
+        return warmup.until_steady("this case", lambda: case.run(kafka, SCALE))
+
+    def run(self, case: Start | Produce | Failure) -> Iterator[Row]:
+        if not self.trios:
+            self.start()
+        if isinstance(case, Start):
+            return compare.rows(case, [self.started], is_warm=True)
+        fails = isinstance(case, Failure)
+        is_warm = fails or not WITH_KAFKA or self.warm_kafka(case)
+        turns = []
+        for i in range(PAIRS):
+            progress(f"turn {i + 1} of {PAIRS}")
+            # Kafka needs half a minute to recover from a failure, and its
+            # pause is a fixed time-out, so it fails only in the last turn.
+            trios = self.trios[:1] if fails and i + 1 < PAIRS else self.trios
+            turns.append({trio.name: case.run(trio, SCALE) for trio in trios})
+        return compare.rows(case, turns, is_warm)
+
+    def close(self) -> None:
+        while self.trios:
+            self.trios.pop().close()

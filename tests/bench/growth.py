@@ -5,7 +5,10 @@ A module has a docstring whose first line says what is measured, SIZE (the
 usual one), LIMIT (the highest ratio of the two costs) and measure(broker,
 size), which gives the cost of work of that size in any one unit.
 broker("KEY=VALUE", ...) starts a broker with these settings; its topics are
-made by the module."""
+made by the module.
+
+A cost of type int is a count, which is the same on any machine: above LIMIT,
+the case fails. For a time, LIMIT is only a goal."""
 import contextlib
 import importlib.util
 import pathlib
@@ -16,6 +19,8 @@ from collections.abc import Callable, Iterator
 
 import ask
 import brokers
+from options import LONG_PAIRS, SHRINK
+from results import Row, above, progress, short
 
 FACTOR = 10
 FOLDER = pathlib.Path(__file__).parent / "growth"
@@ -27,7 +32,6 @@ class Broker(brokers.Tidemark):
     def __init__(self, settings: tuple[str, ...]) -> None:
         super().__init__(sync=True)
         self.settings = settings
-        self.begin()
 
     def command(self) -> list[str]:
         return super().command() + [
@@ -54,6 +58,7 @@ def starter() -> Iterator[Callable[..., Broker]]:
 
     def start(*settings: str) -> Broker:
         started.append(Broker(settings))
+        started[-1].begin()
         return started[-1]
 
     try:
@@ -78,30 +83,21 @@ def load(name: str) -> types.ModuleType:
 
 
 def cost(module: types.ModuleType, size: int) -> float:
+    progress(f"size {size:,}")
     with starter() as start:
         return module.measure(start, size)
 
 
-def run(wanted: list[str], pairs: int) -> tuple[int, int]:
-    """Prints a row for each kind of work; gives how many passed and failed."""
-    passed = failed = 0
-    print(f"| work | usual size | cost | at {FACTOR} times the size | ratio | "
-          "limit |\n| --- | --- | --- | --- | --- | --- |")
-    for name in wanted:
-        module = load(name)
-        title = (module.__doc__ or name).splitlines()[0].rstrip(".")
-        try:
-            costs = [[cost(module, module.SIZE * factor) for _ in range(pairs)]
-                     for factor in (1, FACTOR)]
-        except Exception as e:  # the others still run
-            print(f"| {title} | {module.SIZE} | failed: {e} |", flush=True)
-            failed += 1
-            continue
-        usual, large = map(statistics.median, costs)
-        ratio = large / usual if usual else float(large > 0) * FACTOR
-        met = ratio <= module.LIMIT
-        passed, failed = passed + met, failed + (not met)
-        print(f"| {title} | {module.SIZE} | {usual:.3g} | {large:.3g} | "
-              f"{ratio:.3g} | <= {module.LIMIT:g}: "
-              f"{'met' if met else 'NOT MET'} |", flush=True)
-    return passed, failed
+def run(name: str) -> Iterator[Row]:
+    module = load(name)
+    sizes = [module.SIZE * factor // SHRINK for factor in (1, FACTOR)]
+    costs = [[cost(module, size) for _ in range(LONG_PAIRS)] for size in sizes]
+    usual, large = map(statistics.median, costs)
+    ratio = large / usual if usual else float(large > 0) * FACTOR
+    if isinstance(costs[0][0], int) and ratio > module.LIMIT:
+        raise RuntimeError(f"the count grew from {usual} to {large}, which is "
+                           f"more than {module.LIMIT:g} times")
+    yield Row({"cost": (module.__doc__ or name).splitlines()[0].rstrip("."),
+               "N": f"{sizes[0]:,}", "at N": short(usual),
+               f"at {FACTOR} N": short(large), "ratio": short(ratio)},
+              costs, above(ratio, module.LIMIT, "ratio"))

@@ -7,14 +7,17 @@ import pathlib
 import statistics
 import subprocess
 import time
+from collections.abc import Iterator
 
 import ask
 import brokers
 import growth
 import produce
+from options import LONG_PAIRS, SHRINK
+from results import Row, above, expect, progress, spread
 
-TOPICS = 10_000
-GROUPS, PARTITIONS, BATCHES = 1000, 100, 20
+TOPICS = 10_000 // SHRINK
+GROUPS, PARTITIONS, BATCHES = 1000 // SHRINK, 100, 20
 LIMIT_S = 300
 
 
@@ -25,11 +28,6 @@ def timed(broker: growth.Broker, *words: str) -> tuple[float, list[str]]:
                           check=True, text=True, stdout=subprocess.PIPE,
                           timeout=LIMIT_S)
     return time.monotonic() - began, done.stdout.splitlines()
-
-
-def expect(found: object, wanted: object) -> None:
-    if found != wanted:
-        raise RuntimeError(f"expected {wanted!r:.80}, got {found!r:.80}")
 
 
 def declare(broker: growth.Broker) -> str:
@@ -82,7 +80,7 @@ def behind(broker: growth.Broker) -> float:
 def write(producer: produce.Producer, data: bytes) -> float:
     """The seconds for 20,000 requests, 50 of them in flight."""
     began = time.monotonic()
-    for _ in range(400):
+    for _ in range(400 // SHRINK):
         for _ in range(50):
             producer.send("t", data)
         for _ in range(50):
@@ -119,22 +117,12 @@ GOALS = {
 }
 
 
-def run(wanted: list[str], pairs: int) -> tuple[int, int]:
-    """Prints a row for each goal; returns how many passed and failed."""
-    passed = 0
-    print("| command | seconds | goal |\n| --- | --- | --- |")
-    for name in wanted:
-        title, measure, most = GOALS[name]
-        runs = []
-        try:
-            for _ in range(pairs):
-                with growth.starter() as start:
-                    runs.append(measure(start()))
-        except (OSError, RuntimeError, subprocess.SubprocessError) as e:
-            print(f"| {title} | failed: {e} |", flush=True)
-            continue
-        seconds = statistics.median(runs)
-        passed += seconds <= most
-        print(f"| {title} | {seconds:.3g} | <= {most:g}: "
-              f"{'met' if seconds <= most else 'NOT MET'} |", flush=True)
-    return passed, len(wanted) - passed
+def run(name: str) -> Iterator[Row]:
+    title, measure, most = GOALS[name]
+    runs = []
+    for i in range(LONG_PAIRS):
+        progress(f"turn {i + 1} of {LONG_PAIRS}")
+        with growth.starter() as start:
+            runs.append(measure(start()))
+    yield Row({"work": title, "seconds": spread(runs)}, runs,
+              above(statistics.median(runs), most, "seconds"))

@@ -5,21 +5,25 @@ Batches of 1,000 JSON records of 512 B, by librdkafka. `stay` and `move` say
 where the script sends all of them."""
 import pathlib
 import statistics
-import subprocess
+from collections.abc import Iterator
 
 import brokers
 import produce
-from cases import CLIENT_S, program
+from cases import load, storing
+from options import PAIRS, SCALE
+from results import Row, above, progress
 
-RECORDS, SIZE = 300_000, 512
+RECORDS, SIZE = 100_000, 512
 CODECS = ("none", "lz4", "zstd")
-# What the script does: its name, its body, the most that it may add in
-# microseconds for each codec.
+# A script's title, its body, the partition that it chooses, and its goal: the
+# most microseconds that it adds with each codec.
 SCRIPTS = (
-    ("key, stay", "return tm.hash.kafka(key or 'k', 1)", (0.3, 0.4, 0.7)),
-    ("key, move", "return 1 + tm.hash.kafka(key or 'k', 1)", (0.8, 0.8, 0.8)),
-    ("JSON field, stay", "return record:json('action') and 0",
-     (0.6, 0.6, 0.6)),
+    ("hashes the key; records stay", "return tm.hash.kafka(key or 'k', 1)", 0,
+     (0.3, 0.4, 0.7)),
+    ("hashes the key; records move together",
+     "return 1 + tm.hash.kafka(key or 'k', 1)", 1, (0.8, 0.8, 0.8)),
+    ("reads a JSON field; records stay", "return record:json('action') and 0",
+     0, (0.6, 0.6, 0.6)),
 )
 LOOPS = 9  # topics whose script never ends, three batches each
 LOOP_MS, LOOP_OVER_MS = 2.02, 1.0  # budget of one record; beyond it
@@ -43,7 +47,7 @@ class Broker(brokers.Tidemark):
     def command(self) -> list[str]:
         folder = pathlib.Path(self.dir)
         (folder / "plugins").mkdir(exist_ok=True)
-        for i, (_, body, _) in enumerate(SCRIPTS, 1):
+        for i, (_, body, _, _) in enumerate(SCRIPTS, 1):
             (folder / f"plugins/s{i}.lua").write_text(
                 f"return function(key, all, available, record) {body} end")
         (folder / "plugins/loop.lua").write_text(
@@ -55,15 +59,29 @@ class Broker(brokers.Tidemark):
         """config.lua declares them."""
 
 
-def record_us(broker: Broker, topic: str, codec: str, count: int) -> float:
-    """Microseconds of the broker for each record."""
-    before = brokers.cpu_s(broker.pid)
-    subprocess.run(
-        [program("prodc"), broker.boot, str(SIZE), str(count), codec, "batch",
-         "batch.num.messages=1000", "batch.size=1000000"],
-        env={"TOPIC": topic}, check=True, capture_output=True,
-        timeout=CLIENT_S)
-    return (brokers.cpu_s(broker.pid) - before) / count * 1e6
+def record_us(broker: Broker, topic: str, codec: str, partition: int) -> float:
+    """Microseconds of the broker for each record. All must arrive in this
+    partition."""
+    broker.topic, count = topic, int(RECORDS * SCALE)
+    brokers.touch_memory(1.5 * SIZE * count)
+    with storing(broker, count, (partition,)):
+        return load(broker, "produce", count, SIZE, f"compression.type={codec}",
+                    "acks=1", "batch.num.messages=1000")["cpu_ns"] / 1000
+
+
+def added_us(turns: list[tuple[float, float]]) -> float:
+    """turns: the microseconds without and with a plugin."""
+    return statistics.median(cost - plain for plain, cost in turns)
+
+
+def cost_row(cells: dict[str, str],
+             turns: dict[str, list[tuple[float, float]]]) -> Row:
+    """Adds a cell for each codec: the added time, and the ratio."""
+    row = Row(dict(cells), turns)
+    for codec, some in turns.items():
+        ratio = statistics.median(cost / plain for plain, cost in some)
+        row.cells[codec] = f"{added_us(some):+.2f} µs ({ratio:.1f} x)"
+    return row
 
 
 def loop_ms(broker: Broker) -> float:
@@ -79,32 +97,23 @@ def loop_ms(broker: Broker) -> float:
     return statistics.median(loops) - statistics.median(others)
 
 
-def run(pairs: int, scale: float) -> tuple[int, int]:
-    """Prints the table; gives how many goals are met and how many not."""
+def run() -> Iterator[Row]:
     broker = Broker()
-    broker.begin()
-    met = []
-    count = int(RECORDS * scale)
-    print("| script | codec | without, us | with, us | adds, us | goal |\n"
-          "| --- | --- | --- | --- | --- | --- |")
     try:
-        for at, codec in enumerate(CODECS):
-            for i, (name, _, most) in enumerate(SCRIPTS, 1):
-                turns = [(record_us(broker, "plain", codec, count),
-                          record_us(broker, f"s{i}", codec, count))
-                         for _ in range(pairs)]
-                plain, with_it = map(statistics.median, zip(*turns,
-                                                            strict=True))
-                adds = statistics.median(b - a for a, b in turns)
-                met.append(adds <= most[at])
-                print(f"| {name} | {codec} | {plain:.2f} | {with_it:.2f} | "
-                      f"{adds:.2f} | <= {most[at]}: "
-                      f"{'met' if met[-1] else 'NOT MET'} |", flush=True)
+        broker.begin()
+        for i, (title, _, partition, goals) in enumerate(SCRIPTS, 1):
+            progress(title)
+            turns = {codec: [(record_us(broker, "plain", codec, 0),
+                              record_us(broker, f"s{i}", codec, partition))
+                             for _ in range(PAIRS)] for codec in CODECS}
+            row = cost_row({"partitioner": title}, turns)
+            for codec, most in zip(CODECS, goals, strict=True):
+                row.missed += above(added_us(turns[codec]), most,
+                                    f"{title}, {codec}: µs")
+            yield row
         wait = loop_ms(broker)
-        met.append(wait <= LOOP_MS + LOOP_OVER_MS)
-        print(f"| endless loop | - | - | - | ends after {wait:.2f} ms | <= "
-              f"{LOOP_MS + LOOP_OVER_MS:.2f} ms: "
-              f"{'met' if met[-1] else 'NOT MET'} |")
+        yield Row({"partitioner": "never returns: wait of a single record",
+                   **dict.fromkeys(CODECS, ""), "none": f"{wait:+.2f} ms"},
+                  wait, above(wait, LOOP_MS + LOOP_OVER_MS, "endless loop: ms"))
     finally:
         broker.end()
-    return sum(met), len(met) - sum(met)

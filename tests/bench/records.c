@@ -1,12 +1,12 @@
 /* records.c - how fast the table `records` reads a log, beside a plain loop in
  * C over the same bytes.
  *
- *   records FOLDER       an empty one, for the log
+ *   records FOLDER BYTES       an empty folder, and the size of the log
  *
- * For records of 100 B and of 1 KiB: millions of rows a second of CPU time, the
- * best of five runs, and the ratio to the loop, which finds each record and
- * looks at nothing in it. Closes with "N passed, N failed": the ratios that are
- * as high as they were, and those that are not. */
+ * Prints a line for each query and size of value, with tabs between: the query,
+ * the size, rows a second of CPU time (the best of five runs), the ratio to the
+ * loop, and the goal for that ratio. The loop finds each record and looks at
+ * nothing in it. */
 #include "base/arena.h"
 #include "base/mem.h"
 #include "base/must.h"
@@ -17,33 +17,26 @@
 #include <sys/mman.h>
 #include <time.h>
 
-enum { RUNS = 5, BATCH_BYTES = 1000000, BYTES = 100000000 };
+enum { RUNS = 5, BATCH_BYTES = 1000000 };
 
-/* For each size. least: the ratio to the loop. bare: millions of rows a second
- * that a virtual table without any check of CRC or UTF-8 reached at 2.5 GHz.
- * The goal is 0.8 of it; that depends on the machine, so it is only printed. */
+/* least: the goal for the ratio to the loop, for each size. */
 static const struct {
     const char *text;
     double least[2];
-    double bare[2];
 } queries[] = {
-    {"select count(*) from records where topic = 't'", {0.9, 2}, {31.9, 11.7}},
-    {"select sum(offset) from records where topic = 't'",
-     {0.5, 1},
-     {18.4, 9.2}},
+    {"select count(*) from records where topic = 't'", {0.9, 2}},
+    {"select sum(offset) from records where topic = 't'", {0.5, 1}},
     {"select offset, timestamp, value from records where topic = 't'",
-     {0.13, 0.13},
-     {8.9, 5.7}},
+     {0.13, 0.13}},
     {"select count(*) from records where topic = 't' "
      "and value like '%purchase%'",
-     {0.08, 0.035},
-     {4.3, 0.83}},
+     {0.08, 0.035}},
     {"select count(*) from records where topic = 't' "
      "and json_extract(value, '$.action') = 'login'",
-     {0.03, 0.035},
-     {1.32, 0.65}},
+     {0.03, 0.035}},
 };
 
+static int64_t log_bytes;
 static int64_t rows; /* in the log */
 
 static double cpu_seconds(void)
@@ -89,7 +82,7 @@ static void write_log(const char *folder, size_t value_bytes)
     path = mem_printf("%s/log/t-0/%020d.log", folder, 0);
     must(file_open(disk_real(), path, FILE_WRITE, &file, NULL) == ERR_NONE);
     must(file_truncate(file, 0, NULL) == ERR_NONE);
-    for (rows = 0; position < BYTES;) {
+    for (rows = 0; position < (uint64_t)log_bytes;) {
         struct arena arena = {0};
         struct batch_options options = BATCH_OPTIONS;
         struct batch_builder builder;
@@ -207,49 +200,37 @@ static double query(sqlite3 *db, const char *text)
     return best;
 }
 
-/* Gives how many ratios are too low. */
-static int measure(const char *folder, size_t value_bytes, int size)
+static void measure(const char *folder, size_t value_bytes, int size)
 {
     struct sql_source source = {.data_folder = folder, .ask = answer};
     struct records_options options = {.data_folder = folder,
                                       .disk = disk_real()};
     sqlite3 *db = NULL;
     double least;
-    int failed = 0;
 
     write_log(folder, value_bytes);
     least = loop(folder);
-    printf("records of %zu bytes: the loop finds %.1f M/s\n", value_bytes,
-           (double)rows / least / 1e6);
     must(sqlite3_open(":memory:", &db) == SQLITE_OK);
     options.partitions = partition_live_open(db, &source);
     must(records_register(db, &options, NULL) == ERR_NONE);
     for (size_t i = 0; i < ARRAY_COUNT(queries); i++) {
         double seconds = query(db, queries[i].text);
-        bool is_met = least / seconds >= queries[i].least[size];
-        double rate = (double)rows / seconds / 1e6;
-        double share = rate / queries[i].bare[size];
 
-        printf("%8.2f M/s %6.2f %-7s %5.2f of a bare table %-9s %s\n", rate,
-               least / seconds, is_met ? "" : "TOO LOW", share,
-               share >= 0.8 ? "" : "BELOW 0.8", queries[i].text);
-        failed += !is_met;
+        printf("%s\t%zu\t%f\t%f\t%f\n", queries[i].text, value_bytes,
+               (double)rows / seconds, least / seconds, queries[i].least[size]);
     }
     (void)sqlite3_close(db);
     partition_live_close(options.partitions);
-    return failed;
 }
 
 int main(int count, char **words)
 {
-    int failed;
-
-    if (count != 2) {
-        fprintf(stderr, "records FOLDER\n");
+    if (count != 3 || !str_to_i64(str_of(words[2]), &log_bytes) ||
+        log_bytes < 1) {
+        fprintf(stderr, "usage: records FOLDER BYTES\n");
         return 2;
     }
-    failed = measure(words[1], 100, 0) + measure(words[1], 1024, 1);
-    printf("%d passed, %d failed\n", 2 * (int)ARRAY_COUNT(queries) - failed,
-           failed);
-    return failed > 0;
+    measure(words[1], 100, 0);
+    measure(words[1], 1024, 1);
+    return 0;
 }

@@ -1,26 +1,28 @@
 """The table `records` of `tidemark sql` beside a plain loop in C: records.c."""
-import os
-import pathlib
-import re
 import subprocess
 import tempfile
+from collections.abc import Iterator
 
-# As `make bench` names it: from the top of the tree.
-HELPERS = (pathlib.Path(__file__).parents[2]
-           / os.environ.get("HELPERS", "build/bench"))
+from options import OUT, SCALE, TMP
+from results import Row, short
+
+LOG_BYTES = 100_000_000
 LIMIT_S = 300
 
 
-def run() -> tuple[int, int]:
-    """How many ratios are high enough, and how many are not."""
-    program = HELPERS / "records"
-    if not program.exists():
-        print(f"records: there is no {program}; make {program} builds it")
-        return 0, 1
-    with tempfile.TemporaryDirectory() as folder:
-        said = subprocess.run([program, folder], stdout=subprocess.PIPE,
-                              text=True, timeout=LIMIT_S, check=False).stdout
-    *lines, last = said.splitlines() or [""]
-    print("\n".join(lines), flush=True)
-    counts = re.fullmatch(r"(\d+) passed, (\d+) failed", last)
-    return (int(counts[1]), int(counts[2])) if counts else (0, 1)
+def run() -> Iterator[Row]:
+    with tempfile.TemporaryDirectory(dir=TMP) as folder:
+        output = subprocess.check_output(
+            [OUT / "records", folder, str(int(LOG_BYTES * SCALE))], text=True,
+            timeout=LIMIT_S)
+    rows: dict[str, Row] = {}
+    for line in output.splitlines():
+        query, size, *numbers = line.split("\t")
+        rate, ratio, goal = map(float, numbers)
+        row = rows.setdefault(query, Row({"query": f"`{query}`"}, {}))
+        row.cells[f"{size} B: million rows a second"] = short(rate / 1e6)
+        row.cells[f"{size} B: ratio to the loop"] = short(ratio)
+        row.samples[size] = {"rate": rate, "ratio": ratio}
+        if ratio < goal:
+            row.missed.append(f"{query}, {size} B: ratio >= {goal:g}")
+    yield from rows.values()

@@ -1,40 +1,26 @@
 """Three brokers of Tidemark, or of Apache Kafka, with one interface. All three
 share the brokers' core."""
-import contextlib
-import os
 import pathlib
 import secrets
 import shutil
-import signal
 import subprocess
 import tempfile
-import time
-from collections.abc import Callable
 
+import apache_kafka
 import ask
 import brokers
-from brokers import BROKER_CPU, REFERENCE
+from ask import wait_for
+from brokers import BROKER_CPU
+from options import TMP
 
 NODES = (1, 2, 3)
-LIMIT_S = 180
-
-
-def wait_for(what: str, ready: Callable[[], bool]) -> None:
-    """A request that fails counts as not ready."""
-    deadline = time.monotonic() + LIMIT_S
-    while time.monotonic() < deadline:
-        with contextlib.suppress(OSError, RuntimeError):
-            if ready():
-                return
-        time.sleep(0.01)
-    raise TimeoutError(f"not within {LIMIT_S} s: {what}")
 
 
 class Trio:
     name = ""
 
     def __init__(self) -> None:
-        self.dir = tempfile.mkdtemp(dir=REFERENCE / "tmp", prefix="trio.")
+        self.dir = tempfile.mkdtemp(dir=TMP, prefix="trio.")
         ports: set[int] = set()
         while len(ports) < 2 * len(NODES):
             ports.add(brokers.free_port())
@@ -45,6 +31,7 @@ class Trio:
         self.running: dict[int, int] = {}  # process ids
         self.children: list[subprocess.Popen] = []
         self.topic, self.topics = "", 0
+        self.port = 0  # of the first leader of the topic
 
     @property
     def pids(self) -> list[int]:
@@ -57,9 +44,9 @@ class Trio:
                 cwd=self.dir, stdout=log, stderr=log))
         self.running[node] = self.children[-1].pid
 
-    def kill(self, node: int) -> None:
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(self.running.pop(node), signal.SIGKILL)
+    def start(self) -> None:
+        for node in NODES:
+            self.spawn(node)
 
     def wait_serving(self) -> None:
         wait_for("each broker knows all three", lambda: all(
@@ -71,23 +58,25 @@ class Trio:
             ask.leader_and_in_sync(port, self.topic)[1] == len(NODES)
             for port in self.ports.values()))
 
-    def begin(self, leader: int) -> None:
-        """Creates a topic whose records are on three disks before the
-        answer."""
+    def begin(self, leader: int, syncs: bool = True) -> None:
+        """Creates a topic. With `syncs`, Kafka too has its records on three
+        disks before the answer."""
         self.topics += 1
         self.topic = f"t{self.topics}"
         ask.create_topic(
-            self.ports[leader], self.topic, {"flush.messages": "1"},
+            self.ports[leader], self.topic,
+            {"flush.messages": "1"} if syncs else {},
             replicas=(leader, *(node for node in NODES if node != leader)))
+        self.port = self.ports[leader]
         self.wait_in_sync()
+        ask.wait_for_leader(self.port, self.topic)
 
     def end(self) -> None:
         ask.delete_topic(self.ports[1], self.topic)
 
     def close(self) -> None:
-        for node in list(self.running):
-            self.kill(node)
         for child in self.children:
+            child.kill()
             child.wait()
         shutil.rmtree(self.dir, ignore_errors=True)
 
@@ -106,32 +95,11 @@ class TidemarkTrio(Trio):
                 "--set", f"cluster.peers={peers}",
                 "--set", "cluster.secret=file:secret"]
 
-    def start(self) -> None:
-        for node in NODES:
-            self.spawn(node)
-
 
 class KafkaTrio(Trio):
     name = "kafka"
 
-    def script(self, *words: str) -> None:
-        done = subprocess.run(
-            [REFERENCE / "kafka.sh", *words], check=False, text=True,
-            capture_output=True, timeout=600,
-            env={**os.environ, "KAFKA_CPUS": BROKER_CPU, "DATA": self.dir,
-                 "PORTS": ",".join(map(str, self.ports.values()))})
-        # Also after a failed start: close() has to end them.
-        for file in pathlib.Path(self.dir).glob("*.pid"):
-            self.running[int(file.stem)] = int(file.read_text())
-        if done.returncode:
-            raise RuntimeError(done.stderr.strip()[-300:])
-
     def prepare(self) -> None:
-        self.script("format", "3", "log.segment.delete.delay.ms=0")
-
-    def start(self) -> None:
-        """The script cannot restart one node, so its commands are kept."""
-        self.script("start")
-        for node, pid in self.running.items():
-            words = pathlib.Path(f"/proc/{pid}/cmdline").read_text()
-            self.commands[node] = words.split("\0")[:-1]
+        for node, port in self.ports.items():
+            self.commands[node] = apache_kafka.prepare(self.dir, node, port,
+                                                       self.peer_ports)

@@ -8,16 +8,20 @@ import json
 import pathlib
 import random
 import shutil
-import statistics
 import subprocess
+from collections.abc import Iterator
 
 import brokers
 from cases import CLIENT_S
-from plugins import CODECS, SIZE
+from options import PAIRS, SCALE
+from plugins import CODECS, SIZE, cost_row
+from results import Row, expect, progress
 
 SHIPPED = pathlib.Path(__file__).resolve().parents[2] / "plugins"
-RECORDS = 100_000
+RECORDS = 50_000
 BAD_PERCENTS = (0, 1, 100)
+TITLES = {"header": "checks a header", "field": "checks a JSON field",
+          "schema": "`json-schema`"}
 SCRIPT = """return { api = 1, on_produce = function(record)
   if %s then return tm.reject("it is bad") end
 end }"""
@@ -79,6 +83,7 @@ def make_lines(thousands: int, bad_percent: int) -> bytes:
 
 
 def record_us(broker: Broker, topic: str, codec: str, lines: bytes) -> float:
+    brokers.touch_memory(2 * len(lines))
     before = brokers.cpu_s(broker.pid)
     broker.kcat("-P", "-t", topic, "-p", "0", "-K", "|", "-H", "tenant=a", "-z",
                 codec, "-X", "enable.idempotence=true", "-X", "linger.ms=100",
@@ -86,35 +91,34 @@ def record_us(broker: Broker, topic: str, codec: str, lines: bytes) -> float:
     return (brokers.cpu_s(broker.pid) - before) / lines.count(b"\n") * 1e6
 
 
-def run_rows(codec: str, percent: int, pairs: int,
-             thousands: int) -> list[bool]:
-    """Prints a row for each validator; says whether its counts were right."""
+def measure(codec: str, percent: int) -> dict[str, list[tuple[float, float]]]:
+    """The turns of each validator: microseconds without and with it."""
+    progress(f"{codec}, {percent} % dead letters")
+    thousands = max(1, int(RECORDS * SCALE) // 1000)
     lines = make_lines(thousands, percent)
-    bad = pairs * thousands * 10 * percent
-    right = []
+    sent = PAIRS * thousands * 1000
+    bad = sent * percent // 100
+    turns = {topic: [] for topic in TITLES}
     broker = Broker()
-    broker.begin()
     try:
-        for topic in (*IS_BAD, "schema"):
-            turns = [(record_us(broker, "plain", codec, lines),
-                      record_us(broker, topic, codec, lines))
-                     for _ in range(pairs)]
-            plain, checked = map(statistics.median, zip(*turns, strict=True))
-            right.append((broker.count(topic), broker.count(topic + ".dlq"))
-                         == (pairs * thousands * 1000 - bad, bad))
-            print(f"| {topic} | {codec} | {percent} % | {plain:.2f} | "
-                  f"{checked:.2f} | {'right' if right[-1] else 'WRONG'} |",
-                  flush=True)
+        broker.begin()
+        for _ in range(PAIRS):
+            plain = record_us(broker, "plain", codec, lines)
+            for topic, some in turns.items():
+                some.append((plain, record_us(broker, topic, codec, lines)))
+        for topic in TITLES:
+            expect((broker.count(topic), broker.count(topic + ".dlq")),
+                   (sent - bad, bad), f"records and dead letters of {topic}")
     finally:
         broker.end()
-    return right
+    return turns
 
 
-def run(pairs: int, scale: float) -> tuple[int, int]:
-    """Prints the table; gives how many rows had right and wrong counts."""
-    print("| validator | codec | bad | without, us | with, us | counts |\n"
-          "| --- | --- | --- | --- | --- | --- |")
-    thousands = max(1, int(RECORDS * scale) // 1000)
-    right = [row for codec in CODECS for percent in BAD_PERCENTS
-             for row in run_rows(codec, percent, pairs, thousands)]
-    return sum(right), len(right) - sum(right)
+def run() -> Iterator[Row]:
+    turns = {(codec, percent): measure(codec, percent)
+             for codec in CODECS for percent in BAD_PERCENTS}
+    for topic, title in TITLES.items():
+        for percent in BAD_PERCENTS:
+            yield cost_row(
+                {"validator": title, "dead letters": f"{percent} %"},
+                {codec: turns[codec, percent][topic] for codec in CODECS})

@@ -1,4 +1,4 @@
-"""`tidemark apply` of a config that declares so many new topics, seconds."""
+"""`tidemark apply` of a config that declares N new topics, seconds."""
 import pathlib
 import subprocess
 import time

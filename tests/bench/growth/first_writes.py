@@ -1,4 +1,4 @@
-"""Wait of a small write while a request begins so many partitions, ms.
+"""Wait of a small write while a request first writes to N partitions, ms.
 
 Each of these partitions has to put new files on the disk."""
 from collections.abc import Callable

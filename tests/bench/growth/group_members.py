@@ -1,4 +1,4 @@
-"""CPU seconds of the broker for one rebalance of a group of so many members.
+"""CPU seconds of the broker for one rebalance of a group of N members.
 
 All members join again, the leader assigns, all learn what they own. A linear
 broker needs ten times as much for ten times the members."""

@@ -1,4 +1,4 @@
-"""Files that stay open, of so many partitions that were written to once."""
+"""Files that stay open, of N partitions that were written to once."""
 import os
 import time
 from collections.abc import Callable

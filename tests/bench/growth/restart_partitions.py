@@ -1,4 +1,4 @@
-"""A clean stop and the next start with so many empty partitions, s."""
+"""A clean stop and the next start with N empty partitions, seconds."""
 import time
 from collections.abc import Callable
 
@@ -11,8 +11,8 @@ TOPIC = 1000  # partitions of each topic
 
 def measure(broker: Callable, size: int) -> float:
     one = broker()
-    for i in range(size // TOPIC):
-        ask.create_topic(one.port, f"t{i}", {}, partitions=TOPIC)
+    for i in range(0, size, TOPIC):
+        ask.create_topic(one.port, f"t{i}", {}, partitions=min(TOPIC, size - i))
     began = time.monotonic()
     one.restart()
     return time.monotonic() - began

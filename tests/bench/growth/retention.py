@@ -1,4 +1,4 @@
-"""Wait of a small write while retention deletes so many segments, ms.
+"""Wait of a small write while retention deletes N segments, ms.
 
 A segment holds one batch of 600 kB."""
 import pathlib

@@ -1,4 +1,4 @@
-"""Start of a broker with so many topics, seconds."""
+"""Start of a broker with N topics, seconds."""
 import time
 from collections.abc import Callable
 

@@ -1,4 +1,4 @@
-"""Files that a stop writes, with so many partitions that nobody wrote to."""
+"""Files that a stop writes, with N partitions that nobody wrote to."""
 import pathlib
 import time
 from collections.abc import Callable
@@ -12,8 +12,8 @@ TOPIC = 1000  # partitions of each topic
 
 def measure(broker: Callable, size: int) -> float:
     one = broker()
-    for i in range(size // TOPIC):
-        ask.create_topic(one.port, f"t{i}", {}, partitions=TOPIC)
+    for i in range(0, size, TOPIC):
+        ask.create_topic(one.port, f"t{i}", {}, partitions=min(TOPIC, size - i))
     began = time.time_ns()
     one.stop()
     return sum(path.is_file() and path.stat().st_mtime_ns >= began

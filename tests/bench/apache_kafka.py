@@ -1,0 +1,74 @@
+"""Fetches Apache Kafka with Maven, and prepares its nodes on loopback."""
+import base64
+import pathlib
+import re
+import shutil
+import subprocess
+
+from options import ROOT
+from results import progress
+
+POM = pathlib.Path(__file__).with_name("pom.xml")
+HOME = ROOT / "build/deps/kafka"
+CLASSPATH = ("-cp", f"{HOME}/libs/*")
+CLUSTER_ID = base64.urlsafe_b64encode(b"tidemark's bench").decode().rstrip("=")
+# As in Kafka's start script, without JMX and the log of the collector.
+JVM = ("-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
+       "-XX:InitiatingHeapOccupancyPercent=35", "-XX:MaxInlineLevel=15",
+       "-XX:+ExplicitGCInvokesConcurrent", "-Djava.awt.headless=true")
+
+
+def version() -> str:
+    return re.search(r"kafka_.*\s*<version>(.*)<", POM.read_text())[1]
+
+
+def call(what: str, *command: str) -> None:
+    done = subprocess.run(command, stdout=subprocess.PIPE, text=True,
+                          stderr=subprocess.STDOUT, timeout=900, check=False)
+    if done.returncode:
+        raise RuntimeError(f"cannot {what} (KAFKA=0 runs without it): "
+                           + done.stdout.strip()[:600])
+
+
+def fetch() -> None:
+    """Downloads the jars, unless those of this pom.xml are there."""
+    made = HOME / "made"
+    if made.exists() and made.read_text() == POM.read_text():
+        return
+    progress(f"fetching Apache Kafka {version()} with Maven")
+    shutil.rmtree(HOME, ignore_errors=True)
+    HOME.mkdir(parents=True)
+    call("fetch Kafka", "mvn", "-q", "-B", "-f", shutil.copy(POM, HOME),
+         "dependency:copy-dependencies", "-DincludeScope=runtime",
+         f"-DoutputDirectory={HOME}/libs")
+    shutil.copy(POM, made)
+
+
+def prepare(folder: str, node: int, port: int,
+            controller_ports: dict[int, int]) -> list[str]:
+    """Formats the storage of a node that is both broker and controller.
+    Returns the command that starts it."""
+    fetch()
+    settings = {
+        "process.roles": "broker,controller",
+        "node.id": node,
+        "log.dirs": f"{folder}/{node}",
+        "listeners": f"PLAINTEXT://127.0.0.1:{port},"
+                     f"CONTROLLER://127.0.0.1:{controller_ports[node]}",
+        "controller.listener.names": "CONTROLLER",
+        "controller.quorum.voters": ",".join(
+            f"{voter}@127.0.0.1:{at}"
+            for voter, at in controller_ports.items()),
+        "offsets.topic.replication.factor": len(controller_ports),
+        "min.insync.replicas": len(controller_ports) // 2 + 1,
+        # Frees the disk before the next run.
+        "log.segment.delete.delay.ms": 0,
+        "log.initial.task.delay.ms": 0,
+    }
+    file = f"{folder}/{node}.properties"
+    pathlib.Path(file).write_text(
+        "".join(f"{name}={value}\n" for name, value in settings.items()))
+    call("format Kafka's storage", "java", "-XX:TieredStopAtLevel=1",
+         *CLASSPATH, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID,
+         "-c", file)
+    return ["java", *JVM, *CLASSPATH, "kafka.Kafka", file]

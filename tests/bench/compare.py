@@ -1,0 +1,89 @@
+"""Runs a case on several brokers in turns, and reports their ratios.
+
+Other work on the machine affects all brokers of a turn alike, so figures are
+compared only within a turn."""
+import statistics
+from collections.abc import Iterator
+
+import warmup
+from brokers import Floor, Kafka, Tidemark
+from cases import Case, small_batches
+from options import PAIRS, SCALE, WITH_KAFKA
+from results import Row, progress, short, spread
+
+Turn = dict[str, dict[str, float]]  # figures by broker
+FIGURES = {
+    "rate": "a second", "cpu_ns": "CPU ns each", "start_ms": "start, ms",
+    "start_syncs": "syncs of a start", "sync_ms": "one sync of the disk, ms",
+    "pause_ms": "until the next write, ms",
+    "idle_private_mb": "idle memory, private, MiB",
+    "idle_rss_mb": "idle memory, resident, MiB",
+    "idle_wakeups_s": "idle wake-ups a second"}
+BROKERS = {"tidemark": "Tidemark", "kafka": "Kafka", "floor": "floor"}
+
+
+def rows(case: Case, turns: list[Turn], is_warm: bool) -> Iterator[Row]:
+    """A row for each figure."""
+    title = case.title + ("" if is_warm else " (Kafka was still warming up)")
+    for figure in (name for name in FIGURES if name in turns[0]["tidemark"]):
+        runs = {name: [turn[name][figure] for turn in turns if name in turn]
+                for name in BROKERS}
+        ratios = {name: [turn["tidemark"][figure] / turn[name][figure]
+                         for turn in turns if turn.get(name, {}).get(figure)]
+                  for name in ("kafka", "floor")}
+        cells = {"work": title, "figure": FIGURES[figure]}
+        for name, some in runs.items():
+            cells[BROKERS[name]] = (short(statistics.median(some))
+                                    if some else "")
+        for name, some in ratios.items():
+            cells[f"ratio to {BROKERS[name]}"] = spread(some) if some else ""
+        yield Row(cells, {"runs": runs, "ratios": ratios},
+                  [f"{FIGURES[figure]} {goal}" for goal in case.goals
+                   if goal.figure == figure and goal.is_missed(runs, ratios)])
+        title = ""
+
+
+class Singles:
+    """Cases of one broker. They share a Kafka, which is slow to warm up."""
+
+    def __init__(self) -> None:
+        self.kafka: Kafka | None = None
+
+    def start_kafka(self) -> None:
+        progress("starting Kafka")
+        self.kafka = Kafka()
+        self.kafka.start()
+        self.kafka.begin()
+        warmup.until_steady("small batches",
+                            lambda: small_batches(self.kafka, SCALE))
+        self.kafka.end()
+
+    def run(self, case: Case) -> Iterator[Row]:
+        def once(broker: Floor | Kafka | Tidemark) -> dict[str, float]:
+            figures = case.run(broker, SCALE)
+            if not case.keeps:
+                broker.end()
+            return figures
+
+        members = [Tidemark(case.sync), *[Floor(case.sync)] * case.floor]
+        is_warm, turns = True, []
+        try:
+            if WITH_KAFKA and case.kafka:
+                if not self.kafka:
+                    self.start_kafka()
+                members.append(self.kafka)
+                is_warm = warmup.until_steady("this case",
+                                              lambda: once(self.kafka))
+            for i in range(PAIRS):
+                progress(f"turn {i + 1} of {PAIRS}")
+                turns.append({broker.name: once(broker) for broker in
+                              (members if i % 2 else reversed(members))})
+        finally:
+            for broker in members:
+                broker.end()
+        return rows(case, turns, is_warm)
+
+    def close(self) -> None:
+        if self.kafka:
+            self.kafka.close()
+            self.kafka = None

@@ -1,0 +1,225 @@
+/* load.c - produces or consumes JSON records with librdkafka.
+ *
+ *   load MODE BOOTSTRAP TOPIC COUNT BYTES [PROPERTY=VALUE ...]
+ *
+ *   produce   to partition 0, without keys, as fast as possible
+ *   bursts    with random keys, and a flush after each 10,000 records
+ *   consume   partition 0 from its start, checking offsets and sizes
+ *
+ * Prints the records a second, or fails at the first error.
+ *
+ * Only `make bench` installs librdkafka. So this file is outside the folders
+ * that the Makefile builds by wildcard, and linters see it as empty on a
+ * machine without the library. */
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#if __has_include(<librdkafka/rdkafka.h>)
+#include <librdkafka/rdkafka.h>
+
+enum {
+    POOL_BYTES = 2 << 20, /* more than a batch, so none has a value twice */
+    VALUE_BYTES_MIN = 80,
+    BURST = 10000,
+    CHUNK = 1000, /* records between two polls */
+    TIMEOUT_MS = 120000,
+};
+
+struct load {
+    rd_kafka_t *client;
+    rd_kafka_topic_t *topic;
+    size_t count;
+    size_t value_bytes;
+    bool in_bursts;
+};
+
+static char pool[POOL_BYTES];
+
+static void check(bool is_ok, const char *problem)
+{
+    if (!is_ok) {
+        fprintf(stderr, "load: %s\n", problem);
+        _Exit(1);
+    }
+}
+
+static void check_error(rd_kafka_resp_err_t error)
+{
+    if (error != RD_KAFKA_RESP_ERR_NO_ERROR) {
+        check(false, rd_kafka_err2str(error));
+    }
+}
+
+static double seconds_since(const struct timespec *began)
+{
+    struct timespec now;
+
+    (void)clock_gettime(CLOCK_MONOTONIC, &now);
+    return (double)(now.tv_sec - began->tv_sec) +
+           (double)(now.tv_nsec - began->tv_nsec) * 1e-9;
+}
+
+/* An event with a text of few different words, which compresses like prose. */
+static void write_value(char *value, size_t bytes)
+{
+    static const char *const words[] = {
+        "login",  "logout", "purchase", "view",   "click",   "refund",
+        "search", "broker", "segment",  "offset", "replica", "partition"};
+    const long words_count = sizeof(words) / sizeof(words[0]);
+    size_t at = (size_t)snprintf(
+        value, bytes,
+        "{\"user\":%ld,\"action\":\"%s\",\"amount\":%ld,\"note\":\"",
+        random() % 1000000, words[random() % words_count], random() % 100000);
+
+    while (at < bytes - 2) {
+        at += (size_t)snprintf(value + at, bytes - at, "%s ",
+                               words[random() % words_count]);
+    }
+    value[bytes - 2] = '"';
+    value[bytes - 1] = '}';
+}
+
+static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *record,
+                        void *arg)
+{
+    check_error(record->err);
+}
+
+static void send_record(const struct load *load, char *value)
+{
+    bool has_key = load->in_bursts;
+    long key = has_key ? random() : 0;
+
+    while (rd_kafka_produce(load->topic, has_key ? RD_KAFKA_PARTITION_UA : 0, 0,
+                            value, load->value_bytes, has_key ? &key : NULL,
+                            has_key ? sizeof(key) : 0, NULL) != 0) {
+        if (rd_kafka_last_error() != RD_KAFKA_RESP_ERR__QUEUE_FULL) {
+            check_error(rd_kafka_last_error());
+        }
+        (void)rd_kafka_poll(load->client, 1);
+    }
+}
+
+/* Returns the rate. The first record is not timed: it waits for a connection
+ * and a producer id. */
+static double produce(const struct load *load)
+{
+    size_t values = POOL_BYTES / load->value_bytes;
+    struct timespec began;
+
+    check(values > 0, "BYTES must be at most 2 MiB");
+    for (size_t i = 0; i < values; i++) {
+        write_value(pool + i * load->value_bytes, load->value_bytes);
+    }
+    send_record(load, pool);
+    check_error(rd_kafka_flush(load->client, TIMEOUT_MS));
+    (void)clock_gettime(CLOCK_MONOTONIC, &began);
+    for (size_t i = 1; i < load->count; i++) {
+        send_record(load, pool + i % values * load->value_bytes);
+        if (load->in_bursts && i % BURST == 0) {
+            check_error(rd_kafka_flush(load->client, TIMEOUT_MS));
+        } else if (i % CHUNK == 0) {
+            (void)rd_kafka_poll(load->client, 0);
+        }
+    }
+    check_error(rd_kafka_flush(load->client, TIMEOUT_MS));
+    return (double)(load->count - 1) / seconds_since(&began);
+}
+
+/* Returns the rate, timed from the first record. */
+static double consume(const struct load *load)
+{
+    rd_kafka_message_t *records[CHUNK];
+    struct timespec began = {0};
+
+    check(rd_kafka_consume_start(load->topic, 0, 0) == 0, "cannot consume");
+    for (size_t offset = 0; offset < load->count;) {
+        size_t wanted = offset == 0 ? 1 : load->count - offset;
+        ssize_t got =
+            rd_kafka_consume_batch(load->topic, 0, TIMEOUT_MS, records,
+                                   wanted < CHUNK ? wanted : CHUNK);
+
+        check(got > 0, "records are missing");
+        if (offset == 0) {
+            (void)clock_gettime(CLOCK_MONOTONIC, &began);
+        }
+        for (ssize_t i = 0; i < got; i++, offset++) {
+            check_error(records[i]->err);
+            check(records[i]->offset == (int64_t)offset &&
+                      records[i]->len == load->value_bytes,
+                  "a record has the wrong offset or size");
+            rd_kafka_message_destroy(records[i]);
+        }
+    }
+    return (double)(load->count - 1) / seconds_since(&began);
+}
+
+static void set(rd_kafka_conf_t *conf, const char *name, const char *value)
+{
+    char problem[256] = "";
+
+    check(rd_kafka_conf_set(conf, name, value, problem, sizeof(problem)) ==
+              RD_KAFKA_CONF_OK,
+          problem);
+}
+
+/* properties: ends with NULL. */
+static rd_kafka_t *open_client(bool consumes, const char *bootstrap,
+                               char **properties)
+{
+    rd_kafka_conf_t *conf = rd_kafka_conf_new();
+    char problem[256] = "";
+    rd_kafka_t *client;
+
+    set(conf, "bootstrap.servers", bootstrap);
+    /* The default differs between versions of librdkafka. */
+    set(conf, "socket.nagle.disable", "true");
+    if (consumes) {
+        /* A full queue would pause fetching for a second. */
+        set(conf, "queued.min.messages", "10000000");
+        set(conf, "queued.max.messages.kbytes", "2000000");
+    } else {
+        rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
+    }
+    for (; *properties != NULL; properties++) {
+        char *value = *properties;
+        const char *name = strsep(&value, "=");
+
+        check(value != NULL, "write each property as NAME=VALUE");
+        set(conf, name, value);
+    }
+    client = rd_kafka_new(consumes ? RD_KAFKA_CONSUMER : RD_KAFKA_PRODUCER,
+                          conf, problem, sizeof(problem));
+    check(client != NULL, problem);
+    return client;
+}
+
+int main(int count, char **words)
+{
+    const char *mode = count >= 6 ? words[1] : "";
+    bool consumes = strcmp(mode, "consume") == 0;
+    struct load load = {.in_bursts = strcmp(mode, "bursts") == 0};
+    const struct rd_kafka_metadata *metadata = NULL;
+
+    check(consumes || load.in_bursts || strcmp(mode, "produce") == 0,
+          "usage: load produce|bursts|consume BOOTSTRAP TOPIC COUNT BYTES "
+          "[PROPERTY=VALUE ...]");
+    load.count = strtoul(words[4], NULL, 10);
+    load.value_bytes = strtoul(words[5], NULL, 10);
+    check(load.count >= 2, "COUNT must be at least 2");
+    check(load.value_bytes >= VALUE_BYTES_MIN, "BYTES must be at least 80");
+    load.client = open_client(consumes, words[2], words + 6);
+    load.topic = rd_kafka_topic_new(load.client, words[3], NULL);
+    check(load.topic != NULL, "TOPIC is not a valid name");
+    /* Otherwise the library may look for the leader only after a second. */
+    check_error(
+        rd_kafka_metadata(load.client, 0, load.topic, &metadata, TIMEOUT_MS));
+    rd_kafka_metadata_destroy(metadata);
+    printf("%.1f\n", consumes ? consume(&load) : produce(&load));
+    (void)fflush(stdout);
+    _Exit(0); /* closing the client would only add idle time to the run */
+}
+#endif

@@ -1,0 +1,80 @@
+#!/usr/bin/env -S python3 -B
+"""Rewrites the tables of core/docs/performance.md from saved results.
+
+A table stands between `<!-- cases: NAME ... -->` and `<!-- end -->`. It stays
+as it is unless all its cases have passed at full size."""
+import argparse
+import json
+import pathlib
+import re
+import sys
+
+import results
+from options import ROOT
+
+PAGE = ROOT / "core/docs/performance.md"
+TABLE = re.compile(r"(<!-- cases: ([\w ]+) -->\n).*?(?=<!-- end -->)", re.S)
+MACHINE = re.compile(r"(?<=<!-- machine -->\n).*?(?=<!-- end -->)", re.S)
+
+
+def block(names: list[str], cases: dict[str, dict]) -> str:
+    rows = [row["cells"] for name in names for row in cases[name]["rows"]]
+    settings: dict[str, list[str]] = {}
+    for name in names:
+        settings.setdefault(cases[name]["settings"], []).append(name)
+    commands = "".join(f'    make bench {words}T="{" ".join(some)}"\n'
+                       for words, some in settings.items())
+    notes = {cases[name]["remark"] for name in names} - {""}
+    return "\n".join(["", results.table(rows),
+                      *(f"{note}\n" for note in sorted(notes)), commands, ""])
+
+
+def rewrite(page: str, cases: dict[str, dict]) -> tuple[str, list[str]]:
+    """Returns the new page, and the cases that have no usable result."""
+    machines = {results.table([{"part": part, "this machine": text}
+                               for part, text in case["machine"].items()])
+                for case in cases.values()}
+    if len(machines) > 1:
+        sys.exit("the results are from different machines or versions: "
+                 "run make bench again")
+    missing = []
+
+    def replace(found: re.Match) -> str:
+        names = found[2].split()
+        absent = [name for name in names if name not in cases]
+        missing.extend(absent)
+        return found[0] if absent else found[1] + block(names, cases)
+
+    page = TABLE.sub(replace, page)
+    machine = f"\n{machines.pop()}\n"
+    if missing and MACHINE.search(page)[0] != machine:
+        print("the tables that were kept are from another machine or version",
+              file=sys.stderr)
+    return MACHINE.sub(lambda _: machine, page), missing
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("results", nargs="?", type=pathlib.Path,
+                        default=results.FILE,
+                        help="default: build/bench/results.json")
+    file = parser.parse_args().results
+    try:
+        saved = json.loads(file.read_text())["cases"]
+    except (OSError, ValueError, KeyError) as e:
+        sys.exit(f"cannot read results from {file} ({e}): run make bench")
+    cases = {name: case for name, case in saved.items()
+             if case["is_full"] and "error" not in case}
+    if not cases:
+        sys.exit(f"{file} has no case that passed at full size: run make "
+                 "bench without SHORT, SCALE and KAFKA")
+    page, missing = rewrite(PAGE.read_text(), cases)
+    PAGE.write_text(page)
+    print(f"wrote {PAGE.relative_to(ROOT)}")
+    if missing:
+        sys.exit("some tables were kept; they need "
+                 f'make bench T="{" ".join(missing)}"')
+
+
+if __name__ == "__main__":
+    main()

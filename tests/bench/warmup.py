@@ -1,0 +1,51 @@
+"""Warms Apache Kafka up until its CPU time for a record is steady.
+
+A JVM that is still compiling needs several times as much, and can do so evenly
+for many runs. So the figure must have stopped falling, and the threads of the
+compiler must be nearly idle."""
+import contextlib
+import pathlib
+import statistics
+import time
+from collections.abc import Callable
+
+from options import WARM_S
+from results import progress, short
+
+WINDOW = 3  # runs
+TOLERANCE = 0.1
+
+
+def compiler_s(pid: int) -> float:
+    """CPU time of the JIT compiler; 0 for a process that is not a JVM."""
+    total_ns = 0
+    for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            if "CompilerThre" in (thread / "comm").read_text():
+                total_ns += int((thread / "schedstat").read_text().split()[0])
+    return total_ns / 1e9
+
+
+def is_steady(runs: list[dict[str, float]]) -> bool:
+    if len(runs) < 2 * WINDOW:
+        return False
+    earlier, latest = runs[-2 * WINDOW:-WINDOW], runs[-WINDOW:]
+
+    def median(some: list[dict[str, float]], figure: str) -> float:
+        return statistics.median(run[figure] for run in some)
+
+    return (median(latest, "compiling") <= TOLERANCE
+            and median(latest, "cpu_ns")
+            >= (1 - TOLERANCE) * median(earlier, "cpu_ns"))
+
+
+def until_steady(what: str, run: Callable[[], dict[str, float]]) -> bool:
+    """Repeats a run for at most WARM_S; returns whether it became steady."""
+    deadline = time.monotonic() + WARM_S
+    runs = []
+    while True:
+        runs.append(run())
+        progress(f"warming Kafka up, {what}: {short(runs[-1]['cpu_ns'])} ns "
+                 f"each, {runs[-1]['compiling']:.0%} of it for compiling")
+        if is_steady(runs) or time.monotonic() > deadline:
+            return is_steady(runs)
