@@ -187,7 +187,7 @@ static struct steps_item *steps_find_first(struct steps_item *item,
     struct steps_item *first;
 
     if (step->kind == STEP_ATTACH) {
-        plugin = step->to.attach.plugin;
+        plugin = step->to.attach.wanted.plugin;
     } else if (step->kind == STEP_LINEUP && step->to.lineup.count > 0) {
         plugin = step->to.lineup.items[0].plugin;
     }

@@ -99,7 +99,7 @@ static void read_copies(struct members *members, struct step *step)
 }
 
 /* The plugin and its libraries. */
-static void read_files(struct members *members, struct plugin_attach_spec *spec)
+static void read_files(struct members *members, struct attachment_spec *spec)
 {
     const struct jsontree *files =
         members_kind(members, "files", JSONTREE_ARRAY, "an array of files");
@@ -139,26 +139,30 @@ static void read_plugin_before(struct members *members, struct step *step)
 }
 
 static void read_plugin(struct members *members, const struct step *step,
-                        struct plugin_attach_spec *spec)
+                        struct attachment_spec *spec)
 {
-    spec->topic = step->topic;
+    spec->stage = step->kind == STEP_ATTACH ? ATTACHMENT_PARTITIONER
+                                            : lineup_stage(step->topic);
     spec->plugin = members_text_or_null(members, "plugin");
     spec->by = step->by;
     if (str_is_null(spec->plugin)) {
         return;
     }
-    spec->kind = members_text(members, "kind");
+    (void)members_text(members, "kind"); /* it follows from the stage */
     spec->version = members_text(members, "version");
     spec->options = members_text(members, "options");
-    spec->words.mode = members_text(members, "mode");
-    spec->words.on_error = members_text(members, "on_error");
+    for (const struct attachment_setting *at = attachment_settings;
+         at->name != NULL; at++) {
+        if (attachment_setting_is_sent(at, spec->stage)) {
+            attachment_spec_set(spec, at,
+                                at->may_be_null
+                                    ? members_text_or_null(members, at->name)
+                                    : members_text(members, at->name));
+        }
+    }
     if (step->kind == STEP_ATTACH) {
         spec->is_by_key = members_bool(members, "is_by_key");
-        spec->keep = members_text(members, "keep");
-        spec->words.apply_to = members_text(members, "apply_to");
     } else {
-        spec->words.on_fetch_error =
-            members_text_or_null(members, "on_fetch_error");
         spec->flags = (int32_t)members_number(members, "flags", 0, INT32_MAX);
     }
     read_files(members, spec);
@@ -168,7 +172,8 @@ static void read_attach(struct members *members, struct step *step)
 {
     step->topic_id = read_id(members, true);
     read_plugin_before(members, step);
-    read_plugin(members, step, &step->to.attach);
+    step->to.attach.topic = step->topic;
+    read_plugin(members, step, &step->to.attach.wanted);
 }
 
 static void read_lineup(struct members *members, struct step *step)
@@ -176,7 +181,7 @@ static void read_lineup(struct members *members, struct step *step)
     struct plugin_attach_lineup *lineup = &step->to.lineup;
     const struct jsontree *plugins =
         members_kind(members, "plugins", JSONTREE_ARRAY, "an array of plugins");
-    struct plugin_attach_spec *items;
+    struct attachment_spec *items;
 
     if (members_count(plugins) > LINEUP_ASSIGNORS_MAX) {
         members_refuse(members, "plugins", "at most 1000 plugins");

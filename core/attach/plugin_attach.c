@@ -45,7 +45,8 @@ static bool plugin_attach_keeps(const struct plugin_attach *attach,
 static enum err plugin_attach_check(const struct plugin_attach *attach,
                                     const struct state *state, struct why *why)
 {
-    const struct plugin_attach_spec *spec = attach->spec;
+    const struct attachment_spec *spec =
+        attach->spec == NULL ? NULL : &attach->spec->wanted;
     struct str name = plugin_attach_name(attach);
     const struct topic *topic = topics_find(&state->topics, name);
     enum err err = ERR_NONE;
@@ -68,7 +69,7 @@ static enum err plugin_attach_check(const struct plugin_attach *attach,
 }
 
 static bool plugin_attach_has_files(const struct plugin_source *source,
-                                    const struct plugin_attach_spec *spec)
+                                    const struct attachment_spec *spec)
 {
     bool has = source->files_count == spec->files_count;
 
@@ -80,17 +81,13 @@ static bool plugin_attach_has_files(const struct plugin_source *source,
 }
 
 /* The attachment that the spec asks for; generation 0: it is not stored yet. */
-static enum err plugin_attach_read(const struct plugin_attach *attach,
-                                   const struct plugin_attach_spec *spec,
+static enum err plugin_attach_read(const struct attachment_spec *spec,
                                    const struct state *state,
                                    struct attachment *out, struct why *why)
 {
     const struct plugin_sources *all = state->plugins;
 
-    *out = (struct attachment){
-        .stage = attach->spec != NULL ? ATTACHMENT_PARTITIONER
-                                      : lineup_stage(attach->lineup->topic),
-        .pattern = spec->pattern};
+    *out = (struct attachment){.stage = spec->stage, .pattern = spec->pattern};
     if (str_is_null(spec->plugin)) {
         return ERR_NONE;
     }
@@ -108,7 +105,7 @@ static enum err plugin_attach_read(const struct plugin_attach *attach,
 }
 
 static void plugin_attach_fill_source(struct plugin_attach *attach,
-                                      const struct plugin_attach_spec *spec,
+                                      const struct attachment_spec *spec,
                                       const struct state *state)
 {
     struct controller_change *change = &attach->change;
@@ -120,7 +117,7 @@ static void plugin_attach_fill_source(struct plugin_attach *attach,
     plugin_attach_digest(spec->files, spec->files_count, sha256);
     change->command.type = COMMAND_PUT_PLUGIN;
     command->name = spec->plugin;
-    command->kind = spec->kind;
+    command->kind = str_of(attachment_stage_name(spec->stage));
     command->plugin_version = spec->version;
     command->generation = newest == NULL ? 1 : newest->generation + 1;
     command->files = arena_array(&change->arena, (size_t)spec->files_count,
@@ -142,11 +139,11 @@ static enum err plugin_attach_put(struct plugin_attach *attach,
         plugin_attach_keeps(attach, state) ? 0 : plugin_attach_count(attach);
 
     for (; attach->item < count; attach->item++) {
-        const struct plugin_attach_spec *spec =
-            attach->spec != NULL ? attach->spec
+        const struct attachment_spec *spec =
+            attach->spec != NULL ? &attach->spec->wanted
                                  : &attach->lineup->items[attach->item];
         struct attachment wanted;
-        enum err err = plugin_attach_read(attach, spec, state, &wanted, why);
+        enum err err = plugin_attach_read(spec, state, &wanted, why);
 
         if (err != ERR_NONE) {
             return err;
@@ -173,10 +170,10 @@ static enum err plugin_attach_internal_topics(struct plugin_attach *attach,
     }
     wanted = internal_topics_of(topic);
     if (attach->spec != NULL) {
-        wanted.has_lanes = !str_is_null(attach->spec->plugin);
+        wanted.has_lanes = !str_is_null(attach->spec->wanted.plugin);
         wanted.has_dead_letters =
-            str_eq(attach->spec->words.on_error, STR_LIT("dead_letter"));
-        wanted.by = attach->spec->by;
+            str_eq(attach->spec->wanted.words.on_error, STR_LIT("dead_letter"));
+        wanted.by = attach->spec->wanted.by;
     } else if (!plugin_attach_keeps(attach, state)) {
         wanted.has_lanes = lineup->count > 0;
         wanted.has_dead_letters = lineup->has_dead_letters;
@@ -196,11 +193,12 @@ static enum err plugin_attach_partitioner(struct plugin_attach *attach,
                                           struct why *why)
 {
     struct controller_change *change = &attach->change;
-    const struct plugin_attach_spec *spec = attach->spec;
-    const struct topic *topic = topics_find(&state->topics, spec->topic);
+    const struct attachment_spec *spec = &attach->spec->wanted;
+    const struct topic *topic =
+        topics_find(&state->topics, attach->spec->topic);
     static const struct attachment none;
     struct attachment wanted;
-    enum err err = plugin_attach_read(attach, spec, state, &wanted, why);
+    enum err err = plugin_attach_read(spec, state, &wanted, why);
 
     change->check_only = attachment_is_same(
         &wanted, topic->partitioner == NULL ? &none : topic->partitioner);
@@ -246,10 +244,10 @@ static enum err plugin_attach_items(struct plugin_attach *attach,
         .at_ms = attach->at_ms};
     AUTHOR_COPY(&command->by, &lineup->by);
     for (int32_t i = 0; i < lineup->count && err == ERR_NONE; i++) {
-        const struct plugin_attach_spec *spec = &lineup->items[i];
+        const struct attachment_spec *spec = &lineup->items[i];
         struct attachment a;
 
-        err = plugin_attach_read(attach, spec, state, &a, why);
+        err = plugin_attach_read(spec, state, &a, why);
         is_same = is_same && attachment_is_same(&a, lineup_at(now, i));
         command->items[i] = (struct command_set_lineup_item){
             .pattern = a.pattern,

@@ -11,35 +11,25 @@
 
 #include "cluster/controller.h"
 #include "cluster/plugin_attach_core.h"
+#include "meta/attachment_spec_core.h"
 
-/* What is wanted. All borrowed until it is done. */
+/* The wanted partitioner of a topic. */
 struct plugin_attach_spec {
     struct str topic;
-    struct str plugin; /* its name; null: detaches, and all but by is unused */
-    struct str kind;   /* "partitioner" */
-    struct str version;
-    const struct plugin_source_file *files; /* the plugin, then its libraries */
-    int32_t files_count;
-    bool is_by_key;     /* it says deterministic = "key" */
-    struct str options; /* a JSON object */
-    struct attachment_words words;
-    struct str keep; /* a JSON object: whose records stay */
-    struct author by;
-    struct str pattern; /* of an assignor */
-    int32_t flags;      /* enum attachment_flag */
+    struct attachment_spec wanted;
 };
 
 /* The wanted serializers or assignors; see struct lineup. */
 struct plugin_attach_lineup {
     struct str topic;
-    const struct plugin_attach_spec *items; /* their topic is not read */
+    const struct attachment_spec *items;
     int32_t count;
     bool has_dead_letters;
     int64_t dead_letter_retention_ms;
     struct author by;
 };
 
-/* Caller's memory, in use until done. */
+/* Caller's memory, in use until done, like all that it points to. */
 struct plugin_attach {
     struct controller *controller;
     const struct plugin_attach_spec *spec; /* a partitioner, or NULL and ... */

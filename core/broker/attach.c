@@ -24,6 +24,7 @@ struct attach_topic {
     bool is_wrong;      /* why says how */
     struct why why;
     struct plugin_attach change;
+    struct plugin_attach_spec spec;
     struct plugin_attach_lineup lineup; /* a partitioner is its only item */
 };
 
@@ -51,36 +52,6 @@ static void attach_tell(const struct attach_topic *topic, const struct why *why)
     }
 }
 
-static struct plugin_attach_spec
-attach_specify(const struct settings_plugin *wanted, struct str topic,
-               struct arena *arena)
-{
-    struct plugin_source_file *files =
-        arena_array(arena, (size_t)wanted->files_count, sizeof(*files));
-
-    for (int32_t i = 0; i < wanted->files_count; i++) {
-        files[i].name = wanted->files[i].name;
-        files[i].text = wanted->files[i].text;
-    }
-    return (struct plugin_attach_spec){
-        .topic = topic,
-        .pattern = str_of(wanted->pattern),
-        .plugin = str_of(wanted->plugin),
-        .kind = str_of(attachment_stage_name(wanted->stage)),
-        .version = str_of(wanted->version),
-        .files = files,
-        .files_count = wanted->files_count,
-        .is_by_key = wanted->is_by_key,
-        .options = str_of(wanted->options),
-        .words = {.mode = str_of(wanted->mode),
-                  .on_error = str_of(wanted->on_error),
-                  .on_fetch_error = str_of(wanted->on_fetch_error),
-                  .apply_to = str_of(wanted->apply_to)},
-        .flags = wanted->flags,
-        .keep = str_of(wanted->keep),
-        .by = {.file = str_of(wanted->file), .line = wanted->line}};
-}
-
 /* is: the topic in the state, or NULL. seen: the plugins of earlier calls. */
 static void attach_add(struct attach *attach,
                        const struct settings_topic *wanted,
@@ -89,17 +60,20 @@ static void attach_add(struct attach *attach,
 {
     struct attach_topic *topic = &attach->topics[attach->count++];
     struct str name = wanted == NULL ? STR_LIT("") : str_of(wanted->name);
-    struct plugin_attach_spec *items =
+    struct attachment_spec *items =
         arena_array(&attach->arena, (size_t)lineup->count, sizeof(*items));
 
     for (int32_t i = 0; i < lineup->count; i++) {
-        items[i] = attach_specify(&lineup->items[i], name, &attach->arena);
+        items[i] = lineup->items[i].spec;
         topic->is_first |= map_put(seen, items[i].plugin, topic) == NULL;
     }
     topic->attach = attach;
     topic->wanted = wanted;
     topic->plugins = lineup->items;
     topic->is_partitioner = wanted != NULL && lineup != wanted->serializers;
+    if (topic->is_partitioner) {
+        topic->spec = (struct plugin_attach_spec){name, items[0]};
+    }
     topic->is_unguarded = is != NULL && !topic->is_partitioner &&
                           lineup->count > 0 &&
                           lineup_count(is->serializers) == 0;
@@ -132,8 +106,8 @@ static void attach_collect_topic(struct attach *attach,
                                   map_find(attach->only, is->name) != NULL))) {
         struct settings_lineup alone = {.items = plugin,
                                         .count = 1,
-                                        .file = plugin->file,
-                                        .line = plugin->line};
+                                        .file = plugin->spec.by.file.ptr,
+                                        .line = plugin->spec.by.line};
 
         attach_add(attach, wanted, is, &alone, seen);
     }
@@ -176,13 +150,16 @@ static void attach_tell_change(const struct attach_topic *topic)
         const struct settings_plugin *p = &plugins[i];
 
         if (topic->wanted == NULL) {
-            trace(TRACE_INFO, "groups \"%s\" have the assignor %s", p->pattern,
-                  p->plugin == NULL ? "of their members" : p->plugin);
-        } else if (p->plugin == NULL) {
+            trace(TRACE_INFO, "groups \"%s\" have the assignor %s",
+                  p->spec.pattern.ptr,
+                  str_is_null(p->spec.plugin) ? "of their members"
+                                              : p->spec.plugin.ptr);
+        } else if (str_is_null(p->spec.plugin)) {
             trace(TRACE_INFO, "topic \"%s\" has no partitioner any more", name);
         } else {
             trace(TRACE_INFO, "topic \"%s\" has the %s %s, mode %s", name,
-                  attachment_stage_name(p->stage), p->plugin, p->mode);
+                  attachment_stage_name(p->spec.stage), p->spec.plugin.ptr,
+                  p->spec.words.mode.ptr);
         }
     }
 }
@@ -236,7 +213,7 @@ static void attach_round(struct attach *attach)
             attach->pending++;
             topic->change = (struct plugin_attach){
                 .controller = attach->controller,
-                .spec = topic->is_partitioner ? topic->lineup.items : NULL,
+                .spec = topic->is_partitioner ? &topic->spec : NULL,
                 .lineup = &topic->lineup,
                 .keeps_lineup = attach->keeps_lineups && !topic->is_partitioner,
                 .done = attach_changed};

@@ -351,7 +351,7 @@ static bool reload_lacks_plugin(const struct reload *reload,
 
         if (str_eq(topic->name, str_of(wanted->name))) {
             return !wanted->absent && wanted->partitioner != NULL &&
-                   wanted->partitioner->plugin != NULL;
+                   !str_is_null(wanted->partitioner->spec.plugin);
         }
     }
     return false;

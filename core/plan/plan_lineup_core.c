@@ -8,9 +8,9 @@ static int32_t plan_find_forerunner(const struct lineup *now,
                                     int32_t place)
 {
     for (int32_t i = 0; i < lineup_count(now); i++) {
-        if (wanted->pattern == NULL
+        if (str_is_null(wanted->spec.pattern)
                 ? i == place
-                : str_eq(now->items[i].pattern, str_of(wanted->pattern))) {
+                : str_eq(now->items[i].pattern, wanted->spec.pattern)) {
             return i;
         }
     }

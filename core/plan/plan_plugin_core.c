@@ -8,21 +8,14 @@
 static const char *plan_digest(struct plan_work *work,
                                const struct settings_plugin *wanted)
 {
-    size_t count = (size_t)wanted->files_count;
     struct str key = str_sub(&wanted->files, sizeof(wanted->files));
     char *digest = map_find(&work->digests, key);
-    struct plugin_source_file *files;
 
     if (digest != NULL) {
         return digest;
     }
-    files = arena_array(work->arena, count, sizeof(*files));
-    for (size_t i = 0; i < count; i++) {
-        files[i].name = wanted->files[i].name;
-        files[i].text = wanted->files[i].text;
-    }
     digest = arena_alloc(work->arena, PLUGIN_ATTACH_DIGEST_BYTES);
-    plugin_attach_digest(files, wanted->files_count, digest);
+    plugin_attach_digest(wanted->spec.files, wanted->spec.files_count, digest);
     (void)map_put(&work->digests, key, digest);
     return digest;
 }
@@ -31,29 +24,21 @@ bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin)
 {
     const struct settings_plugin *wanted = plugin->wanted;
     const struct attachment *now = plugin->attached;
-    struct attachment_words words;
 
     if (now != NULL && !str_is_null(now->plugin)) {
         plugin->source = plugin_sources_find(work->input->state->plugins,
                                              now->plugin, now->generation);
     }
-    if (wanted != NULL && wanted->plugin != NULL) {
+    if (wanted != NULL && !str_is_null(wanted->spec.plugin)) {
         plugin->digest = plan_digest(work, wanted);
     }
     if (now == NULL || wanted == NULL || plugin->source == NULL ||
         plugin->digest == NULL) {
         return plugin->source == NULL && plugin->digest == NULL;
     }
-    words = attachment_words_of(now);
-    return str_eq(now->plugin, str_of(wanted->plugin)) &&
-           str_eq(plugin->source->sha256, str_of(plugin->digest)) &&
-           str_eq(words.mode, str_of(wanted->mode)) &&
-           str_eq(words.on_error, str_of(wanted->on_error)) &&
-           str_eq(words.on_fetch_error, str_of(wanted->on_fetch_error)) &&
-           str_eq(words.apply_to, str_of(wanted->apply_to)) &&
-           now->flags == wanted->flags &&
-           str_eq(now->options, str_of(wanted->options)) &&
-           str_eq(now->keep, str_of(wanted->keep));
+    return attachment_spec_matches(&wanted->spec, now) &&
+           now->flags == wanted->spec.flags &&
+           str_eq(plugin->source->sha256, str_of(plugin->digest));
 }
 
 void plan_compare_plugin(struct plan_work *work,
@@ -74,9 +59,9 @@ void plan_compare_plugin(struct plan_work *work,
         item = plan_add(work, PLAN_UNMANAGED, wanted, topic, "partitioner");
     } else if (plugin == NULL || is_same) {
         return;
-    } else if (plugin->plugin != NULL &&
+    } else if (!str_is_null(plugin->spec.plugin) &&
                plugin_attach_allows(str_of(wanted->name), after,
-                                    plugin->is_by_key, &why) != ERR_NONE) {
+                                    plugin->spec.is_by_key, &why) != ERR_NONE) {
         item = plan_add(work, PLAN_ERROR, wanted, topic, "partitioner");
         item->why = arena_printf(work->arena, "%s", why.text);
     } else {

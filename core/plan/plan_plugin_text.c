@@ -78,7 +78,7 @@ static void plan_options_text(struct arena *arena,
                               const struct settings_plugin *wanted,
                               struct str before, struct str *text)
 {
-    struct str after = str_of(wanted->options);
+    struct str after = wanted->spec.options;
     struct jsonscan scan = {.at = after.ptr, .end = after.ptr + after.len};
     struct jsonscan_value key;
     struct jsonscan_value to;
@@ -109,41 +109,21 @@ static void plan_options_text(struct arena *arena,
     }
 }
 
-static struct str plan_flag(int32_t bit)
-{
-    return str_of(bit != 0 ? "true" : "false");
-}
-
 /* The host's settings that change. */
 static void plan_words_text(struct arena *arena,
                             const struct settings_plugin *wanted,
                             const struct attachment *now, struct str *text)
 {
-    struct attachment_words before = attachment_words_of(now);
-    const struct {
-        const char *name;
-        struct str from;
-        struct str to;
-    } words[] = {
-        {"mode", before.mode, str_of(wanted->mode)},
-        {"on_error", before.on_error, str_of(wanted->on_error)},
-        {"apply_to", before.apply_to, str_of(wanted->apply_to)},
-        {"on_fetch_error", before.on_fetch_error,
-         str_of(wanted->on_fetch_error)},
-        {"allow_key_change",
-         plan_flag(now->flags & ATTACHMENT_ALLOWS_KEY_CHANGE),
-         plan_flag(wanted->flags & ATTACHMENT_ALLOWS_KEY_CHANGE)},
-        {"allow_unassigned",
-         plan_flag(now->flags & ATTACHMENT_ALLOWS_UNASSIGNED),
-         plan_flag(wanted->flags & ATTACHMENT_ALLOWS_UNASSIGNED)},
-        {"keep", now->keep, str_of(wanted->keep)},
-    };
+    struct attachment_spec before = attachment_spec_of(now);
 
-    for (size_t i = 0; i < ARRAY_COUNT(words); i++) {
-        if (!str_eq(words[i].from, words[i].to)) {
-            plan_append(arena, text, words[i].name,
-                        value_escape(arena, words[i].from),
-                        value_escape(arena, words[i].to));
+    for (const struct attachment_setting *at = attachment_settings;
+         at->name != NULL; at++) {
+        struct str from = attachment_spec_get(&before, at);
+        struct str to = attachment_spec_get(&wanted->spec, at);
+
+        if (!str_eq(from, to)) {
+            plan_append(arena, text, at->name, value_escape(arena, from),
+                        value_escape(arena, to));
         }
     }
 }
@@ -164,9 +144,9 @@ static struct str plan_pair_text(const struct plan_plugin *pair,
         from = STR_LIT("false");
     }
     if (wanted != NULL && pair->digest != NULL) {
-        to = plan_plugin_name(arena, str_of(wanted->plugin),
-                              str_of(wanted->version), str_of(pair->digest));
-    } else if (wanted != NULL && wanted->pattern != NULL) {
+        to = plan_plugin_name(arena, wanted->spec.plugin, wanted->spec.version,
+                              str_of(pair->digest));
+    } else if (wanted != NULL && !str_is_null(wanted->spec.pattern)) {
         to = STR_LIT("false");
     }
     text = str_eq(from, to) ? from
@@ -177,12 +157,12 @@ static struct str plan_pair_text(const struct plan_plugin *pair,
     }
     if (source != NULL) {
         plan_words_text(arena, wanted, pair->attached, &text);
-        if (str_eq(source->name, str_of(wanted->plugin))) {
+        if (str_eq(source->name, wanted->spec.plugin)) {
             plan_options_text(arena, wanted, pair->attached->options, &text);
         }
-    } else if (wanted->stage != ATTACHMENT_ASSIGNOR) {
-        text =
-            arena_printf(arena, "%.*s, mode %s", STR_ARG(text), wanted->mode);
+    } else if (wanted->spec.stage != ATTACHMENT_ASSIGNOR) {
+        text = arena_printf(arena, "%.*s, mode %s", STR_ARG(text),
+                            wanted->spec.words.mode.ptr);
     }
     return text;
 }
@@ -219,7 +199,7 @@ static struct str plan_lineup_text(const struct plan_item *item,
     for (size_t i = 0; i < item->plugins_count; i++) {
         const struct plan_plugin *pair = &item->plugins[i];
         const char *pattern = pair->wanted != NULL
-                                  ? pair->wanted->pattern
+                                  ? pair->wanted->spec.pattern.ptr
                                   : pair->attached->pattern.ptr;
 
         part = arena_printf(arena, "%s%s%s%s", i == 0 ? "" : "; ",

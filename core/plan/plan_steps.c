@@ -61,25 +61,25 @@ static void plan_step_configs(const struct plan_item *item, FILE *out)
     fputc('}', out);
 }
 
-static void plan_step_wanted(const struct settings_plugin *wanted, FILE *out)
+static void plan_step_wanted(const struct attachment_spec *wanted, FILE *out)
 {
-    plan_step_text(out, "plugin", str_of(wanted->plugin));
-    if (wanted->plugin == NULL) {
+    plan_step_text(out, "plugin", wanted->plugin);
+    if (str_is_null(wanted->plugin)) {
         return;
     }
     plan_step_text(out, "kind", str_of(attachment_stage_name(wanted->stage)));
-    plan_step_text(out, "version", str_of(wanted->version));
+    plan_step_text(out, "version", wanted->version);
     if (wanted->stage == ATTACHMENT_PARTITIONER) {
         fprintf(out, ",\"is_by_key\":%s", wanted->is_by_key ? "true" : "false");
     }
-    plan_step_text(out, "options", str_of(wanted->options));
-    plan_step_text(out, "mode", str_of(wanted->mode));
-    plan_step_text(out, "on_error", str_of(wanted->on_error));
-    if (wanted->stage == ATTACHMENT_PARTITIONER) {
-        plan_step_text(out, "apply_to", str_of(wanted->apply_to));
-        plan_step_text(out, "keep", str_of(wanted->keep));
-    } else {
-        plan_step_text(out, "on_fetch_error", str_of(wanted->on_fetch_error));
+    plan_step_text(out, "options", wanted->options);
+    for (const struct attachment_setting *at = attachment_settings;
+         at->name != NULL; at++) {
+        if (attachment_setting_is_sent(at, wanted->stage)) {
+            plan_step_text(out, at->name, attachment_spec_get(wanted, at));
+        }
+    }
+    if (wanted->stage != ATTACHMENT_PARTITIONER) {
         fprintf(out, ",\"flags\":%d", (int)wanted->flags);
     }
     fputs(",\"files\":[", out);
@@ -105,8 +105,8 @@ static void plan_step_lineup(const struct plan_item *item, FILE *out)
             lineup->dead_letter_retention_ms);
     for (int32_t i = 0; i < lineup->count; i++) {
         fputs(i == 0 ? "{\"pattern\":" : ",{\"pattern\":", out);
-        jsonwrite_text(out, str_of(lineup->items[i].pattern));
-        plan_step_wanted(&lineup->items[i], out);
+        jsonwrite_text(out, lineup->items[i].spec.pattern);
+        plan_step_wanted(&lineup->items[i].spec, out);
         fputc('}', out);
     }
     fputc(']', out);
@@ -116,7 +116,7 @@ static void plan_step_plugin(const struct plan_item *item, FILE *out)
 {
     const struct attachment *now = item->attached;
 
-    plan_step_wanted(item->wanted->partitioner, out);
+    plan_step_wanted(&item->wanted->partitioner->spec, out);
     fputs(",\"from\":", out);
     if (now == NULL || str_is_null(now->plugin)) {
         fputs("null", out);
@@ -154,8 +154,8 @@ bool plan_step_write(const struct plan_item *item, FILE *out)
     } else if (item->kind == PLAN_PLUGIN) {
         plan_step_begin(item, "plugin.attach", out);
         plan_step_plugin(item, out);
-        plan_step_end(wanted->partitioner->file, wanted->partitioner->line,
-                      out);
+        plan_step_end(wanted->partitioner->spec.by.file.ptr,
+                      wanted->partitioner->spec.by.line, out);
         return true;
     } else {
         plan_step_begin(item, "topic.delete", out);

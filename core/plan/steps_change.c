@@ -103,7 +103,7 @@ static bool steps_change_is_by_key(const struct steps_change *own)
 {
     const struct step *attached = own->step->attached;
 
-    return attached != NULL ? attached->to.attach.is_by_key
+    return attached != NULL ? attached->to.attach.wanted.is_by_key
                             : plugin_manager_partitions_by_key(
                                   own->options->plugins, own->step->topic_id);
 }

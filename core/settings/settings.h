@@ -10,7 +10,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "meta/attachment_core.h"
+#include "meta/attachment_spec_core.h"
 #include "meta/topic_config_core.h"
 #include "plugin/plugin_files.h"
 #include "rpc/mesh_config.h"
@@ -47,27 +47,12 @@ struct settings_configs {
     size_t count;
 };
 
-/* A plugin and its settings, as found when the settings were read. Settings
- * that its stage does not have are NULL. */
+/* A plugin as it was found when the settings were read. */
 struct settings_plugin {
-    enum attachment_stage stage;
-    const char *pattern;             /* of groups */
-    const char *plugin;              /* its name; NULL: there shall be none */
-    const struct plugin_file *files; /* the plugin, then what it requires */
-    int32_t files_count;
-    const char *version; /* as the plugin says it; may be "" */
-    bool is_by_key;      /* it sends records of equal keys to one partition */
-    const char *options; /* a JSON object */
+    struct attachment_spec spec;     /* a NUL follows each name and word */
+    const struct plugin_file *files; /* spec.files, as the loader takes them */
     const struct str *secrets; /* names of options that are not to be shown */
     int32_t secrets_count;
-    const char *mode;     /* "live", "shadow", "guard" */
-    const char *on_error; /* "keep", "reject", ... */
-    const char *on_fetch_error;
-    int32_t flags;        /* enum attachment_flag */
-    const char *apply_to; /* "all", "keyed", "unkeyed" */
-    const char *keep;     /* a JSON object: whose records stay */
-    const char *file;     /* where the settings say so ... */
-    int line;             /* ... and the line; 0: unknown */
 };
 
 /* The serializers of a topic, or the assignors of all groups. */
@@ -105,7 +90,7 @@ static inline bool settings_has_dead_letters(const struct settings_topic *topic)
     return (topic->serializers != NULL &&
             topic->serializers->has_dead_letters) ||
            (topic->partitioner != NULL &&
-            str_eq(str_of(topic->partitioner->on_error),
+            str_eq(topic->partitioner->spec.words.on_error,
                    STR_LIT("dead_letter")));
 }
 

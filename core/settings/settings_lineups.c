@@ -40,7 +40,7 @@ static const struct settings_lineup *lineups_end(const struct lineups_taken *l,
                                                  const char *topic)
 {
     for (int32_t i = 0; l->is_wrong && i < l->out->count; i++) {
-        settings_skip_plugin(l->work, topic, l->items[i].plugin);
+        settings_skip_plugin(l->work, topic, l->items[i].spec.plugin.ptr);
     }
     return l->is_wrong ? NULL : l->out;
 }
@@ -78,9 +78,9 @@ lineups_only_field(struct settings_work *work,
 static bool lineups_may_divert(const struct settings_plugin *plugin)
 {
     struct str verdict = STR_LIT("tm.dead_letter");
-    bool may = strcmp(plugin->on_error, "dead_letter") == 0;
+    bool may = strcmp(plugin->spec.words.on_error.ptr, "dead_letter") == 0;
 
-    for (int32_t i = 0; !may && i < plugin->files_count; i++) {
+    for (int32_t i = 0; !may && i < plugin->spec.files_count; i++) {
         struct str text = plugin->files[i].text;
 
         may = memmem(text.ptr, text.len, verdict.ptr, verdict.len) != NULL;
@@ -94,24 +94,24 @@ static void lineups_check_codec(const struct lineups_taken *l,
 {
     const struct settings_plugin *codec = p->out;
 
-    if (strcmp(codec->mode, "live") != 0) {
+    if (strcmp(codec->spec.words.mode.ptr, "live") != 0) {
         settings_refuse_plugin(
             p, "a plugin with encode() cannot run in shadow mode: remove mode");
     }
-    if ((codec->flags & ATTACHMENT_HAS_ON_PRODUCE) == 0 &&
-        (strcmp(codec->on_error, "mark") == 0 ||
-         strcmp(codec->on_error, "pass") == 0)) {
+    if ((codec->spec.flags & ATTACHMENT_HAS_ON_PRODUCE) == 0 &&
+        (strcmp(codec->spec.words.on_error.ptr, "mark") == 0 ||
+         strcmp(codec->spec.words.on_error.ptr, "pass") == 0)) {
         settings_refuse_plugin(
             p, "a value that cannot be encoded cannot be stored: set on_error "
                "to \"reject\", \"dead_letter\" or \"drop\"");
     }
     for (const struct settings_plugin *at = l->items; at != codec; at++) {
-        if ((at->flags & ATTACHMENT_HAS_CODEC) != 0) {
+        if ((at->spec.flags & ATTACHMENT_HAS_CODEC) != 0) {
             settings_refuse_plugin(
                 p, arena_printf(l->work->complaints.arena,
                                 "a topic can have one plugin with encode(), "
                                 "and %s is one already: remove one of them",
-                                at->plugin)
+                                at->spec.plugin.ptr)
                        .ptr);
         }
     }
@@ -132,12 +132,13 @@ static void lineups_add_serializer(struct lineups_taken *l,
         .out = &l->items[place]};
     struct why why = {""};
 
-    p.out->stage = ATTACHMENT_SERIALIZER;
+    p.out->spec.stage = ATTACHMENT_SERIALIZER;
     settings_take_plugin(&p);
-    if (plugin_attach_allows_item(str_of(topic->name), p.out->flags, &why)) {
+    if (plugin_attach_allows_item(str_of(topic->name), p.out->spec.flags,
+                                  &why)) {
         settings_refuse_plugin(&p, why.text);
     }
-    if ((p.out->flags & ATTACHMENT_HAS_CODEC) != 0) {
+    if ((p.out->spec.flags & ATTACHMENT_HAS_CODEC) != 0) {
         lineups_check_codec(l, &p);
     }
     l->is_wrong |= p.is_wrong;
@@ -316,8 +317,8 @@ static void lineups_add_group(struct lineups_taken *l, struct str pattern,
     given = lineups_only_field(l->work, &table, &settings_group_assignor);
     if (given.source != SETTING_NOT_GIVEN) {
         l->out->count++;
-        p.out->stage = ATTACHMENT_ASSIGNOR;
-        p.out->pattern = arena_str(&l->work->out->arena, pattern).ptr;
+        p.out->spec.stage = ATTACHMENT_ASSIGNOR;
+        p.out->spec.pattern = arena_str(&l->work->out->arena, pattern);
         settings_take_plugin(&p);
         l->is_wrong |= p.is_wrong;
     }

@@ -59,7 +59,7 @@ static void partitioner_check_topic(struct plugin_taken *p)
         }
     }
     if (plugin_attach_allows(str_of(p->topic->name), &settings,
-                             p->out->is_by_key, &why) != ERR_NONE) {
+                             p->out->spec.is_by_key, &why) != ERR_NONE) {
         settings_refuse_plugin(p, why.text);
     }
 }
@@ -99,9 +99,8 @@ static void partitioner_take_keep(struct plugin_taken *p,
         is_right = ids->table.items[i].kind == VALUE_TEXT;
     }
     if (is_right) {
-        p->out->keep = arena_str(&p->work->out->arena,
-                                 value_json(arena, keep->value, &refused))
-                           .ptr;
+        p->out->spec.keep = arena_str(&p->work->out->arena,
+                                      value_json(arena, keep->value, &refused));
         is_right = refused == NULL;
     }
     if (!is_right) {
@@ -117,26 +116,33 @@ static void plugin_store_words(struct plugin_taken *p,
                                const struct setting_given *slots)
 {
     struct settings_plugin *out = p->out;
-    const struct setting *fields = plugin_stages[out->stage].fields;
+    const struct setting *fields = plugin_stages[out->spec.stage].fields;
     struct plugin_words words = {0};
 
-    for (size_t i = 0; i < plugin_stages[out->stage].count; i++) {
+    for (size_t i = 0; i < plugin_stages[out->spec.stage].count; i++) {
         p->is_wrong |= !settings_store(p->work, &fields[i], &slots[i], &words);
     }
-    if (out->stage == ATTACHMENT_PARTITIONER) {
-        out->mode = fields[PARTITIONER_MODE].words[words.mode];
-        out->on_error = fields[PARTITIONER_ON_ERROR].words[words.on_error];
-        out->apply_to = fields[PARTITIONER_APPLY_TO].words[words.apply_to];
-    } else if (out->stage == ATTACHMENT_SERIALIZER) {
-        out->mode = fields[SERIALIZER_MODE].words[words.mode];
-        out->on_error = fields[SERIALIZER_ON_ERROR].words[words.on_error];
-        out->on_fetch_error =
-            fields[SERIALIZER_ON_FETCH_ERROR].words[words.on_fetch_error];
-        out->flags = words.allow_key_change ? ATTACHMENT_ALLOWS_KEY_CHANGE : 0;
+    if (out->spec.stage == ATTACHMENT_PARTITIONER) {
+        out->spec.words.mode =
+            str_of(fields[PARTITIONER_MODE].words[words.mode]);
+        out->spec.words.on_error =
+            str_of(fields[PARTITIONER_ON_ERROR].words[words.on_error]);
+        out->spec.words.apply_to =
+            str_of(fields[PARTITIONER_APPLY_TO].words[words.apply_to]);
+    } else if (out->spec.stage == ATTACHMENT_SERIALIZER) {
+        out->spec.words.mode =
+            str_of(fields[SERIALIZER_MODE].words[words.mode]);
+        out->spec.words.on_error =
+            str_of(fields[SERIALIZER_ON_ERROR].words[words.on_error]);
+        out->spec.words.on_fetch_error = str_of(
+            fields[SERIALIZER_ON_FETCH_ERROR].words[words.on_fetch_error]);
+        out->spec.flags =
+            words.allow_key_change ? ATTACHMENT_ALLOWS_KEY_CHANGE : 0;
     } else {
-        out->mode = "live";
-        out->on_error = "fallback";
-        out->flags = words.allow_unassigned ? ATTACHMENT_ALLOWS_UNASSIGNED : 0;
+        out->spec.words.mode = str_of("live");
+        out->spec.words.on_error = str_of("fallback");
+        out->spec.flags =
+            words.allow_unassigned ? ATTACHMENT_ALLOWS_UNASSIGNED : 0;
     }
 }
 
@@ -144,7 +150,7 @@ static void plugin_store_words(struct plugin_taken *p,
 static void plugin_take_table(struct plugin_taken *p, const struct value *table)
 {
     struct arena *arena = p->work->complaints.arena;
-    const struct plugin_stage *stage = &plugin_stages[p->out->stage];
+    const struct plugin_stage *stage = &plugin_stages[p->out->spec.stage];
     struct setting_given *slots =
         arena_array(arena, stage->count, sizeof(*slots));
     int64_t position;
@@ -166,7 +172,8 @@ static void plugin_take_table(struct plugin_taken *p, const struct value *table)
             p->plugin = taken.value;
         } else if (slot != NULL) {
             take_give(p->work, slot, &taken);
-        } else if (p->out->keep != NULL && str_eq(key, STR_LIT("keep"))) {
+        } else if (!str_is_null(p->out->spec.keep) &&
+                   str_eq(key, STR_LIT("keep"))) {
             partitioner_take_keep(p, &taken);
         } else if (take_is_later(p->work, &taken, taken.path)) {
             p->is_wrong = true;
@@ -191,7 +198,7 @@ static void plugin_take_options(struct plugin_taken *p)
     struct str options = value_json(arena, &p->options, &refused);
 
     if (refused == NULL) {
-        p->out->options = arena_str(&p->work->out->arena, options).ptr;
+        p->out->spec.options = arena_str(&p->work->out->arena, options);
         return;
     }
     p->is_wrong = true;
@@ -218,14 +225,16 @@ void settings_take_plugin(struct plugin_taken *p)
     const struct value *value = p->given->value;
     struct settings_plugin *out = p->out;
 
-    out->file = arena_str(&p->work->out->arena, str_of(value->place.file)).ptr;
-    out->line = value->place.line;
-    out->keep = out->stage == ATTACHMENT_PARTITIONER ? "{}" : NULL;
-    out->version = "";
-    out->is_by_key = true; /* unless the plugin says something else */
+    out->spec.by.file =
+        arena_str(&p->work->out->arena, str_of(value->place.file));
+    out->spec.by.line = value->place.line;
+    out->spec.keep =
+        str_of(out->spec.stage == ATTACHMENT_PARTITIONER ? "{}" : NULL);
+    out->spec.version = str_of("");
+    out->spec.is_by_key = true; /* unless the plugin says something else */
     p->is_wrong = value->kind == VALUE_MISSING;
-    if (p->is_wrong ||
-        (out->stage != ATTACHMENT_SERIALIZER && settings_is_off(p->given))) {
+    if (p->is_wrong || (out->spec.stage != ATTACHMENT_SERIALIZER &&
+                        settings_is_off(p->given))) {
         return;
     }
     p->options = (struct value){.kind = VALUE_MAP, .place = value->place};
@@ -234,11 +243,11 @@ void settings_take_plugin(struct plugin_taken *p)
     plugin_take_options(p);
     if (p->plugin == NULL ||
         (p->plugin->kind != VALUE_TEXT && p->plugin->kind != VALUE_INLINE)) {
-        settings_refuse_plugin(p,
-                               arena_printf(p->work->complaints.arena,
-                                            "expected a plugin such as %s",
-                                            plugin_stages[out->stage].example)
-                                   .ptr);
+        settings_refuse_plugin(
+            p, arena_printf(p->work->complaints.arena,
+                            "expected a plugin such as %s",
+                            plugin_stages[out->spec.stage].example)
+                   .ptr);
     } else {
         settings_load_plugin(p);
     }
@@ -269,13 +278,13 @@ void settings_check_partitioner(struct settings_work *work,
         .inline_name = out->name,
         .out = ARENA_NEW(&work->out->arena, struct settings_plugin)};
 
-    p.out->stage = ATTACHMENT_PARTITIONER;
+    p.out->spec.stage = ATTACHMENT_PARTITIONER;
     settings_take_plugin(&p);
-    if (p.out->plugin != NULL) {
+    if (!str_is_null(p.out->spec.plugin)) {
         partitioner_check_topic(&p);
     }
     if (p.is_wrong) {
-        settings_skip_plugin(work, out->name, p.out->plugin);
+        settings_skip_plugin(work, out->name, p.out->spec.plugin.ptr);
     } else {
         out->partitioner = p.out;
     }

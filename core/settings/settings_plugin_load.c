@@ -31,12 +31,28 @@ static enum err load_read_inline(struct plugin_taken *p,
 
     memset(text, '\n', lines);
     memcpy(text + lines, p->plugin->text.ptr, p->plugin->text.len);
-    p->out->plugin = arena_printf(&out->arena, "inline:%s", p->inline_name).ptr;
+    p->out->spec.plugin =
+        arena_printf(&out->arena, "inline:%s", p->inline_name);
     if (out->plugins.count == 0) {
         return why_set(why, ERR_INVALID, "there is no folder for plugins");
     }
     return plugin_files_of_text(disk_real(), &out->plugins.items[0], file,
                                 &out->arena, files, why);
+}
+
+static void load_keep_files(struct plugin_taken *p,
+                            const struct plugin_files *files)
+{
+    struct plugin_source_file *sources = arena_array(
+        &p->work->out->arena, (size_t)files->count, sizeof(*sources));
+
+    for (int32_t i = 0; i < files->count; i++) {
+        sources[i].name = files->items[i].name;
+        sources[i].text = files->items[i].text;
+    }
+    p->out->files = files->items;
+    p->out->spec.files = sources;
+    p->out->spec.files_count = files->count;
 }
 
 /* The source, which topics with the same plugin share. */
@@ -49,14 +65,15 @@ static enum err load_read(struct plugin_taken *p, struct why *why)
     if (p->plugin->kind == VALUE_INLINE) {
         err = load_read_inline(p, &files, why);
     } else {
-        p->out->plugin = arena_str(&out->arena, p->plugin->text).ptr;
+        p->out->spec.plugin = arena_str(&out->arena, p->plugin->text);
         for (const struct settings_source *at = p->work->sources; at != NULL;
              at = at->next) {
             const struct settings_plugin *other = at->plugin;
 
-            if (strcmp(other->plugin, p->out->plugin) == 0) {
+            if (str_eq(other->spec.plugin, p->out->spec.plugin)) {
                 p->out->files = other->files;
-                p->out->files_count = other->files_count;
+                p->out->spec.files = other->spec.files;
+                p->out->spec.files_count = other->spec.files_count;
                 return ERR_NONE;
             }
         }
@@ -65,8 +82,7 @@ static enum err load_read(struct plugin_taken *p, struct why *why)
                                 &out->arena, &files, why);
     }
     if (!err) {
-        p->out->files = files.items;
-        p->out->files_count = files.count;
+        load_keep_files(p, &files);
     }
     if (!err && p->plugin->kind != VALUE_INLINE) {
         struct settings_source *source =
@@ -96,15 +112,16 @@ static struct plugin_spec load_spec(const struct settings *settings,
                                     int32_t partitions)
 {
     struct plugin_spec spec = {.files = plugin->files,
-                               .files_count = plugin->files_count,
-                               .options = str_of(plugin->options),
+                               .files_count = plugin->spec.files_count,
+                               .options = plugin->spec.options,
                                .topic = topic == NULL ? STR_NULL
                                                       : str_of(topic->name),
                                .partitions = partitions,
                                .node_id = settings->node.id,
                                .generation = 1};
 
-    runner_specify(plugin->stage, settings->limits.plugin_memory_bytes, &spec);
+    runner_specify(plugin->spec.stage, settings->limits.plugin_memory_bytes,
+                   &spec);
     return spec;
 }
 
@@ -124,7 +141,7 @@ enum err settings_try_plugins(const struct settings *settings,
             load_spec(settings, topic, &plugins[i], partitions);
         struct plugin_program *program = NULL;
 
-        if (plugins[i].plugin != NULL) {
+        if (!str_is_null(plugins[i].spec.plugin)) {
             err = plugin_program_new(&spec, &program, why);
             plugin_program_unref(program);
         }
@@ -236,9 +253,9 @@ static void load_try(struct plugin_taken *p)
         const struct plugin_manifest *manifest =
             plugin_program_manifest(program);
 
-        p->out->version = arena_str(&out->arena, manifest->version).ptr;
-        p->out->is_by_key = manifest->steadiness == PLUGIN_BY_KEY;
-        p->out->flags |= load_flags(manifest);
+        p->out->spec.version = arena_str(&out->arena, manifest->version);
+        p->out->spec.is_by_key = manifest->steadiness == PLUGIN_BY_KEY;
+        p->out->spec.flags |= load_flags(manifest);
         load_keep_secrets(p, manifest);
         plugin_program_unref(program);
         return;

@@ -86,16 +86,17 @@ static void a_plugin_brings_its_source_or_is_null(void **state)
 
     assert_int_equal(step.kind, STEP_ATTACH);
     assert_true(uuid_is_zero(step.topic_id));
-    assert_int_equal(step.to.attach.files_count, 2);
-    assert_true(str_eq(step.to.attach.files[0].text, STR_LIT("return 1")));
-    assert_true(str_eq(step.to.attach.files[1].text, STR_LIT("--\xff")));
-    assert_true(step.to.attach.is_by_key);
+    assert_int_equal(step.to.attach.wanted.files_count, 2);
+    assert_true(
+        str_eq(step.to.attach.wanted.files[0].text, STR_LIT("return 1")));
+    assert_true(str_eq(step.to.attach.wanted.files[1].text, STR_LIT("--\xff")));
+    assert_true(step.to.attach.wanted.is_by_key);
     assert_true(str_eq(step.from.plugin.name, STR_LIT("q")));
     assert_int_equal(step.from.plugin.generation, 3);
 
     step = read_one("{\"do\":\"plugin.attach\",\"topic\":\"a\"," ID
                     ",\"plugin\":null,\"from\":null," BY "}");
-    assert_true(str_is_null(step.to.attach.plugin));
+    assert_true(str_is_null(step.to.attach.wanted.plugin));
     assert_true(str_is_null(step.from.plugin.name));
 }
 

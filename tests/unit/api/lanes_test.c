@@ -47,14 +47,14 @@ static void lanes_open(struct lanes *l)
     *l = (struct lanes){
         .file = {STR_LIT("p.lua"), STR_LIT("return 1")},
         .spec = {.topic = STR_LIT("t"),
-                 .plugin = STR_LIT("p"),
-                 .kind = STR_LIT("partitioner"),
-                 .version = STR_LIT(""),
-                 .files = &l->file,
-                 .files_count = 1,
-                 .options = STR_LIT("{}"),
-                 .words = {STR_LIT("live"), STR_LIT("keep"), STR_LIT("all")},
-                 .keep = STR_LIT("{}")}};
+                 .wanted = {.plugin = STR_LIT("p"),
+                            .version = STR_LIT(""),
+                            .files = &l->file,
+                            .files_count = 1,
+                            .options = STR_LIT("{}"),
+                            .words = {STR_LIT("live"), STR_LIT("keep"),
+                                      STR_LIT("all")},
+                            .keep = STR_LIT("{}")}}};
     world_open(&l->world, 2);
     l->client = client_open(&l->world);
     assert_int_equal(client_create(&l->client, "t", 2, NULL), ERR_NONE);

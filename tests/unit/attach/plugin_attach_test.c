@@ -33,15 +33,15 @@ static void attach_fill(struct node *node, struct one_attach *a,
         .files = {{STR_LIT("p.lua"), str_of(text)},
                   {STR_LIT("lib/l.lua"), STR_LIT("return 1")}},
         .spec = {.topic = str_of(topic),
-                 .plugin = text == NULL ? STR_NULL : STR_LIT("p"),
-                 .kind = STR_LIT("partitioner"),
-                 .version = STR_LIT("1.0.0"),
-                 .files_count = 2,
-                 .options = STR_LIT("{\"n\":1}"),
-                 .words = {STR_LIT("live"), STR_LIT("keep"), STR_LIT("all")},
-                 .keep = STR_LIT("{}"),
-                 .by = {.file = STR_LIT("config.lua"), .line = 3}}};
-    a->spec.files = a->files;
+                 .wanted = {.plugin = text == NULL ? STR_NULL : STR_LIT("p"),
+                            .version = STR_LIT("1.0.0"),
+                            .files_count = 2,
+                            .options = STR_LIT("{\"n\":1}"),
+                            .words = {STR_LIT("live"), STR_LIT("keep"),
+                                      STR_LIT("all")},
+                            .keep = STR_LIT("{}"),
+                            .by = {.file = STR_LIT("config.lua"), .line = 3}}}};
+    a->spec.wanted.files = a->files;
     a->attach.spec = &a->spec;
     a->attach.controller = node->controller;
     a->attach.done = attach_done;
@@ -242,7 +242,7 @@ static void a_compacted_topic_takes_plugins_that_go_by_key(void **state)
     assert_int_equal(create(&node, 0, "t", 1, NULL), ERR_NONE);
     expect_refusal(&node, "t", ERR_INVALID_CONFIG, "deterministic = \"key\"");
     attach_fill(&node, &a, "t", "one");
-    a.spec.is_by_key = true;
+    a.spec.wanted.is_by_key = true;
     attach_wait(&node, &a);
     assert_int_equal(a.attach.err, ERR_NONE);
     node_close(&node);
@@ -334,7 +334,7 @@ static void a_word_that_is_none_writes_nothing(void **state)
     node_open(&node, 2);
     assert_int_equal(create(&node, 0, "t", 1, NULL), ERR_NONE);
     attach_fill(&node, &a, "t", "one");
-    a.spec.words.mode = STR_LIT("faster");
+    a.spec.wanted.words.mode = STR_LIT("faster");
     attach_wait(&node, &a);
     assert_int_equal(a.attach.err, ERR_INVALID_CONFIG);
     assert_int_equal(find(&node, "t").plugins, 0);

@@ -354,18 +354,19 @@ static void finds_what_the_broker_would_refuse(void **state)
 static void attach(struct world *w)
 {
     const struct settings_plugin *from = w->settings->topics[0].partitioner;
-    struct attachment_words words = {str_of(from->mode), str_of(from->on_error),
-                                     str_of(from->apply_to), STR_NULL};
+    struct attachment_words words = {from->spec.words.mode,
+                                     from->spec.words.on_error,
+                                     from->spec.words.apply_to, STR_NULL};
     struct plugin_source_file file = {from->files[0].name, from->files[0].text};
-    struct attachment attachment = {.plugin = str_of(from->plugin),
+    struct attachment attachment = {.plugin = from->spec.plugin,
                                     .generation = 1,
-                                    .options = str_of(from->options),
-                                    .keep = str_of(from->keep)};
+                                    .options = from->spec.options,
+                                    .keep = from->spec.keep};
     char digest[PLUGIN_ATTACH_DIGEST_BYTES];
     struct plugin_source source = {.generation = 1,
-                                   .name = str_of(from->plugin),
+                                   .name = from->spec.plugin,
                                    .kind = STR_LIT("partitioner"),
-                                   .version = str_of(from->version),
+                                   .version = from->spec.version,
                                    .files = &file,
                                    .files_count = 1};
     struct topic *after;

@@ -99,19 +99,19 @@ static void a_name_is_a_file_beside_the_config(void **state)
         accepted("\ntopics = { users = { partitioner = 'by-country' } }", NULL);
     const struct settings_plugin *p = first(s);
 
-    assert_string_equal(p->plugin, "by-country");
-    assert_int_equal(p->files_count, 1);
+    assert_string_equal(p->spec.plugin.ptr, "by-country");
+    assert_int_equal(p->spec.files_count, 1);
     assert_true(str_eq(p->files[0].name, STR_LIT("plugins/by-country.lua")));
     assert_true(str_eq(p->files[0].text,
                        STR_LIT("return function(key, all) return all[1] "
                                "end\n")));
-    assert_string_equal(p->options, "{}");
-    assert_string_equal(p->keep, "{}");
-    assert_string_equal(p->mode, "live");
-    assert_string_equal(p->on_error, "keep");
-    assert_string_equal(p->apply_to, "all");
-    assert_string_equal(p->file, "config.lua");
-    assert_int_equal(p->line, 2);
+    assert_string_equal(p->spec.options.ptr, "{}");
+    assert_string_equal(p->spec.keep.ptr, "{}");
+    assert_string_equal(p->spec.words.mode.ptr, "live");
+    assert_string_equal(p->spec.words.on_error.ptr, "keep");
+    assert_string_equal(p->spec.words.apply_to.ptr, "all");
+    assert_string_equal(p->spec.by.file.ptr, "config.lua");
+    assert_int_equal(p->spec.by.line, 2);
     settings_free(s);
 }
 
@@ -125,13 +125,13 @@ static void a_table_has_options_and_what_the_host_does(void **state)
                  NULL);
     const struct settings_plugin *p = first(s);
 
-    assert_string_equal(p->options,
+    assert_string_equal(p->spec.options.ptr,
                         "{\"map\":{\"a\\\"b\\u000a\":{},\"eu\":[0,1.5]},"
                         "\"n\":3,\"on\":true}");
-    assert_string_equal(p->keep, "{\"client_ids\":[\"mirror*\"]}");
-    assert_string_equal(p->mode, "shadow");
-    assert_string_equal(p->on_error, "reject");
-    assert_string_equal(p->apply_to, "keyed");
+    assert_string_equal(p->spec.keep.ptr, "{\"client_ids\":[\"mirror*\"]}");
+    assert_string_equal(p->spec.words.mode.ptr, "shadow");
+    assert_string_equal(p->spec.words.on_error.ptr, "reject");
+    assert_string_equal(p->spec.words.apply_to.ptr, "keyed");
     settings_free(s);
 }
 
@@ -140,15 +140,15 @@ static void false_detaches_and_nothing_changes_nothing(void **state)
     struct settings *s =
         accepted("topics = { a = { partitioner = false }, b = {} }", NULL);
 
-    assert_null(s->topics[0].partitioner->plugin);
+    assert_null(s->topics[0].partitioner->spec.plugin.ptr);
     assert_null(s->topics[1].partitioner);
     settings_free(s);
     s = accepted("topics = { a = { partitioner = 'by-country' } }",
                  "topics.a.partitioner=false");
-    assert_null(first(s)->plugin);
+    assert_null(first(s)->spec.plugin.ptr);
     settings_free(s);
     s = accepted("", "topics.a.partitioner=by-country");
-    assert_string_equal(first(s)->plugin, "by-country");
+    assert_string_equal(first(s)->spec.plugin.ptr, "by-country");
     settings_free(s);
 }
 
@@ -159,7 +159,7 @@ static void a_source_in_the_config_keeps_its_lines(void **state)
                  "  inline 'return function() return 0 end' } } }",
                  NULL);
 
-    assert_string_equal(first(s)->plugin, "inline:a");
+    assert_string_equal(first(s)->spec.plugin.ptr, "inline:a");
     assert_true(str_eq(first(s)->files[0].text,
                        STR_LIT("\nreturn function() return 0 end")));
     settings_free(s);
@@ -192,7 +192,7 @@ static void what_a_plugin_requires_comes_with_it(void **state)
     assert_int_equal(mkdir("plugins/lib/b", 0700), 0);
     write_file("plugins/lib/b/c.lua", "return require 'lib.a'");
     s = accepted("topics = { a = { partitioner = 'geo' } }", NULL);
-    assert_int_equal(first(s)->files_count, 3);
+    assert_int_equal(first(s)->spec.files_count, 3);
     assert_true(str_eq(first(s)->files[1].name, STR_LIT("plugins/lib/a.lua")));
     assert_true(
         str_eq(first(s)->files[2].name, STR_LIT("plugins/lib/b/c.lua")));
@@ -269,8 +269,8 @@ static void a_wrong_option_is_told_at_its_own_line(void **state)
     s = accepted("topics = { a = { partitioner = { 'spread', regions = {\n"
                  "  eu = { 0 } } } } }",
                  NULL);
-    assert_string_equal(first(s)->version, "1.2.0");
-    assert_true(first(s)->is_by_key);
+    assert_string_equal(first(s)->spec.version.ptr, "1.2.0");
+    assert_true(first(s)->spec.is_by_key);
     settings_free(s);
 }
 
