@@ -167,6 +167,34 @@ static crc32c_fn crc32c_of_machine(void)
     }
     return crc32c_sliced;
 }
+#elif defined(__aarch64__)
+#include <sys/auxv.h>
+
+/* The instructions are optional in ARMv8.0. This is assembly because gcc and
+ * clang enable their intrinsics for one function in different ways. */
+static uint32_t crc32c_armv8(uint32_t crc, const uint8_t *at, size_t bytes)
+{
+    for (; bytes >= 8; bytes -= 8, at += 8) {
+        uint64_t word;
+
+        memcpy(&word, at, sizeof(word));
+        __asm__(".arch_extension crc\n\tcrc32cx %w0, %w0, %x1"
+                : "+r"(crc)
+                : "r"(word));
+    }
+    for (; bytes > 0; bytes--, at++) {
+        __asm__(".arch_extension crc\n\tcrc32cb %w0, %w0, %w1"
+                : "+r"(crc)
+                : "r"(*at));
+    }
+    return crc;
+}
+
+static crc32c_fn crc32c_of_machine(void)
+{
+    return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0 ? crc32c_armv8
+                                                    : crc32c_sliced;
+}
 #else
 static crc32c_fn crc32c_of_machine(void)
 {

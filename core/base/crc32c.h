@@ -1,7 +1,7 @@
 /* crc32c.h - CRC-32C (Castagnoli), as record batches carry it.
  *
- * Three interleaved streams of the SSE4.2 instruction where the machine has it,
- * chosen at the first call; tables elsewhere. Any thread. */
+ * The first call chooses three interleaved streams of the SSE4.2 instruction,
+ * one stream of the ARMv8 instruction, or else tables. Any thread. */
 #ifndef BASE_CRC32C_H
 #define BASE_CRC32C_H
 
