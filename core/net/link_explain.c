@@ -17,6 +17,9 @@ static const char *const explain_texts[LINK_FAULTS] = {
     [LINK_CROWDED] = "too many connections have not proved the secret yet",
     [LINK_CLOSED] = "it closed the connection",
     [LINK_SILENT] = "it does not answer",
+    [LINK_TLS_FORBIDDEN] =
+        "OpenSSL on this machine does not offer TLS 1.3 with "
+        "AES-128-GCM; check openssl.cnf and OPENSSL_CONF",
 };
 
 void link_explain(const struct link *link, struct why *why)

@@ -34,6 +34,7 @@ enum link_fault {
     LINK_CROWDED,
     LINK_CLOSED,
     LINK_SILENT,
+    LINK_TLS_FORBIDDEN,
     LINK_FAULTS,
 };
 

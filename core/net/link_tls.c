@@ -116,6 +116,9 @@ static enum link_fault tls_fault(void)
     case SSL_R_SSLV3_ALERT_ILLEGAL_PARAMETER:
     case SSL_R_TLSV1_ALERT_DECRYPT_ERROR:
         return LINK_WRONG_SECRET;
+    case SSL_R_NO_PROTOCOLS_AVAILABLE:
+    case SSL_R_NO_CIPHERS_AVAILABLE:
+        return LINK_TLS_FORBIDDEN;
     default:
         return LINK_MALFORMED;
     }
@@ -148,7 +151,7 @@ void link_tls_secure(struct link *link)
     int result;
 
     if (link->tls == NULL && !tls_open(link)) {
-        link_fail(link, LINK_CLOSED, EPROTONOSUPPORT);
+        link_fail(link, LINK_TLS_FORBIDDEN, 0);
         return;
     }
     ERR_clear_error();
