@@ -316,7 +316,11 @@ static void broker_waiting(void *arg, const char *reason)
     char *status = mem_printf("Starting: %s", reason);
 
     trace(TRACE_WARN, "not serving clients yet: %s", reason);
-    notify_starting(server->notify, status);
+    if (controller_quorum(server->controller).leader_id < 0) {
+        notify_waiting_for_peers(server->notify, status);
+    } else { /* it catches up, and a rolling restart must wait for that */
+        notify_starting(server->notify, status);
+    }
     mem_free(status);
 }
 

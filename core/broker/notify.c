@@ -132,6 +132,11 @@ void notify_starting(struct notify *notify, const char *status)
     notify_tell(notify, "", status, NULL);
 }
 
+void notify_waiting_for_peers(struct notify *notify, const char *status)
+{
+    notify_tell(notify, "READY=1\n", status, NULL);
+}
+
 void notify_ready(struct notify *notify, const char *status)
 {
     snprintf(notify->serving, sizeof(notify->serving), "%s", status);

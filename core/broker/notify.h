@@ -18,6 +18,9 @@ struct notify;
 struct notify *notify_open(struct env *env);
 /* The broker still starts; status: what it does. */
 void notify_starting(struct notify *notify, const char *status);
+/* Ends the manager's wait although clients are not served yet, because the
+ * operator may start the peers only after this start has returned. */
+void notify_waiting_for_peers(struct notify *notify, const char *status);
 /* Clients are served. status: where; it comes back after each reload. */
 void notify_ready(struct notify *notify, const char *status);
 /* The settings are being read again. notify_reloaded() must follow. */

@@ -11,6 +11,7 @@ import time
 import pytest
 
 import clients
+from peers import Peers
 
 pytestmark = pytest.mark.ours
 
@@ -59,6 +60,23 @@ def test_systemd_hears_of_the_start_of_reloads_and_of_the_end(
         assert manager.hear() == {"READY": "1", "STATUS": serving + outcome}
     os.kill(int(broker.pid()), signal.SIGTERM)
     assert manager.hear()["STOPPING"] == "1"
+
+
+def test_a_new_cluster_starts_one_broker_after_the_other(tmp_path):
+    """As `systemctl start` does, each start waits for READY=1."""
+    managers, first = [], []
+    with Peers(tmp_path, 3) as peers:
+        for node in 1, 2, 3:
+            address = str(tmp_path / f"n{node}")
+            managers.append(Manager(address))
+            peers.start(node, NOTIFY_SOCKET=address)
+            while "READY" not in (told := managers[-1].hear()):
+                assert "waiting for" not in told["STATUS"]
+            first.append(told)
+        assert first[0]["STATUS"].startswith("Starting: waiting for")
+        for manager, told in zip(managers, first, strict=True):
+            while not told["STATUS"].startswith("Serving at"):
+                told = manager.hear()
 
 
 def test_a_manager_that_does_not_read_holds_up_nobody(
