@@ -21,7 +21,7 @@ ALL_STATIC := $(if $(SAN),,$(filter-out 0,$(STATIC)))
 LUA := $(if $(shell command -v lua5.4),lua5.4,lua)
 LUA_PKG := $(shell pkg-config --exists lua5.4 2> /dev/null && echo lua5.4 || echo lua)
 PKGS := libuv sqlite3 libssl libcrypto zlib libzstd liblz4 snappy jansson libedit
-RAFT := $(wildcard build/deps/raft/usr/lib/*/libraft.a)
+RAFT := $(wildcard build/deps/raft/usr/lib/*/libraft.a build/deps/raft/usr/lib/libraft.a)
 WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wundef -Wvla \
     -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes -Werror
 INCLUDE := $(patsubst -I%,-isystem %,$(if $(RAFT),-Ibuild/deps/raft/usr/include) \
@@ -135,13 +135,13 @@ PARTS := sim golden it crash cluster house
     debian package-test tidy fmt lint deps clean help
 all: $(BIN) ## the release build, build/tidemark; V=1 shows the commands; STATIC=1 needs only libc
 run: ## install what is missing, build, serve on 127.0.0.1:9092
-	+@scripts/deps && $(MAKE) -s all && exec $(BIN) serve
+	+@scripts/deps && scripts/build all && exec $(BIN) serve
 install: $(BIN) ## install below $DESTDIR$PREFIX (/usr/local), with a systemd service
 	@PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' scripts/package/install $(BIN)
 uninstall: $(BIN) ## remove that again, but for config and data
 	@PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' scripts/package/install $(BIN) remove
 deb: ## the Debian package, build/tidemark_VERSION_ARCH.deb
-	+@scripts/deps build package && $(MAKE) -s debhelper
+	+@scripts/deps build package && scripts/build all && $(MAKE) -s debhelper
 debhelper: $(BIN)
 	@scripts/package/deb $(BIN) $(filter %.a,$(LIBS))
 test: ## everything that gates; closes with N passed, N failed
@@ -184,7 +184,7 @@ fmt: ## clang-format on all of core/ and tests/
 	clang-format -i $(wildcard core/*.c core/*/*.[ch] tests/*/*.[ch] tests/unit/*/*.[ch])
 lint: build/gen/base/errors.h build/gen/wire.mk build/gen/meta/schema.c ## linters on what is new; F=FILE: on this file
 	@scripts/deps lint && CFLAGS='$(filter-out -W%,$(CFLAGS)) -Itests' tests/lint/run $(F)
-deps: ## install what the build needs (Debian; root or sudo)
+deps: ## install what the build needs (with apt; root or sudo), or name it
 	@scripts/deps
 clean: ## remove what was built (not what deps fetched)
 	rm -rf --one-file-system $(filter-out build/deps,$(wildcard build/*))
