@@ -116,21 +116,45 @@ a_removal_keeps_config_and_data() {
     kept
 }
 
-a_purge_asks_about_the_data() {
-    echo tidemark tidemark/delete-data boolean false | debconf-set-selections
-    apt-get purge -y tidemark
+a_purge_keeps_the_data_if_nobody_answers() {
+    apt-get purge -y tidemark > said 2>&1
+    grep "stays in $data" said
     test -e $data/meta.db
     not test -e $config
 }
 
-a_purge_leaves_nothing_else() {
+a_purge_leaves_nothing_else_after_a_yes() {
     apt-get install -y /next.deb
     kept
+    echo tidemark tidemark/delete-data boolean true | debconf-set-selections
     apt-get purge -y tidemark
     not test -e $data
     not test -e /usr/share/tidemark
     not test -e /usr/share/doc/tidemark
     test "$(find /etc/tidemark -type f)" = /etc/tidemark/plugins/mine.lua
+}
+
+the_data_of_the_previous_package_survives_an_upgrade_and_a_purge() {
+    apt-get install -y /previous.deb
+    tidemark produce users kept
+    apt-get install -y /next.deb
+    kept
+    apt-get purge -y tidemark
+    test -e $data/meta.db
+}
+
+the_first_broker_of_a_cluster_starts_without_its_peers() {
+    apt-get install -y /next.deb
+    install -m 600 -o tidemark /etc/machine-id $data/secret
+    cat > $config <<END
+node = { id = 1, data_dir = "$data/cluster" }
+cluster = {
+    peers = "1@127.0.0.1:9093,2@127.0.0.1:9094,3@127.0.0.1:9095",
+    secret = secret("file:$data/secret"),
+}
+END
+    timeout 60 systemctl restart tidemark
+    status "=Starting: waiting for"
 }
 
 if [ $# = 0 ]; then

@@ -213,6 +213,78 @@ def test_nothing_of_this_machine_is_in_what_is_installed(staged):
             assert str(ROOT) not in path.read_text(), path
 
 
+def assert_pages_are_complete(docs):
+    links = [page.parent / target for page in docs.rglob("*.md")
+             for target in re.findall(r"\]\(([^):#\s]+)(?:#[^)]*)?\)", re.sub(
+                 r"```.*?```|`[^`\n]*`", "", page.read_text(), flags=re.S))]
+    assert len(links) > 20
+    assert [link for link in links if not link.exists()] == []
+    for pattern in "core/docs/**/*.*", "plugins/*.md", "plugins/types/*":
+        for path in ROOT.glob(pattern):
+            assert (docs / path.relative_to(ROOT)).exists() == (
+                path.suffix != ".pyc"), path
+
+
+def test_the_installed_pages_have_no_dead_link(staged):
+    assert_pages_are_complete(staged.share / "doc/tidemark")
+
+
+def test_the_package_names_its_libraries_and_keeps_the_links(tmp_path):
+    make("debhelper", DEB_DIR=tmp_path, SAN="", STATIC="",
+         DPKG_DEB_COMPRESSOR_TYPE="none")
+    deb, = tmp_path.glob("*.deb")
+    fields = dict(re.findall(r"^(\S+): (.*)", subprocess.check_output(
+        ["dpkg-deb", "-f", deb], text=True), re.M))
+    assert re.fullmatch(r"lua5.4 \(= 5\S+\), \S*raft \(= 0.22\S+\)",
+                        fields["Static-Built-Using"])
+    needed = subprocess.check_output(["ldd", clients.PROGRAM], text=True)
+    for library in "libc", "libssl", "libsqlite3", "libzstd":
+        assert (library in fields["Depends"]) == (f"{library}.so" in needed)
+    subprocess.run(["dpkg-deb", "-R", deb, tmp_path / "tree"], check=True)
+    assert (tmp_path / "tree/DEBIAN/config").exists()
+    assert_pages_are_complete(tmp_path / "tree/usr/share/doc/tidemark")
+
+
+DEBCONF = """Config: answers
+Templates: templates
+
+Name: answers
+Driver: File
+Filename: {0}/answers.dat
+
+Name: templates
+Driver: File
+Filename: {0}/templates.dat
+"""
+
+
+@pytest.mark.parametrize("answer", ("true", "false", "none", "no debconf"))
+def test_a_purge_deletes_the_data_only_after_a_yes(answer, tmp_path):
+    """The real script and debconf, with a data folder of the test's own."""
+    debian = ROOT / "scripts/package/debian"
+    data, postrm = tmp_path / "data", tmp_path / "tidemark.postrm"
+    (data / "log").mkdir(parents=True)
+    script, count = re.subn(r"(?m)^data=.*", f"data={data}",
+                            (debian / "postrm").read_text())
+    assert count == 1 and "/var/lib/tidemark" not in script
+    if answer == "no debconf":
+        script = script.replace("/usr/share/debconf", f"{tmp_path}/absent")
+    postrm.write_text(script)
+    postrm.chmod(0o755)
+    shutil.copy(debian / "templates", tmp_path / "tidemark.templates")
+    (tmp_path / "rc").write_text(DEBCONF.format(tmp_path))
+    env = {"PATH": os.environ["PATH"], "DEBCONF_SYSTEMRC": tmp_path / "rc",
+           "DEBIAN_FRONTEND": "noninteractive"}
+    if answer in ("true", "false"):
+        subprocess.run(
+            ["debconf-set-selections"], env=env, text=True, check=True,
+            input=f"tidemark tidemark/delete-data boolean {answer}\n")
+    done = subprocess.run([postrm, "purge"], env=env, text=True, check=True,
+                          capture_output=True, timeout=60)
+    assert (data / "log").exists() == (answer != "true")
+    assert (f"stays in {data}" in done.stderr) == (answer != "true")
+
+
 def test_a_relative_prefix_is_refused():
     done = subprocess.run(
         [ROOT / "scripts/package/install", clients.PROGRAM], text=True,
