@@ -205,6 +205,16 @@ static void a_codec_can_be_detached_at_the_limit(void **arg)
     say(w, "serializers t");
 }
 
+/* Data folders hold digests: with another number here they would not open. */
+static void the_digest_of_lineups_is_the_same_in_every_version(void **arg)
+{
+    struct world *w = *arg;
+
+    say(w, "serializers t p:1:1:dead_letter p:2:4");
+    say(w, "assignors g*:p:1");
+    assert_int_equal((uint64_t)state_digest(&w->state), 0x315feca0e2dd3092);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -220,6 +230,8 @@ int main(void)
                                         end),
         cmocka_unit_test_setup_teardown(a_codec_can_be_detached_at_the_limit,
                                         begin, end),
+        cmocka_unit_test_setup_teardown(
+            the_digest_of_lineups_is_the_same_in_every_version, begin, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
