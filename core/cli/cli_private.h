@@ -1,4 +1,5 @@
-/* cli_private.h - functions that the verbs of cli/ share. */
+/* cli_private.h - functions that the verbs of cli/, cli_ops/ and cli_plugin/
+ * share. */
 #ifndef CLI_CLI_PRIVATE_H
 #define CLI_CLI_PRIVATE_H
 

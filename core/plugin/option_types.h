@@ -1,4 +1,4 @@
-/* option_types.h - the types of a plugin's options. Only for files of script/.
+/* option_types.h - the types of a plugin's options. Only for files of plugin/.
  *
  * string integer number boolean duration bytes enum pattern topic partition
  * secret table, T[] and map<K,V>. */

@@ -1,5 +1,5 @@
 /* options.h - the options of a plugin: what it accepts, and what it gets. Only
- * for files of script/.
+ * for files of plugin/.
  *
  * The plugin declares a table of options: { type, default, doc, required, min,
  * max, values }. Users give JSON. init() gets each value in one form: a

@@ -1,4 +1,4 @@
-/* plugin_globals.h - what a plugin can reach. Only for files of script/. */
+/* plugin_globals.h - what a plugin can reach. Only for files of plugin/. */
 #ifndef PLUGIN_PLUGIN_GLOBALS_H
 #define PLUGIN_PLUGIN_GLOBALS_H
 

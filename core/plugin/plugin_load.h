@@ -1,5 +1,5 @@
 /* plugin_load.h - from source files to the function that is asked. Only for
- * files of script/. */
+ * files of plugin/. */
 #ifndef PLUGIN_PLUGIN_LOAD_H
 #define PLUGIN_PLUGIN_LOAD_H
 

@@ -1,5 +1,5 @@
 /* plugin_manifest.h - what a plugin says about itself. Only for files of
- * script/. */
+ * plugin/. */
 #ifndef PLUGIN_PLUGIN_MANIFEST_H
 #define PLUGIN_PLUGIN_MANIFEST_H
 

@@ -1,4 +1,4 @@
-/* plugin_private.h - the inside of a plugin, for the files of script/ that call
+/* plugin_private.h - the inside of a plugin, for the files of plugin/ that call
  * its hooks. */
 #ifndef PLUGIN_PLUGIN_PRIVATE_H
 #define PLUGIN_PLUGIN_PRIVATE_H

@@ -1,4 +1,4 @@
-/* plugin_record.h - a record as a script sees it. Only for files of script/.
+/* plugin_record.h - a record as a script sees it. Only for files of plugin/.
  *
  * One userdata serves all records of a state: it shows the record that the
  * script was called for, and raises "the record is gone" when none is. What a

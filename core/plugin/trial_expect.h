@@ -1,5 +1,5 @@
 /* trial_expect.h - what a test file expects: t.ok, t.eq, t.one_of. Only for
- * files of script/. */
+ * files of plugin/. */
 #ifndef PLUGIN_TRIAL_EXPECT_H
 #define PLUGIN_TRIAL_EXPECT_H
 

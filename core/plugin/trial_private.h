@@ -1,5 +1,5 @@
 /* trial_private.h - what the methods of a test's plugin share. Only for files
- * of script/. MAY_LJMP, all of them. */
+ * of plugin/. MAY_LJMP, all of them. */
 #ifndef PLUGIN_TRIAL_PRIVATE_H
 #define PLUGIN_TRIAL_PRIVATE_H
 

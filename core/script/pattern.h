@@ -1,5 +1,5 @@
 /* pattern.h - Lua's patterns with an end: string.find and its kin, which look
- * at the deadline while they search. Only for files of script/.
+ * at the deadline while they search. Only for files that use Lua.
  *
  * Same language and results as Lua 5.4's own; a pattern may recurse 200 deep.
  * Source: Lua 5.4 manual, 6.4.1. */

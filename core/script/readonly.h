@@ -1,5 +1,5 @@
-/* readonly.h - tables of the host that no script can change. Only for files of
- * script/. */
+/* readonly.h - tables of the host that no script can change. Only for files
+ * that use Lua. */
 #ifndef SCRIPT_READONLY_H
 #define SCRIPT_READONLY_H
 

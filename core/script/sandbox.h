@@ -1,4 +1,4 @@
-/* sandbox.h - what a script can reach. Only for files of script/. */
+/* sandbox.h - what a script can reach. Only for files that use Lua. */
 #ifndef SCRIPT_SANDBOX_H
 #define SCRIPT_SANDBOX_H
 

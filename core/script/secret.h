@@ -1,5 +1,5 @@
-/* secret.h - a text that plugins can use and cannot read. Only for files of
- * script/. */
+/* secret.h - a text that plugins can use and cannot read. Only for files that
+ * use Lua. */
 #ifndef SCRIPT_SECRET_H
 #define SCRIPT_SECRET_H
 

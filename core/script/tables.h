@@ -1,4 +1,4 @@
-/* tables.h - Lua's library "table" with an end. Only for files of script/.
+/* tables.h - Lua's library "table" with an end. Only for files that use Lua.
  *
  * Lua's own functions loop in C, where nothing interrupts them, as often as a
  * table's __len or a sort's comparator wants. These look at the deadline and

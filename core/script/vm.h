@@ -5,7 +5,7 @@
  * to be harmless (sandbox.c), not Lua's libraries less a few. A state belongs
  * to one thread.
  *
- * Only files of script/ may include this header: it shows lua_State. */
+ * Only files that use Lua may include this header: it shows lua_State. */
 #ifndef SCRIPT_VM_H
 #define SCRIPT_VM_H
 

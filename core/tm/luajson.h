@@ -1,5 +1,5 @@
 /* luajson.h - JSON as Lua values and back, without a library of its own memory.
- * Only for files of script/.
+ * Only for files that use Lua.
  *
  * Objects and arrays become tables, null becomes tm.NULL, whole numbers that
  * fit into 64 bits stay whole, others become floats. An empty array is marked,

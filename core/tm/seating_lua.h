@@ -1,5 +1,5 @@
 /* seating_lua.h - a seating and its plan as Lua tables, and back. Only for
- * files of script/.
+ * files that use Lua.
  *
  * All functions here MAY_LJMP. They use raw access, so no script runs within
  * them. Indices on the stack must be absolute. */

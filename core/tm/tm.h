@@ -1,9 +1,9 @@
-/* tm.h - the library "tm" of plugins: its modules and what they share. Only for
- * files of script/.
+/* tm.h - declarations that the modules of the Lua library "tm" share. Only for
+ * files that use Lua.
  *
  * Each module is a file tm_<module>.c with one table of functions. The table
- * makes both the library and what editors know of it (types.c), so a function
- * cannot be without a signature and a sentence. */
+ * makes both the library and its types for editors (plugin/types.c), so a
+ * function cannot be without a signature and a sentence. */
 #ifndef TM_TM_H
 #define TM_TM_H
 

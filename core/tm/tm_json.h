@@ -1,5 +1,5 @@
-/* tm_json.h - what the files of tm.json and tm.msgpack share. Only for files of
- * script/. */
+/* tm_json.h - what the files of tm.json and tm.msgpack share. Only for files
+ * that use Lua. */
 #ifndef TM_TM_JSON_H
 #define TM_TM_JSON_H
 

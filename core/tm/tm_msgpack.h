@@ -1,5 +1,5 @@
-/* tm_msgpack.h - what the files of tm.msgpack share. Only for files of script/.
- * Writers add to the output of tm. MAY_LJMP, all that take a state. */
+/* tm_msgpack.h - what the files of tm.msgpack share. Only for files that use
+ * Lua. Writers add to the output of tm. MAY_LJMP, all that take a state. */
 #ifndef TM_TM_MSGPACK_H
 #define TM_TM_MSGPACK_H
 

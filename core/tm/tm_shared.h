@@ -1,5 +1,5 @@
 /* tm_shared.h - what the states of a plugin have in common: tm.kv, tm.metric.
- * Only for files of script/.
+ * Only for files that use Lua.
  *
  * One for all threads and for all generations of a plugin on this node; gone
  * with the process. Counted; any thread. Nothing here calls Lua, which would

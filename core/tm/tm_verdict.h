@@ -1,5 +1,5 @@
 /* tm_verdict.h - the values that tm.reject() and its like return. Only for
- * files of script/. */
+ * files that use Lua. */
 #ifndef TM_TM_VERDICT_H
 #define TM_TM_VERDICT_H
 
