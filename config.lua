@@ -24,14 +24,14 @@ node = {
 -- address that they have connected to, unless `advertise` names another one.
 -- listeners = {
 --   { bind = "127.0.0.1:9092" },
---   { name = "LAN", bind = "0.0.0.0:9093", advertise = "broker1.example:9093",
+--   { name = "LAN", bind = "0.0.0.0:9094", advertise = "broker1.example:9094",
 --     allow_insecure = true },
 -- }
 
 -- Several brokers. All have this same file, and each has its own node.id. Make
 -- the secret once and copy it to all:  openssl rand -hex 32 > cluster.secret
 -- cluster = {
---   peers = { "1@b1.example:9094", "2@b2.example:9094", "3@b3.example:9094" },
+--   peers = { "1@b1.example:9093", "2@b2.example:9093", "3@b3.example:9093" },
 --   secret = secret("file:cluster.secret"),
 -- }
 
@@ -59,15 +59,15 @@ auto_create = "loopback"
 
 -- Topics. The broker creates them at start or after SIGHUP. `tidemark plan`
 -- prints where existing topics differ, `tidemark apply` changes them. A topic
--- that is removed from this file is left alone.
+-- that is removed from this file stays. See core/docs/declaring-topics.md.
 -- Names with "-" or "." need brackets and quotes.
 topics = {
-  users = { partitions = 4 }, -- for the tutorial in the README
+  users = { partitions = 4 }, -- for core/docs/tutorial.md
   -- ["my-orders"] = { partitions = 6, config = { ["retention.ms"] = "30d" } },
 }
 
 -- Serializers check or change records before they are stored. Bad records go to
--- the topic payments.dlq. See plugins/SERIALIZERS.md.
+-- the topic payments.dlq, unmasked. See plugins/SERIALIZERS.md.
 -- topics.payments = {
 --   serializers = {
 --     { "json-schema", schema = { required = { "id" } },

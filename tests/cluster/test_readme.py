@@ -1,4 +1,4 @@
-"""The README's "Three brokers", run as its reader would."""
+"""The tutorial's "Three brokers", run as its reader would."""
 import json
 import os
 import re
@@ -8,7 +8,8 @@ import pytest
 
 from clients import PROGRAM, ROOT
 from cluster import SECRET, until
-from test_tutorial import Program, section
+from pages import blocks, page, section
+from test_tutorial import Program
 
 PAGE = section("Three brokers")
 
@@ -63,11 +64,21 @@ def test_the_tutorial_goes_on_when_a_leader_is_killed(request):
     assert not os.path.exists(handle)
 
 
-@pytest.mark.parametrize("page", (
-    PAGE, (ROOT / "core/docs/operating.md").read_text()),
-    ids=("readme", "operating"))
-def test_the_config_for_three_machines_is_good(page, tmp_path):
+def sample_config():
+    """config.lua, with its commented listeners and cluster in force."""
+    text, count = re.subn(
+        r"^-- (?:listeners|cluster) = \{\n.*?^-- \}",
+        lambda block: re.sub(r"(?m)^-- ", "", block[0]), page("config.lua"),
+        flags=re.S | re.M)
+    assert count == 2
+    return text
+
+
+@pytest.mark.parametrize("text", (
+    sample_config(), blocks(page("core/docs/operating.md"), "lua")[0]),
+    ids=("sample", "operating"))
+def test_the_config_for_three_machines_is_good(text, tmp_path):
     config = tmp_path / "config.lua"
-    config.write_text(re.search(r"```lua\n(.*?)```", page, re.S)[1])
+    config.write_text(text)
     (tmp_path / "cluster.secret").write_text(SECRET)
     assert ": good: " in shell(f"build/tidemark config check --config {config}")

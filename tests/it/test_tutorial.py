@@ -1,7 +1,6 @@
-"""The README's tutorial, run as its reader would: its own programs."""
+"""The tutorial, run as its reader would: its own programs."""
 import json
 import os
-import pathlib
 import re
 import signal
 import subprocess
@@ -13,19 +12,8 @@ import pytest
 import clients
 from calls import create as create_topic
 from clients import BUILD, ROOT
+from pages import Reader, blocks, page, section
 from wire import Connection
-
-
-def shown(name):
-    """The program that README.md tells its reader to save as `name`."""
-    readme = (ROOT / "README.md").read_text()
-    return re.search(rf"as `{name}`.*?```python\n(.*?)```", readme, re.S)[1]
-
-
-def section(title):
-    """What README.md says under a title."""
-    readme = (ROOT / "README.md").read_text()
-    return re.search(rf"^## {title}\n(.*?)^## ", readme, re.S | re.M)[1]
 
 
 class Program:
@@ -34,7 +22,8 @@ class Program:
     def __init__(self, bootstrap, name, *args):
         self.lines = []
         self.process = subprocess.Popen(
-            [BUILD / "new/bin/python", "-c", shown(name), *args],
+            [BUILD / "new/bin/python", ROOT / "core/docs/tutorial" / name,
+             *args],
             stdout=subprocess.PIPE, text=True,
             env={**os.environ, "BROKER": bootstrap})
         self.thread = threading.Thread(
@@ -128,51 +117,42 @@ def test_sqlite3_shows_what_the_group_committed(start_broker):
                     "readers users 0 30\n")
 
 
-# The README's reader has a broker on port 9092, and ends `consume` by hand.
-ELSEWHERE = """set -euo pipefail
-tidemark() {
-    case "$1 ${2-}" in
-    serve*) ;;
-    topic* | produce* | doctor* | 'group describe') "$TIDEMARK" "$@" --server "$BROKER" ;;
-    consume*) "$TIDEMARK" "$@" --server "$BROKER" --to end ;;
-    *) "$TIDEMARK" "$@" ;;
-    esac
-}
-"""
+@pytest.mark.ours
+def test_a_group_falls_behind_and_is_reset(tmp_path, start_broker):
+    reader = Reader(tmp_path).serve(start_broker)
+    reader.follow(section("Produce") + section("Consume"))
+    with Program(reader.broker.bootstrap, "consumer.py", "crew") as consumer:
+        wait(lambda: len(consumer.lines) >= 100)
+        consumer.ctrl_c()
+    reader.follow(section("Query with SQL"))
+    for command, lag in zip(blocks(section("Read again"), "sh"), (200, 100),
+                            strict=True):
+        reader.run(command)
+        assert json.loads(reader.run(
+            "tidemark sql --json 'select sum(lag) n from lag'")) == {"n": lag}
 
 
 @pytest.mark.ours
-def test_the_command_lines_of_the_readme_work_one_after_the_other(
-        start_broker):
-    broker = start_broker()
-    lines = re.findall(r"^    ((?!alias).*)$", section("The command line"),
-                       re.M)
-    assert len(lines) > 6
-    done = subprocess.run(
-        ["bash", "-c", ELSEWHERE + "\n".join(lines)], text=True,
-        cwd=pathlib.Path(broker.dir()).parent, timeout=60,
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-        env={**os.environ, "TIDEMARK": str(clients.PROGRAM),
-             "BROKER": broker.bootstrap})
-    assert (done.returncode, done.stderr) == (0, ""), done
-    assert re.search(r'"key":"ada","value":"1"', done.stdout)
-    assert ": all is well\n" in done.stdout
+def test_the_command_lines_of_the_manual_work_one_after_the_other(
+        tmp_path, start_broker):
+    printed = Reader(tmp_path).serve(start_broker).follow(
+        page("core/docs/command-line.md"))
+    assert '"key":"ada","value":"1"' in printed
+    assert ": all is well\n" in printed
 
 
-def test_the_config_of_the_readme_is_good(tmp_path):
-    text = re.search(r"```lua\n(.*?)```", section("Configure"), re.S)[1]
-    (tmp_path / "config.lua").write_text(text)
-    done = subprocess.run(
-        [clients.PROGRAM, "config", "check"], cwd=tmp_path, text=True,
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-    assert done.stdout == (
-        "config.lua: good: 2 listeners, 2 topics, data in ./data\n"), done
+@pytest.mark.ours
+def test_the_declared_topics_of_the_manual_are_applied(tmp_path, start_broker):
+    reader = Reader(tmp_path).serve(start_broker, config="")
+    reader.follow(page("core/docs/declaring-topics.md"))
+    assert reader.run("tidemark sql --data data --csv 'select name from topics "
+                      "order by 1'").split() == ["name", "orders", "returns"]
 
 
 @pytest.mark.ours
 def test_a_broker_that_is_killed_in_the_middle_loses_and_doubles_nobody(
         start_broker):
-    """"Pull the plug": the README's producer and two of its consumers."""
+    """"Crash the broker": the tutorial's producer and two of its consumers."""
     broker = start_broker()
     with Connection(broker.bootstrap) as raw:
         create_topic(raw, "users", 4)

@@ -1,54 +1,37 @@
-"""The README's "Validate records", run as its reader would."""
-import os
-import re
-import subprocess
+"""The tutorial's validator, and the examples of plugins/SERIALIZERS.md."""
+import json
 
 import pytest
 
-from clients import BUILD, PROGRAM, ROOT
-from serving import serving
-from test_tutorial import section
+from clients import ROOT
+from pages import Reader, blocks, page, section
 
 pytestmark = pytest.mark.ours
 
-STEP = re.compile(
-    r"`(?P<file>[\w/.-]+)`[^`]*\n```(?:lua|python)\n(?P<text>.*?)```"
-    r"|```\n(?P<session>\$ .*?)```", re.S)
-# The reader has a broker on port 9092.
-ELSEWHERE = f"""build/tidemark() {{ '{PROGRAM}' "$@" --server "$BROKER"; }}
-python() {{ '{BUILD}/new/bin/python' "$@"; }}
-"""
+
+def test_bad_records_raise_then_wait_then_are_fixed(tmp_path, start_broker):
+    reader = Reader(tmp_path).serve(start_broker)
+    for title in ("Validate records", "Set bad records aside",
+                  "Fix and replay them"):
+        reader.follow(section(title))
+    assert reader.run("tidemark consume payments --to end").count("\n") == 3
+    assert json.loads(reader.run("tidemark dlq list --json")) == {
+        "topic": "payments", "waiting": 0, "replayed": 1}
 
 
-def run_session(one, session):
-    """Each command prints the lines below it; "..." stands for any text."""
-    for command, shown in re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", session,
-                                     re.M):
-        done = subprocess.run(
-            ["bash", "-c", ELSEWHERE + command], cwd=one.path, text=True,
-            capture_output=True, timeout=100, check=False,
-            env={**os.environ, "BROKER": one.broker.bootstrap})
-        assert done.returncode == 0, done
-        pattern = ".*".join(map(re.escape, shown.split("...")))
-        assert re.search(pattern, done.stdout, re.S), done
-
-
-def test_bad_records_raise_then_wait_then_are_fixed(tmp_path):
-    with serving(tmp_path, {}, **{
-            "coordinator.initial_rebalance_delay": "0s"}) as one:
-        for step in STEP.finditer(section("Validate records")):
-            if step["session"]:
-                run_session(one, step["session"])
-            elif step["file"] == "config.lua":
-                one.config((ROOT / "config.lua").read_text() + step["text"])
-            else:
-                (tmp_path / step["file"]).write_text(step["text"])
-        assert len(one.consume("payments")) == 3
-        assert one.rows("dlq", "list") == [
-            {"topic": "payments", "waiting": 0, "replayed": 1}]
+def test_the_examples_of_the_page_work(tmp_path, start_broker):
+    text = page("plugins/SERIALIZERS.md")
+    reader = Reader(tmp_path).serve(start_broker)
+    reader.follow(text)
+    examples = [line for block in blocks(text, "lua") if block[0] == "{"
+                for line in block.splitlines()]
+    assert len(examples) >= 5
+    for line in examples:
+        reader.check_config(
+            f"topics = {{ t = {{ serializers = {{ {line}\n}} }} }}")
 
 
 def test_each_shipped_plugin_has_a_line():
     for path in (ROOT / "plugins").glob("*_test.lua"):
         name = path.name.removesuffix("_test.lua")
-        assert f"| `{name}` |" in (ROOT / "README.md").read_text()
+        assert page("plugins/README.md").count(f"| `{name}` |") == 1

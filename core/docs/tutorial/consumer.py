@@ -1,0 +1,39 @@
+"""Prints the topic "users" until Ctrl-C: python consumer.py [GROUP]"""
+import json
+import os
+import sys
+import time
+
+from kafka import KafkaConsumer
+from kafka.errors import KafkaConnectionError
+
+
+def print_users(consumer: KafkaConsumer) -> None:
+    for record in consumer:
+        user = json.loads(record.value)
+        print(f"{record.topic}/{record.partition} @{record.offset}:",
+              user["name"], "born", user["born"],
+              "in", user["address"]["country"], flush=True)
+
+
+def main(group: str | None) -> None:
+    consumer = KafkaConsumer(
+        "users",
+        bootstrap_servers=os.environ.get("BROKER", "localhost:9092"),
+        group_id=group,
+        auto_offset_reset="earliest",
+        session_timeout_ms=10000)
+    try:
+        while True:
+            try:
+                print_users(consumer)
+            except KafkaConnectionError:
+                time.sleep(1)  # the broker is down: wait for its restart
+    except KeyboardInterrupt:
+        pass
+    finally:
+        consumer.close()  # commits the offsets and leaves the group
+
+
+if __name__ == "__main__":
+    main(sys.argv[1] if len(sys.argv) > 1 else None)
