@@ -15,19 +15,19 @@ static const struct metric broker[BROKER_VALUES] = {
     [BROKER_UNDER_REPLICATED] = {"tidemark_partitions_under_replicated",
                                  "gauge",
                                  "Partitions of the cluster that have a "
-                                 "leader, and a copy that is not in sync.",
+                                 "leader, and a replica that is not in sync.",
                                  NULL},
-    [BROKER_UNDER_MIN_ISR] =
-        {"tidemark_partitions_under_min_isr", "gauge",
-         "Partitions of the cluster with too few copies in sync for acks=all.",
-         NULL},
+    [BROKER_UNDER_MIN_ISR] = {"tidemark_partitions_under_min_isr", "gauge",
+                              "Partitions of the cluster with too few replicas "
+                              "in sync for acks=all.",
+                              NULL},
     [BROKER_OFFLINE] = {"tidemark_partitions_offline", "gauge",
                         "Partitions of the cluster without a leader.", NULL},
     [BROKER_MOVING] = {"tidemark_partitions_moving", "gauge",
                        "Partitions of the cluster that move between brokers.",
                        NULL},
     [BROKER_REPLICAS] = {"tidemark_replicas", "gauge",
-                         "Copies that are assigned to this broker.", NULL},
+                         "Replicas that are assigned to this broker.", NULL},
     [BROKER_LEADERS] = {"tidemark_leaders", "gauge",
                         "Partitions that this broker leads.", NULL},
     [BROKER_BROKERS] = {"tidemark_brokers", "gauge",
@@ -140,7 +140,7 @@ static const struct metric plugins[] = {
     {"tidemark_plugin_timeouts_total", "counter",
      "Batches for which the plugin took too long.", NULL},
     {"tidemark_plugin_left_alone_total", "counter",
-     "How often the plugin was switched off for a while, because it failed too "
+     "How often the plugin was disabled for a while, because it failed too "
      "often.",
      NULL},
     {"tidemark_plugin_changed_records_total", "counter",

@@ -167,7 +167,7 @@ struct plugin *runner_enter(struct runner *runner, struct runner_call *call,
     call->is_admitted = breaker_lets_through(&runner->breaker, call->now_ms);
     if (!call->is_admitted) {
         (void)why_set(why, ERR_INVALID,
-                      "it is left alone after too many failures; the last: %s",
+                      "it is disabled after too many failures; the last: %s",
                       runner->last_failure.text);
     }
     must(pthread_mutex_unlock(&runner->lock) == 0);
@@ -248,7 +248,7 @@ void runner_leave(struct runner *runner, const struct runner_call *call)
                     call->forgives_failures ? 0 : (uint32_t)call->failures,
                     call->timed_out)) {
         runner_add(runner, RUNNER_TRIPS, 1);
-        trace(TRACE_WARN, "%s: %s %s is left alone for %d s: it keeps failing",
+        trace(TRACE_WARN, "%s: %s %s is disabled for %d s: it keeps failing",
               runner->subject.ptr,
               attachment_stage_name(runner->attachment.stage),
               runner->attachment.plugin.ptr, BREAKER_PAUSE_MS / 1000);

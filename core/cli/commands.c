@@ -9,7 +9,7 @@
 static const struct args_option cli_create_options[] = {
     {"partitions", "N", "the number of partitions (default: the broker's)"},
     {"replication-factor", "N",
-     "copies of each partition (default: the broker's)"},
+     "replicas of each partition (default: the broker's)"},
     {"config", "KEY=VALUE",
      "a topic config, e.g. retention.ms=7d; may be repeated"},
     {"if-absent", NULL, "skip topics that exist already"},
@@ -91,7 +91,7 @@ static const struct args_option cli_produce_options[] = {
     {"from-line", "N", "start at this line of the input"},
     {"partition", "N", "the partition (default: by key, or by turns)"},
     {"compression", "CODEC", "none, gzip, snappy, lz4 or zstd (default: none)"},
-    {"acks", "0|1|all", "copies that must confirm a record (default: all)"},
+    {"acks", "0|1|all", "replicas that must confirm a record (default: all)"},
     {"json", NULL,
      "print the result as JSON; if the input comes from\n"
      "`consume --json`, copy its records"},
@@ -164,7 +164,7 @@ static const struct args_command cli_table[] = {
      .operands = "TOPIC...",
      .operands_min = 1,
      .operands_max = ARGS_ANY,
-     .about = "Shows topics in detail. Prints leader, copies and offsets of "
+     .about = "Shows topics in detail. Prints leader, replicas and offsets of "
               "each partition,\nand configs and sizes if the brokers offer "
               "them.",
      .example = "tidemark topic describe orders",
@@ -287,7 +287,8 @@ static const struct args_command cli_table[] = {
     {.name = "plan",
      .about = "Compares the topics of a config with the cluster. Prints what "
               "`tidemark apply`\nwould change, and changes nothing itself. "
-              "Topics that the config does not\nmention are left alone.\n\n"
+              "Topics that the config does not\nmention are unmanaged, and "
+              "stay as they are.\n\n"
               "Exits with 0 if there is nothing to do, 2 if changes are "
               "pending, 1 on errors.",
      .example = "tidemark plan --config /etc/tidemark/config.lua",

@@ -113,7 +113,7 @@ char *folder_of_config(const struct args *args)
         return mem_dupz(data);
     }
     if (settings_open(&input,
-                      "no broker was asked: --data FOLDER does without the "
+                      "no broker was asked: pass --data FOLDER to skip the "
                       "config",
                       &settings)) {
         return NULL;

@@ -15,7 +15,7 @@ static enum err elect_check(struct cluster_job *job,
     if (!cluster_partition_is_on(p, id)) {
         return why_set(
             &job->why, ERR_INVALID,
-            "broker %d has no copy of %s-%d: name one of %s", id,
+            "broker %d has no replica of %s-%d: name one of %s", id,
             p->topic->name.ptr, p->index,
             print_ids(&job->view.arena, p->is->replicas, p->is->replicas_count)
                 .ptr);
@@ -41,7 +41,7 @@ static void elect_explain(const struct cluster_partition *p, int32_t id)
     }
     fprintf(stderr,
             "Warning: broker %d may lack acknowledged records of %s-%d.\n"
-            "They will be lost for good: other copies drop them when they "
+            "They will be lost for good: other replicas drop them when they "
             "return.\n",
             id, p->topic->name.ptr, p->index);
     if (p->is->elr_count > 0) {

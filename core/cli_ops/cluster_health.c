@@ -80,7 +80,7 @@ static void health_check_quorum(struct health *h)
             arena_printf(
                 h->arena,
                 "there is no controller: broker %d reaches %d of %d voters and "
-                "needs %d; leaders and copies may be out of date",
+                "needs %d; leaders and replicas may be out of date",
                 view->self, reached, voters, voters / 2 + 1),
             STR_LIT("start the unreachable brokers with their data, or repair "
                     "the network to their peer ports"));
@@ -110,7 +110,8 @@ static struct str health_offline_remedy(struct health *h,
 {
     struct str remedy =
         p->is->elr_count == 0
-            ? arena_printf(h->arena, "no copy of %s-%d is known to be complete",
+            ? arena_printf(h->arena,
+                           "no replica of %s-%d is known to be complete",
                            p->topic->name.ptr, p->index)
             : arena_printf(h->arena,
                            "start broker %d, which has all records of %s-%d",
@@ -154,7 +155,7 @@ static void health_check_partitions(struct health *h, enum cluster_health kind,
                          cluster_health_name(kind), effect),
             kind == CLUSTER_OFFLINE
                 ? health_offline_remedy(h, first)
-                : STR_LIT("copies catch up automatically while their broker "
+                : STR_LIT("replicas catch up automatically while their broker "
                           "runs; if they do not, check its log and its disk"));
     }
 }
@@ -168,10 +169,10 @@ const struct cluster_problem *cluster_health_problems(struct cluster_view *view)
     health_check_partitions(&h, CLUSTER_OFFLINE,
                             "clients can neither read nor write");
     health_check_partitions(&h, CLUSTER_UNDER_MIN_ISR,
-                            "too few copies are in sync to commit records");
+                            "too few replicas are in sync to commit records");
     health_check_partitions(&h, CLUSTER_UNDER_REPLICATED,
                             view->controller < 0
                                 ? "as last known"
-                                : "clients are served with fewer copies");
+                                : "clients are served with fewer replicas");
     return h.first;
 }

@@ -287,7 +287,7 @@ static enum err leave_check_partition(struct cluster_job *job,
     if (asked > plan->staying && !args_has(job->args, "force")) {
         return why_set(
             &job->why, ERR_INVALID,
-            "topic \"%s\" asks for %d copies, but only %d would be left: let "
+            "topic \"%s\" asks for %d replicas, but only %d would be left: let "
             "another broker join first, or accept that with --force",
             p->topic->name.ptr, (int)asked, plan->staying);
     }
@@ -303,7 +303,7 @@ static void leave_print_plan(const struct cluster_job *job,
                plan->staying, plan->partitions, plan->reduced);
         return;
     }
-    printf("Plan: %zu partition%s to hand over, %zu with fewer copies "
+    printf("Plan: %zu partition%s to hand over, %zu with fewer replicas "
            "afterwards.\n",
            plan->partitions, plan->partitions == 1 ? "" : "s", plan->reduced);
     if (plan->staying < 3) {

@@ -164,7 +164,7 @@ void doctor_check_cluster(struct doctor *doctor, const char *folder,
         if (at == NULL) {
             doctor_tell(
                 doctor, "cluster", DOCTOR_OK,
-                STR_LIT("cluster: all brokers run, and no copy is missing"),
+                STR_LIT("cluster: all brokers run, and no replica is missing"),
                 STR_NULL);
         }
         for (; at != NULL; at = at->next) {

@@ -40,7 +40,7 @@ static const struct args_option cluster_join_options[] = {
 };
 
 static const struct args_option cluster_leave_options[] = {
-    {"force", NULL, "accept fewer copies than a topic asks for"},
+    {"force", NULL, "accept fewer replicas than a topic asks for"},
     CLI_CHANGE,
     CLUSTER_TIMEOUT,
     CLI_JSON,
@@ -100,7 +100,7 @@ static const struct args_command ops_table[] = {
     {.name = "cluster status",
      .about =
          "Shows the brokers and their problems. Lists partitions that lack "
-         "copies or a\n"
+         "replicas or a\n"
          "leader, with remedies. Works without a majority, too.\n\n"
          "Exits with 0 if all partitions can be written, otherwise with 1.",
      .example = "tidemark cluster status --server 127.0.0.1:9092",
@@ -109,13 +109,14 @@ static const struct args_command ops_table[] = {
     {.name = "cluster join",
      .operands = "[ID...]",
      .operands_max = CLUSTER_MEMBERS_MAX,
-     .about = "Takes in new brokers and waits for their copies. First list all "
-              "brokers in\n"
-              "cluster.peers, and start the new ones with empty data folders. "
-              "A single broker\n"
-              "reads its config again; a broker that is leaving stays. Without "
-              "an ID, it waits\n"
-              "for all of cluster.peers.",
+     .about =
+         "Takes in new brokers and waits for their replicas. First list all "
+         "brokers in\n"
+         "cluster.peers, and start the new ones with empty data folders. "
+         "A single broker\n"
+         "reads its config again; a broker that is leaving stays. Without "
+         "an ID, it waits\n"
+         "for all of cluster.peers.",
      .example = "tidemark cluster join 2 3",
      OPTIONS(cluster_join_options),
      .run = cluster_verb_join},
@@ -123,7 +124,7 @@ static const struct args_command ops_table[] = {
      .operands = "ID...",
      .operands_min = 1,
      .operands_max = CLUSTER_MEMBERS_MAX,
-     .about = "Removes brokers from the cluster. Their copies move to other "
+     .about = "Removes brokers from the cluster. Their replicas move to other "
               "brokers first, and\n"
               "then they stop. Refuses if records would be lost. Ctrl-C only "
               "ends the wait.",
@@ -131,7 +132,7 @@ static const struct args_command ops_table[] = {
      OPTIONS(cluster_leave_options),
      .run = cluster_verb_leave},
     {.name = "cluster balance",
-     .about = "Evens out copies and leaders. Shows a plan, asks, and moves "
+     .about = "Evens out replicas and leaders. Shows a plan, asks, and moves "
               "partitions while\n"
               "clients go on. Ctrl-C only ends the wait.",
      .example = "tidemark cluster balance --rate 20MiB",

@@ -143,7 +143,7 @@ static const struct args_command plugin_table[] = {
     {.name = "plugin list",
      .about =
          "Lists the plugins of a broker on this machine. Prints the topics "
-         "that have\nthem, and whether they work or are left alone after "
+         "that have\nthem, and whether they work or are disabled after "
          "too many failures.",
      .example = "tidemark plugin list --data /srv/tidemark",
      OPTIONS(plugin_state_options),

@@ -64,7 +64,9 @@ static void state_list_cells(struct arena *arena, const struct jsontree *row,
     cells[3] = state_subject(arena, row);
     cells[4] = state_cell(arena, row, "stage");
     cells[5] = state_cell(arena, row, "mode");
-    cells[6] = state_cell(arena, row, "state");
+    /* In JSON, the state of a disabled plugin is named "left alone". */
+    cells[6] = until->kind == JSONTREE_WHOLE ? STR_LIT("disabled")
+                                             : state_cell(arena, row, "state");
     if (jsontree_member(row, "problem")->kind == JSONTREE_TEXT) {
         cells[6] = arena_printf(arena, "%s: %s", cells[6].ptr,
                                 state_cell(arena, row, "problem").ptr);

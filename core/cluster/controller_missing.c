@@ -78,12 +78,13 @@ enum err controller_missing_list(struct controller_change *change,
         }
     }
     if (count > 0) {
-        trace(TRACE_WARN,
-              "\"%s\" lacks the files of %d of this broker's partitions; they "
-              "are copied back if another broker has a complete copy. Others "
-              "stay offline: see `tidemark cluster status`, then name a leader "
-              "with `tidemark cluster elect`",
-              change->controller->log_folder, (int)count);
+        trace(
+            TRACE_WARN,
+            "\"%s\" lacks the files of %d of this broker's partitions; they "
+            "are copied back if another broker has a complete replica. Others "
+            "stay offline: see `tidemark cluster status`, then name a leader "
+            "with `tidemark cluster elect`",
+            change->controller->log_folder, (int)count);
     }
     return ERR_NONE;
 }

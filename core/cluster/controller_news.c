@@ -80,7 +80,7 @@ static void controller_news_broker(const struct broker *was,
     if (count.lost > 0) {
         trace(TRACE_WARN,
               "%lld partition%s no leader, because broker %d had the last "
-              "in-sync copy: see `tidemark cluster status`",
+              "in-sync replica: see `tidemark cluster status`",
               (long long)count.lost, count.lost == 1 ? " has" : "s have",
               is->id);
     }

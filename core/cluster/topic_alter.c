@@ -98,7 +98,7 @@ static enum err topic_alter_plugins(const struct topic *topic,
     }
     return why_set(why, ERR_INVALID_CONFIG,
                    "%.*s cannot be changed by clients: set "
-                   "topics.%s.%.*s in config.lua, then kill -HUP",
+                   "topics.%s.%.*s in config.lua, then run `tidemark apply`",
                    STR_ARG(in->name), topic->name.ptr,
                    (int)(in->name.len - prefix), in->name.ptr + prefix);
 }

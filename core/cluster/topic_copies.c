@@ -59,7 +59,7 @@ enum err topic_copies_plan(const struct topic *topic, int32_t copies,
         copies_add(brokers, copies, p);
         if (p->replicas_count < copies) {
             return why_set(why, ERR_INVALID_REPLICATION_FACTOR,
-                           "too few brokers are live for %d copies: see "
+                           "too few brokers are live for %d replicas: see "
                            "`tidemark cluster status`",
                            copies);
         }

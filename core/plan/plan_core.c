@@ -79,10 +79,11 @@ static bool plan_take_copies(struct plan_work *work,
         return true;
     }
     plan_add(work, PLAN_ERROR, wanted, topic, "replication factor")->why =
-        arena_printf(work->arena,
-                     "%d copies need as many brokers, and the cluster has %d: "
-                     "declare fewer, or let brokers join",
-                     wanted->replication_factor, brokers);
+        arena_printf(
+            work->arena,
+            "%d replicas need as many brokers, and the cluster has %d: "
+            "declare fewer, or let brokers join",
+            wanted->replication_factor, brokers);
     return false;
 }
 
@@ -194,8 +195,8 @@ static void plan_compare_copies(struct plan_work *work,
     item = plan_add(work, PLAN_COPIES, wanted, topic, "replication factor");
     item->from = from;
     item->to = to;
-    item->why = to > from ? STR_LIT("new copies fill in the background")
-                          : STR_LIT("the other copies are deleted");
+    item->why = to > from ? STR_LIT("new replicas fill in the background")
+                          : STR_LIT("the other replicas are deleted");
 }
 
 static void plan_compare_topic(struct plan_work *work,

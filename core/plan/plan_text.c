@@ -234,8 +234,8 @@ void plan_tell(const struct plan_item *item, struct arena *arena,
     case PLAN_UNMANAGED:
         plan_say(&to, '?',
                  item->attached == NULL
-                     ? STR_LIT("not in the file, left alone")
-                     : arena_printf(arena, "%.*s: not in the file, left alone",
+                     ? STR_LIT("not in the file, unmanaged")
+                     : arena_printf(arena, "%.*s: not in the file, unmanaged",
                                     STR_ARG(value_escape(
                                         arena, item->attached->plugin))));
         return;

@@ -64,7 +64,7 @@ static struct str expect_copies(const struct step *step,
             return STR_NULL;
         }
     }
-    return STR_LIT("it has another number of copies now");
+    return STR_LIT("it has another number of replicas now");
 }
 
 /* The topic is the one that the plan saw. */

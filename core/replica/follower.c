@@ -66,7 +66,8 @@ void follower_cut_next(struct env_timer *timer)
         return;
     }
     trace(TRACE_INFO,
-          "partition \"%s\": this copy ended at offset %lld; it follows broker "
+          "partition \"%s\": this replica ended at offset %lld; it follows "
+          "broker "
           "%d from offset %lld",
           copy_name(copy, name), (long long)old_end, copy->replica->core.leader,
           (long long)log_end_offset(copy->replica->log));

@@ -205,7 +205,7 @@ static void rescue_relay(struct replica_manager *manager,
                   CONTROLLER_ORPHANS, writer_output(&writer));
     } else if (c->partitions_count > 0) {
         trace(TRACE_WARN,
-              "electing leaders for offline partitions whose copies are all "
+              "electing leaders for offline partitions whose replicas are all "
               "empty (%d)",
               (int)c->partitions_count);
         rescue_propose(manager, &command, &arena);

@@ -50,7 +50,9 @@ static const char list_page[] =
     "\n"
     "`--set limits.memory=1GiB` on the command line overrides the file. "
     "`tidemark config check` names every mistake without starting a broker, "
-    "and `tidemark config list` prints this page on a terminal.\n"
+    "and `tidemark config list` prints this page on a terminal. "
+    "Changes of broker settings and listeners need a restart; only "
+    "`cluster.peers` can change while a cluster [grows](operating.md#grow).\n"
     "\n"
     "* Sizes are numbers of bytes, or text such as `\"64MiB\"` (1024) and "
     "`\"64MB\"` (1000).\n"
@@ -350,7 +352,7 @@ static void list_topic_configs(struct list *list)
     }
     list_end(list, "Topic configs",
              "For one topic: `topics = { orders = { config = { "
-             "[\"retention.ms\"] = \"30d\" } } }` when it is created, or "
+             "[\"retention.ms\"] = \"30d\" } } }`, or "
              "`tidemark topic alter orders --config retention.ms=30d` at any "
              "time. For all topics without a "
              "value of their own: `defaults = { config = { [\"retention.ms\"] "
@@ -414,20 +416,15 @@ void settings_list(FILE *out, bool is_markdown, int columns)
     }
     list_end(list, "Listeners",
              "`listeners = { { bind = \"127.0.0.1:9092\" }, { bind = "
-             "\"127.0.0.1:9093\" } }`. Without any, a broker listens on "
+             "\"127.0.0.1:9094\" } }`. Without any, a broker listens on "
              "`127.0.0.1:9092` and `[::1]:9092`.");
     for (size_t i = 0; i < TOPIC_FIELDS; i++) {
         list_add_setting(list, &settings_of_topic[i], "topics.NAME.");
     }
     list_end(list, "Topics",
-             "`topics = { orders = { partitions = 6 } }` creates the topic at "
-             "start if it does not exist, or later when `auto_create` does. "
-             "`tidemark plan` prints where an existing topic differs, and "
-             "`tidemark apply` changes it. A topic that leaves the file stays: "
-             "only `state = \"absent\"` deletes it, with `tidemark apply "
-             "--allow-delete`. A change of `partitioner`, `serializers` or "
-             "`groups`, or of a plugin's "
-             "file, also reaches a running broker by `kill -HUP PID`.");
+             "`topics = { orders = { partitions = 6 } }` declares a topic. "
+             "[Declaring topics](declaring-topics.md) explains when the file "
+             "takes effect, and the language of `config.lua`.");
     for (size_t i = 0; i < PARTITIONER_FIELDS; i++) {
         list_add_setting(list, &settings_of_partitioner[i], "");
     }

@@ -3,8 +3,8 @@
  * A setting is one entry here and one field in struct settings: its path in
  * config.lua and for --set, its field, its default (as one would write it), its
  * limits, Kafka's name where Kafka has one, an example and its meaning.
- * `tidemark config list` and core/docs/settings.md are made of this table. Topic configs
- * have a table of their own: meta/topic_config_core.c. */
+ * `tidemark config list` and core/docs/settings.md are made of this table.
+ * Topic configs have a table of their own: meta/topic_config_core.c. */
 #include "settings/settings_private.h"
 
 #define ENTRY(PATH, TYPE, STRUCT, MEMBER, INITIAL, MIN, MAX, KAFKA, EXAMPLE,   \
@@ -182,8 +182,7 @@ const struct setting settings_scalars[] = {
         "limits.plugin_memory", SIZE, limits.plugin_memory_bytes, "4MiB",
         256 * KIB, 1 << 30, NULL, "16MiB",
         "Memory that a partitioner may use for a topic, on each thread that "
-        "runs plugins. A serializer may use 4 times as much, an assignor 8 "
-        "times."),
+        "runs plugins. A serializer or an assignor may use 8 times as much."),
 
     {.path = "plugins.path",
      .type = SETTING_FOLDERS,
@@ -291,8 +290,8 @@ const struct setting settings_of_partitioner[PARTITIONER_FIELDS] = {
         WORD("mode", struct plugin_words, mode, "live", settings_mode_words,
              NULL, "shadow",
              "\"live\": records go where the plugin says; \"shadow\": it only "
-             "counts how many would move; \"guard\": it only warns of clients "
-             "that choose other partitions."),
+             "counts how many would move; \"guard\": it does not run, and the "
+             "broker warns of clients that hash keys differently from Java's."),
     [PARTITIONER_ON_ERROR] =
         WORD("on_error", struct plugin_words, on_error, "keep",
              settings_on_error_words, NULL, "reject",

@@ -118,7 +118,7 @@ static const struct tm_function functions[] = {
 
 const struct tm_module tm_hash = {
     .name = "hash",
-    .sentence = "Numbers out of text, the same on every machine.",
+    .sentence = "Hashes that are the same on every machine.",
     .functions = functions,
     .count = ARRAY_COUNT(functions),
 };

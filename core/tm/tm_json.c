@@ -324,7 +324,7 @@ static const struct tm_function functions[] = {
 
 const struct tm_module tm_json = {
     .name = "json",
-    .sentence = "JSON read, written, and changed in place.",
+    .sentence = "Decodes, encodes and edits JSON.",
     .functions = functions,
     .count = ARRAY_COUNT(functions),
 };

@@ -117,7 +117,7 @@ static const struct tm_function functions[] = {
 
 const struct tm_module tm_metric = {
     .name = "metric",
-    .sentence = "Numbers for the operator: at most 64 names, each with 64 sets "
+    .sentence = "Metrics: at most 64 names, each with 64 sets "
                 "of labels. Further sets count as {other=\"true\"}.",
     .functions = functions,
     .count = ARRAY_COUNT(functions),

@@ -46,7 +46,7 @@ static const struct tm_function functions[] = {
 
 const struct tm_module tm_random = {
     .name = "random",
-    .sentence = "Chance: a batch that is sent again gets the same numbers.",
+    .sentence = "Random numbers; a retried batch gets the same numbers.",
     .need = TM_NEEDS_RANDOM,
     .functions = functions,
     .count = ARRAY_COUNT(functions),

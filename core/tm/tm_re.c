@@ -43,7 +43,7 @@ static const struct tm_function functions[] = {
 
 const struct tm_module tm_re = {
     .name = "re",
-    .sentence = "Patterns of Lua, as the library string has them.",
+    .sentence = "Lua patterns, as in the string library.",
     .functions = functions,
     .count = ARRAY_COUNT(functions),
 };
@@ -91,7 +91,7 @@ static const struct tm_function own_functions[] = {
 
 const struct tm_module tm_own = {
     .name = "",
-    .sentence = "What Tidemark gives to plugins.",
+    .sentence = "The plugin library: see plugins/LIBRARY.md.",
     .functions = own_functions,
     .count = ARRAY_COUNT(own_functions),
 };

@@ -65,7 +65,7 @@ static int tm_hex_decode(lua_State *lua)
 
 static const struct tm_function hex_functions[] = {
     {"encode", tm_hex_encode, "(bytes: string): string",
-     "Two small hexadecimal digits for each byte."},
+     "Two lowercase hexadecimal digits for each byte."},
     {"decode", tm_hex_decode, "(text: string): string?, string?",
      "The bytes of hexadecimal digits, or nil and the reason."},
 };
@@ -154,7 +154,7 @@ static const struct tm_function base64_functions[] = {
 
 const struct tm_module tm_base64 = {
     .name = "base64",
-    .sentence = "Bytes as letters.",
+    .sentence = "Base64 encoding.",
     .functions = base64_functions,
     .count = ARRAY_COUNT(base64_functions),
 };
@@ -199,14 +199,14 @@ static int tm_gzip_decode(lua_State *lua)
 
 static const struct tm_function gzip_functions[] = {
     {"encode", tm_gzip_encode, "(bytes: string): string",
-     "The bytes packed; at most 1 MiB of them."},
+     "Compresses at most 1 MiB."},
     {"decode", tm_gzip_decode, "(bytes: string): string?, string?",
-     "The bytes unpacked, at most 1 MiB, or nil and the reason."},
+     "The decompressed bytes, at most 1 MiB, or nil and the reason."},
 };
 
 const struct tm_module tm_gzip = {
     .name = "gzip",
-    .sentence = "Bytes packed as gzip does.",
+    .sentence = "Gzip compression.",
     .functions = gzip_functions,
     .count = ARRAY_COUNT(gzip_functions),
 };

@@ -257,7 +257,7 @@
 ---Called at a rebalance: gives the partitions of each member.
 ---@field assign tidemark.Assign
 
----Numbers out of text, the same on every machine.
+---Hashes that are the same on every machine.
 ---@class tidemark.tm.hash
 ---The partition, from 0, that Kafka's Java client gives a key: (murmur2(key) & 0x7fffffff) % partitions.
 ---@field kafka fun(key: string, partitions: integer): integer
@@ -278,7 +278,7 @@
 ---HMAC with SHA-256, 32 bytes; the key may be an option of type secret.
 ---@field hmac_sha256 fun(key: string|tidemark.Secret, text: string): string
 
----JSON read, written, and changed in place.
+---Decodes, encodes and edits JSON.
 ---@class tidemark.tm.json
 ---The value of a JSON text, or nil and the reason. null is tm.NULL; a whole number above 64 bits becomes a float, or a text with big = "string".
 ---@field decode fun(text: string, options?: { big: "string" }): any, string?
@@ -304,7 +304,7 @@
 ---Reverses from_json(), or gives nil and the reason.
 ---@field to_json fun(bytes: string): string?, string?
 
----Bytes as letters.
+---Base64 encoding.
 ---@class tidemark.tm.base64
 ---The bytes in base64, with its padding.
 ---@field encode fun(bytes: string): string
@@ -313,19 +313,19 @@
 
 ---Bytes as hexadecimal digits.
 ---@class tidemark.tm.hex
----Two small hexadecimal digits for each byte.
+---Two lowercase hexadecimal digits for each byte.
 ---@field encode fun(bytes: string): string
 ---The bytes of hexadecimal digits, or nil and the reason.
 ---@field decode fun(text: string): string?, string?
 
----Bytes packed as gzip does.
+---Gzip compression.
 ---@class tidemark.tm.gzip
----The bytes packed; at most 1 MiB of them.
+---Compresses at most 1 MiB.
 ---@field encode fun(bytes: string): string
----The bytes unpacked, at most 1 MiB, or nil and the reason.
+---The decompressed bytes, at most 1 MiB, or nil and the reason.
 ---@field decode fun(bytes: string): string?, string?
 
----Patterns of Lua, as the library string has them.
+---Lua patterns, as in the string library.
 ---@class tidemark.tm.re
 ---string.find: where the pattern is, and what its brackets hold.
 ---@field find fun(text: string, pattern: string, init?: integer, plain?: boolean): integer?, integer?, string?
@@ -349,7 +349,7 @@
 ---Writes an error, and goes on.
 ---@field error fun(format: any, ...: any)
 
----Numbers for the operator: at most 64 names, each with 64 sets of labels. Further sets count as {other="true"}.
+---Metrics: at most 64 names, each with 64 sets of labels. Further sets count as {other="true"}.
 ---@class tidemark.tm.metric
 ---Adds to a counter: 1, where n is not given.
 ---@field count fun(name: string, n?: number, labels?: table<string, string>)
@@ -367,7 +367,7 @@
 ---Milliseconds since 1970 of "2026-12-18T15:04:05.123+01:00", or nil and the reason.
 ---@field parse fun(text: string): integer?, string?
 
----Chance: a batch that is sent again gets the same numbers.
+---Random numbers; a retried batch gets the same numbers.
 ---@class tidemark.tm.random
 ---A number from 0 up to 1.
 ---@field number fun(): number
@@ -402,7 +402,7 @@
 ---A copy of the plan in which the least loaded members get the rest.
 ---@field repair fun(plan: tidemark.Plan, group: { members: tidemark.Member[] }, topics: tidemark.Topics): tidemark.Plan
 
----What Tidemark gives to plugins.
+---The plugin library: see plugins/LIBRARY.md.
 ---@class tidemark.tm
 ---Whether all of the text fits: "*" is any text, "?" any byte.
 ---@field glob fun(pattern: string, text: string): boolean
@@ -414,27 +414,27 @@
 ---@field drop fun(reason?: string): tidemark.Verdict
 ---Return it to add the reason as the header tidemark.mark.
 ---@field mark fun(reason?: string): tidemark.Verdict
----Numbers out of text, the same on every machine.
+---Hashes that are the same on every machine.
 ---@field hash tidemark.tm.hash
----JSON read, written, and changed in place.
+---Decodes, encodes and edits JSON.
 ---@field json tidemark.tm.json
 ---MessagePack: like JSON, and smaller.
 ---@field msgpack tidemark.tm.msgpack
----Bytes as letters.
+---Base64 encoding.
 ---@field base64 tidemark.tm.base64
 ---Bytes as hexadecimal digits.
 ---@field hex tidemark.tm.hex
----Bytes packed as gzip does.
+---Gzip compression.
 ---@field gzip tidemark.tm.gzip
----Patterns of Lua, as the library string has them.
+---Lua patterns, as in the string library.
 ---@field re tidemark.tm.re
 ---Lines in the broker's log: from each place 5 a second, of 1 KiB at most.
 ---@field log tidemark.tm.log
----Numbers for the operator: at most 64 names, each with 64 sets of labels. Further sets count as {other="true"}.
+---Metrics: at most 64 names, each with 64 sets of labels. Further sets count as {other="true"}.
 ---@field metric tidemark.tm.metric
 ---The clock of this node, and times as text, in UTC.
 ---@field time tidemark.tm.time
----Chance: a batch that is sent again gets the same numbers.
+---Random numbers; a retried batch gets the same numbers.
 ---@field random tidemark.tm.random
 ---1 MiB that the plugin's threads share on one node, until a restart; the oldest entries leave. For limits and samples, never for what must be right.
 ---@field kv tidemark.tm.kv

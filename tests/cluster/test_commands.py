@@ -163,14 +163,14 @@ def test_wrong_commands_are_refused_with_a_remedy(shared):
     for line, code, text in (
             ("leave 9 --yes", 1, "no broker 9"),
             ("leave 1 2 3 --yes --force", 1, "no broker would be left"),
-            ("leave 3 --yes", 1, "asks for 3 copies"),
+            ("leave 3 --yes", 1, "asks for 3 replicas"),
             ("leave 3 --force", 2, "say --yes"),
             ("leave x", 2, "not the node.id"),
             ("join 9 --timeout 0", 1, "waiting for broker 9"),
             ("balance --rate fast", 2, "not a size"),
             ("elect three", 2, "are required"),
             ("elect three --partition 1 --broker 1", 1, "no partition"),
-            ("elect single --partition 0 --broker 2", 1, "has no copy")):
+            ("elect single --partition 0 --broker 2", 1, "has no replica")):
         assert text in shared[2].cli("cluster", *line.split(),
                                      status=code).stderr
 

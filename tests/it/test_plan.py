@@ -85,7 +85,7 @@ def test_a_topic_that_leaves_the_file_stays_in_the_cluster(cluster):
         for config, left in (("config.lua", "yours"), ("other.lua", "mine")):
             assert cluster.plan("--allow-delete", "--force", code=NOTHING,
                                 config=config) == [
-                f"? topic {left}  not in the file, left alone",
+                f"? topic {left}  not in the file, unmanaged",
                 "Nothing to do: 1 unmanaged."]
 
 
@@ -104,7 +104,7 @@ def test_a_clients_change_is_drift_and_names_the_client(cluster):
             r"drift, 127\.0\.0\.1:\d+ at "
             r"20\d\d-\d\d-\d\dT\d\d:\d\d:\d\dZ\)", drift), drift
         assert left == ("? topic orders  max.message.bytes 2000000 (2MB): not "
-                        "in the file, left alone")
+                        "in the file, unmanaged")
         assert total == "Plan: 1 to change, 1 unmanaged."
         row = json.loads(cluster.plan("--json")[0])
         assert row["configs"][0]["set"]["drift"] is True

@@ -304,7 +304,7 @@ def test_a_plugin_that_is_left_alone_says_until_when(kit, start_broker):
     row, = kit.rows("list", "--data", broker.dir())
     assert row["state"] == "left alone"
     assert row["until"] > time.time() * 1000 - 600_000
-    assert "left alone until " in kit.run("list", "--data", broker.dir())
+    assert "disabled until " in kit.run("list", "--data", broker.dir())
 
 
 def test_the_socket_is_for_its_user_and_outlives_a_kill(kit, start_broker):
@@ -339,5 +339,5 @@ def test_the_data_folder_is_that_of_the_config(kit, start_broker):
     assert "the broker has no plugins" in kit.run(
         "list", "--config", kit.path / "config.lua")
     (kit.path / "config.lua").write_text("node = {")
-    assert "no broker was asked: --data FOLDER does without" in kit.run(
+    assert "no broker was asked: pass --data FOLDER to skip" in kit.run(
         "list", code=1)

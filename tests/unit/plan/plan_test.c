@@ -248,8 +248,8 @@ static void leaves_alone_what_the_file_does_not_mention(void **state)
                "__consumer_offsets 1\n"
                "__lanes.a 1\n");
     expect(&w, "? topic a: max.message.bytes 2000000 (2MB): not in the file, "
-               "left alone\n"
-               "? topic b: not in the file, left alone\n"
+               "unmanaged\n"
+               "? topic b: not in the file, unmanaged\n"
                "Nothing to do: 2 unmanaged.\n");
     expect_steps(&w, "");
     close_world(&w);
@@ -343,9 +343,9 @@ static void finds_what_the_broker_would_refuse(void **state)
            "broker [error]\n"
            "! topic lag config: min.compaction.lag.ms (172800000) is above "
            "max.compaction.lag.ms (1000) [error]\n"
-           "? topic a.b: not in the file, left alone\n"
+           "? topic a.b: not in the file, unmanaged\n"
            "? topic lag: max.compaction.lag.ms 1000 (1s): not in the file, "
-           "left alone\n"
+           "unmanaged\n"
            "Plan: 1 to change, 3 refused, 2 unmanaged.\n");
     close_world(&w);
 }
@@ -423,7 +423,7 @@ static void shows_what_changes_about_a_plugin(void **state)
                      "\"plugin\":\"mine\",\"generation\":1},\"file\":"
                      "\"config.lua\",\"line\":1}\n");
     declare(&w, "topics = { a = {} }\n");
-    expect(&w, "? topic a partitioner: mine: not in the file, left alone\n"
+    expect(&w, "? topic a partitioner: mine: not in the file, unmanaged\n"
                "Nothing to do: 1 unmanaged.\n");
     close_world(&w);
 }
