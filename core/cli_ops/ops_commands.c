@@ -125,7 +125,7 @@ static const struct args_command ops_table[] = {
      .operands_min = 1,
      .operands_max = CLUSTER_MEMBERS_MAX,
      .about = "Removes brokers from the cluster. Their replicas move to other "
-              "brokers first, and\n"
+              "brokers first,\nand "
               "then they stop. Refuses if records would be lost. Ctrl-C only "
               "ends the wait.",
      .example = "tidemark cluster leave 3",

@@ -61,22 +61,23 @@ def test_a_dead_link_is_found(tmp_path):
 
 
 def test_every_link_and_anchor_exists():
-    assert [f"{path.relative_to(ROOT)}: {link}" for path in source_files()
-            if path.suffix == ".md" for link in dead_links(path)] == []
+    dead = [f"{path.relative_to(ROOT)}: {link}" for path in source_files()
+            if path.suffix == ".md" for link in dead_links(path)]
+    assert not dead, "\n".join(dead)
 
 
 def test_every_page_that_a_file_names_exists():
-    """A name is relative to the file's folder, or to a folder above it."""
+    """A name is relative to the file's folder, a parent, or the manual."""
     missing = []
     for path in source_files():
         text = path.read_text(errors="replace")
-        folders = path.relative_to(ROOT).parents
+        folders = [*path.relative_to(ROOT).parents, "core/docs"]
         if ".md" in text:
             missing += [
                 f"{path.relative_to(ROOT)}: {name}" for name in re.findall(
                     r"(?<![\w./$-])[\w.][\w./-]*\.md\b", text)
                 if not any((ROOT / top / name).exists() for top in folders)]
-    assert missing == []
+    assert not missing, "\n".join(missing)
 
 
 def test_the_readme_lists_every_page():
@@ -134,7 +135,7 @@ def test_the_queries_run_and_hide_internal_topics(tmp_path, start_broker):
             assert "__lanes" not in printed or " as mib" in query
 
 
-def test_the_monitoring_config_serves_and_its_metrics_exist(tmp_path, start_broker):
+def test_the_monitoring_config_and_metrics_are_real(tmp_path, start_broker):
     config, = blocks(page("core/docs/monitoring.md"), "lua")
     reader = Reader(tmp_path).serve(
         start_broker, re.sub(r":\d{4}", ":0", config))
