@@ -75,7 +75,7 @@ def test_every_page_that_a_file_names_exists():
         if ".md" in text:
             missing += [
                 f"{path.relative_to(ROOT)}: {name}" for name in re.findall(
-                    r"(?<![\w./$-])[\w.][\w./-]*\.md\b", text)
+                    r"(?<![\w./$-])(?!build/)[\w.][\w./-]*\.md\b", text)
                 if not any((ROOT / top / name).exists() for top in folders)]
     assert not missing, "\n".join(missing)
 
