@@ -127,8 +127,7 @@ static void plan_tell_configs(const struct plan_teller *to)
         if (str_is_null(c->to)) {
             plan_say(to, '?',
                      arena_printf(arena,
-                                  "%.*s %.*s: not in the file, left "
-                                  "alone",
+                                  "%.*s %.*s: not in the file, unmanaged",
                                   STR_ARG(name), STR_ARG(from)));
             continue;
         }
