@@ -89,7 +89,7 @@ def storing(broker, count, partitions=(0,)):
 def small_batches(kafka, scale):
     """A JVM compiles code after thousands of calls. With large batches, the
     code that runs once for each request would need minutes to get there."""
-    count = int(100_000 * scale)
+    count = int(50_000 * scale)
     runs = [load(kafka, "produce", count, 100, "batch.num.messages=20", *more)
             for more in (("acks=1",), IDEMPOTENT)]
     runs.append(load(kafka, "consume", count, 100,

@@ -119,8 +119,7 @@ class Trios:
     def warm_kafka(self, case: Produce) -> bool:
         kafka = self.trios[1]
         kafka.begin(leader=1, syncs=False)
-        warmup.until_steady("small batches",
-                            lambda: small_batches(kafka, SCALE / 2))
+        warmup.after_start(kafka.pids, lambda: small_batches(kafka, SCALE / 2))
         kafka.end()
         return warmup.until_steady("this case", lambda: case.run(kafka, SCALE))
 

@@ -54,8 +54,8 @@ class Singles:
         self.kafka = Kafka()
         self.kafka.start()
         self.kafka.begin()
-        warmup.until_steady("small batches",
-                            lambda: small_batches(self.kafka, SCALE))
+        warmup.after_start([self.kafka.pid],
+                           lambda: small_batches(self.kafka, SCALE))
         self.kafka.end()
 
     def run(self, case: Case) -> Iterator[Row]:

@@ -4,11 +4,13 @@ A JVM that is still compiling needs several times as much, and can do so evenly
 for many runs. So the figure must have stopped falling, and the threads of the
 compiler must be nearly idle."""
 import contextlib
+import os
 import pathlib
 import statistics
 import time
 from collections.abc import Callable
 
+from brokers import BROKER_CPU, CPUS
 from options import WARM_S
 from results import progress, short
 
@@ -49,3 +51,17 @@ def until_steady(what: str, run: Callable[[], dict[str, float]]) -> bool:
                  f"each, {runs[-1]['compiling']:.0%} of it for compiling")
         if is_steady(runs) or time.monotonic() > deadline:
             return is_steady(runs)
+
+
+def set_cores(pids: list[int], cores: set[int]) -> None:
+    for pid in pids:
+        for thread in os.listdir(f"/proc/{pid}/task"):
+            with contextlib.suppress(ProcessLookupError):
+                os.sched_setaffinity(int(thread), cores)
+
+
+def after_start(pids: list[int], run: Callable[[], dict[str, float]]) -> None:
+    """The first warm-up compiles most of the code, so it may use all cores."""
+    set_cores(pids, CPUS)
+    until_steady("small batches", run)
+    set_cores(pids, {int(BROKER_CPU)})
