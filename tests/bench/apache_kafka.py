@@ -61,8 +61,9 @@ def prepare(folder: str, node: int, port: int,
             for voter, at in controller_ports.items()),
         "offsets.topic.replication.factor": len(controller_ports),
         "min.insync.replicas": len(controller_ports) // 2 + 1,
-        # Frees the disk before the next run.
-        "log.segment.delete.delay.ms": 0,
+        # Frees the disk before the next run. Kafka also polls at this
+        # interval, so 0 would add to its CPU time.
+        "log.segment.delete.delay.ms": 250,
         "log.initial.task.delay.ms": 0,
     }
     file = f"{folder}/{node}.properties"
