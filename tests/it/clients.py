@@ -16,7 +16,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 BUILD = ROOT / "build" / "it"
 JVM = ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
-       "-Xmx256m", "-cp"]
+       "-XX:-UsePerfData", "-Xlog:disable", "-Xmx256m", "-cp"]
 PROGRAM = pathlib.Path(os.environ.get("TIDEMARK", ROOT / "build/tidemark"))
 OURS = "DATA_DIR" in os.environ  # and not Apache Kafka, see conftest.py
 CODECS = ("gzip", "snappy", "lz4", "zstd")
@@ -47,7 +47,9 @@ def golang(driver):
 
 
 def java(main, *args):
-    return [*JVM, f"{BUILD}/java/classes:{BUILD}/java/libs/*", main, *args]
+    """The archive of `setup` works only if its jars lead the class path."""
+    return [*JVM, f"{BUILD}/java/libs/*:{BUILD}/java/classes",
+            f"-XX:SharedArchiveFile={BUILD}/jvm/classes.jsa", main, *args]
 
 
 def pack(data):
@@ -102,7 +104,9 @@ class Client:
     def start(self, *args, **options):
         return subprocess.Popen(
             [*self.command, *map(str, args)], stdout=subprocess.PIPE,
-            text=True, env={**os.environ, "IT_BUILD": str(BUILD)}, **options)
+            text=True, env={**os.environ, "IT_BUILD": str(BUILD),
+                            "NODE_COMPILE_CACHE": f"{BUILD}/node/cache"},
+            **options)
 
     def run(self, *args, data=None, seconds=60):
         """The lines that a verb prints, each as a list of its fields."""

@@ -93,7 +93,8 @@ def batches(data):
     """The whole batches of a byte string, in order."""
     at = 0
     while at + HEAD_SIZE <= len(data):
-        one = Batch(data[at:])
+        length, = struct.unpack_from(">i", data, at + 8)
+        one = Batch(data[at:at + max(12 + length, HEAD_SIZE)])
         if at + one.size > len(data):
             return
         yield one
