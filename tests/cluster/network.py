@@ -77,6 +77,7 @@ class Relay(Cuttable):
         super().__init__()
         self.delay = 0
         self.listeners = []
+        self.searching = threading.Lock()
 
     def place(self, node):
         place = super().place(node)
@@ -95,7 +96,11 @@ class Relay(Cuttable):
                 in_thread(self.serve, listener.accept()[0], node, behind)
 
     def caller(self, near):
-        """The broker that owns the other end of a connection."""
+        """The broker that owns the other end of a connection. The search is
+        slow, so it skips callers that gave up: on a busy machine their
+        searches would delay the next caller until it gives up too."""
+        if near.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1) != b"\1":
+            raise ConnectionResetError("the connection is not established")
         ports = [f"{address[1]:04X}"
                  for address in (near.getpeername(), near.getsockname())]
         rows = map(str.split,
@@ -113,7 +118,8 @@ class Relay(Cuttable):
 
     def serve(self, near, node, behind):
         with near, contextlib.suppress(OSError):
-            link = frozenset((self.caller(near), node))
+            with self.searching:
+                link = frozenset((self.caller(near), node))
             self.wait_open(link)
             with socket.create_connection(pair(behind)) as far:
                 back = threading.Thread(target=self.carry, daemon=True,

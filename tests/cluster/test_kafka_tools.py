@@ -58,6 +58,6 @@ def test_kafka_consumer_groups_shows_the_lag_at_all_leaders(shared, tool):
         until("the commit", lambda i=index: calls.commit(
             shared.controller(), "g", "lag", i, partition=i) == 0)
     lines = tool("consumer.group.ConsumerGroupCommand", "--describe",
-                 "--all-groups")
+                 "--all-groups", "--timeout", 100_000)
     assert sorted(re.findall(r"g +lag +(\d) +\d +5 +(\d)", lines)) == [
         ("0", "5"), ("1", "4"), ("2", "3")]

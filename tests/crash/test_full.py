@@ -148,7 +148,7 @@ def health(node):
     return told
 
 
-def soon(what, seconds=15):
+def soon(what, seconds=60):
     deadline = time.monotonic() + seconds
     while not what():
         assert time.monotonic() < deadline

@@ -17,6 +17,7 @@ from ask import topic_ids
 from calls import delete, fetch
 from clients import Record
 from lanes import TOPIC, home, numbers, read_homes, reload
+from records import batches
 from test_full import soon
 from test_full_clients import fill_to_the_reserve, volume  # noqa: F401
 
@@ -78,9 +79,15 @@ class Producers:
     def await_moved(self):
         """Each client has records in a partition that it did not address."""
         deadline = time.monotonic() + 60
+        homes = [[], []]
         while True:
+            # One fetch each: reading to the end would race with the producers.
             with self.node.connect() as connection:
-                homes = read_homes(connection)
+                for partition, values in enumerate(homes):
+                    part = fetch(connection, TOPIC, len(values),
+                                 partition=partition)
+                    values += [value for one in batches(part["Records"] or b"")
+                               for _, _, value in one.records()]
             if all(numbers(homes[one.lane - 1 if one.lane else 1], one.name)
                    for one in self.all):
                 return

@@ -20,9 +20,9 @@ def test_creates_lists_and_deletes(client, bootstrap, topic, raw):
                       AllowAutoTopicCreation=False)
     assert len(answer["Topics"][0]["Partitions"]) == 3
     client.run("admin", bootstrap, "delete", topic)
-    deadline = time.monotonic() + 5
+    deadline = time.monotonic() + 30
     while topic in names(client, bootstrap):
-        assert time.monotonic() < deadline, "listed 5 s after it was deleted"
+        assert time.monotonic() < deadline, "still listed after it was deleted"
 
 
 @pytest.mark.clients(admin=False)

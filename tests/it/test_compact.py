@@ -133,8 +133,10 @@ def test_compact_and_delete(start_broker):
     with Connection(broker.bootstrap) as raw:
         keep_latest(raw, "t", **{"cleanup.policy": "compact,delete",
                                  "retention.ms": "3600000"})
-        for _ in range(10):  # a segment
-            put(raw, "t", b"old", bytes(100_000), timestamp=now - 7_200_000)
+        # A segment in one batch: retention between two batches would leave
+        # room for new records beside old ones.
+        append(raw, "t", batch([bytes(100_000)] * 10, key=b"old",
+                               timestamp=now - 7_200_000))
         fill(raw, "t", b"new")
         fill(raw, "t", b"new")
         deadline = time.monotonic() + 30
