@@ -61,7 +61,7 @@ build/gen/sql/texts.c: scripts/embed.lua core/docs/sql.md schema/live.sql
 GEN_base := build/gen/base/errors.c
 GEN_meta := build/gen/meta/schema.c
 GEN_sql := build/gen/sql/texts.c
-ifneq ($(filter-out bench help deps clean run test fmt tidy debian deb package-test,$(or $(MAKECMDGOALS),all)),)
+ifneq ($(filter-out bench help deps clean run test test-all fmt tidy debian deb package-test,$(or $(MAKECMDGOALS),all)),)
 ifeq ($(RAFT)$(shell pkg-config --exists 'raft >= 0.22.1' 'raft < 0.23' 2>&1 || echo no),no)
 $(error there is no libraft >= 0.22.1 and < 0.23 here: run make deps)
 endif
@@ -101,6 +101,10 @@ $(foreach f,$(FOLDERS),$(eval $(call FOLDER,$(f))))
 $(call tests,unit/attach/*_test): $(OUT)/lib/replica.a
 ARCHIVES := $(FOLDERS:%=$(OUT)/lib/%.a)
 UNIT := $(filter $(if $(T),$(OUT)/unit/$(T)_test $(OUT)/unit/$(T)/%,%),$(call tests,unit/*/*_test))
+# FAST=1 runs these programs only without sanitizers.  They take most of the time.
+SLOW_UNIT := meta/state meta/db net/conn script/evaluate plugin/plugin_attack \
+    log/log_compact log/log_threads wire/compress
+UNIT := $(filter-out $(if $(and $(SAN),$(filter-out 0,$(FAST))),$(SLOW_UNIT:%=$(OUT)/unit/%_test)),$(UNIT))
 PROGRAMS := $(filter-out $(OUT)/lib/% $(OUT)/unit/% %_shim,$(call tests,*/*))
 FUZZERS := $(filter $(OUT)/fuzz/%,$(PROGRAMS))
 SHIMS := $(addsuffix .so,$(call tests,*/*_shim))
@@ -131,7 +135,8 @@ $(PROGRAMS): $(OUT)/lib/test.a $(ARCHIVES)
 # What people type.  A part of the tests is an executable tests/<part>/run that
 # closes with "N passed, N failed"; its C programs are built below $(OUT)/<part>.
 PARTS := sim golden it crash cluster house
-.PHONY: all run install uninstall deb debhelper test unit unit-programs $(PARTS) it-san chaos fuzz fuzzers \
+.PHONY: all run install uninstall deb debhelper test test-all test-tools test-downloads \
+    unit unit-programs $(PARTS) it-san chaos fuzz fuzzers \
     debian package-test tidy fmt lint deps clean help
 all: $(BIN) ## the release build, build/tidemark; V=1 shows the commands; STATIC=1 needs only libc
 run: ## install what is missing, build, serve on 127.0.0.1:9092
@@ -144,8 +149,13 @@ deb: ## the Debian package, build/tidemark_VERSION_ARCH.deb
 	+@scripts/deps build package && scripts/build all && $(MAKE) -s debhelper
 debhelper: $(BIN)
 	@scripts/package/deb $(BIN) $(filter %.a,$(LIBS))
-test: ## everything that gates; closes with N passed, N failed
-	+@scripts/deps build test lint && tests/lib/gate
+test: ## every behaviour once, with every client; closes with N passed, N failed
+test-all: ## the same with whole matrices, every kill point and all sanitizer runs
+test test-all:
+	+@scripts/deps build test lint && FAST=$(if $(filter test,$@),1,0) tests/lib/gate
+test-tools: test-downloads $(BIN) $(SHIMS)
+test-downloads:
+	@tests/it/setup && tests/it/setup-configs && tests/lint/run --setup
 unit: ## the unit tests; T=log or T=log/segment: these, ONLY=NAME: this one; SAN=...
 	+@test -n "$(UNIT)" || { echo "no unit test '$(T)'"; exit 1; }; broken=0; \
 	$(MAKE) -ks $(UNIT) || broken=1; BROKEN=$$broken tests/lib/unit $(UNIT)
@@ -160,7 +170,7 @@ $(foreach p,$(PARTS),$(eval $(p): $(filter $(OUT)/$(p)/%,$(PROGRAMS) $(SHIMS))))
 $(PARTS):
 	@OUT=$(OUT) SAN=$(SAN) HELPERS=$(OUT)/$@ tests/$@/run
 chaos: $(BIN) $(SHIMS) ## random faults in a cluster under load; HOURS=0.1 SEED=N
-	@OUT=$(OUT) HOURS=$(or $(HOURS),0.1) tests/cluster/run -n0 -s --reruns 0 chaos.py
+	@OUT=$(OUT) HOURS=$(or $(HOURS),0.1) tests/cluster/run -n0 -s chaos.py
 .PHONY: bench bench-programs
 bench: ## figures beside Apache Kafka; T="CASE ...": these, SHORT=1: a quick look
 	+@scripts/deps build bench && $(MAKE) -s all && tests/bench/run $(T)

@@ -4,7 +4,6 @@ import contextlib
 import pytest
 
 from cluster import Cluster
-from summary import pytest_terminal_summary  # noqa: F401
 
 
 @pytest.hookimpl(wrapper=True)

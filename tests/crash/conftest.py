@@ -3,7 +3,6 @@ import pytest
 
 import node as nodes
 from short_run import every_run
-from summary import pytest_terminal_summary  # noqa: F401
 
 
 @pytest.fixture

@@ -21,6 +21,7 @@ ROOT = HERE.parents[1]
 sys.path.insert(0, str(ROOT / "tests" / "it"))
 
 import power  # noqa: E402
+from suite import check_port  # noqa: E402
 from wire import Closed, Connection  # noqa: E402
 
 PROGRAM = os.environ.get("TIDEMARK", str(ROOT / "build" / "tidemark"))
@@ -90,6 +91,7 @@ class Node:
             **settings, "node.data_dir": self.data,
             "listeners.1.bind": self.bootstrap}
         self.process = None
+        self.starts = 0
         self.log = self.folder / "out"
 
     def __enter__(self):
@@ -107,6 +109,7 @@ class Node:
         under. FAULT_... and FULL_... are for the shims; with a journal,
         power_cut() can tell what was on the disk."""
         assert not self.alive()
+        self.starts += 1
         if journal:
             self.journal.unlink(missing_ok=True)
             self.before = power.Disk(self.disk)
@@ -142,6 +145,8 @@ class Node:
                     return True
             except (OSError, Closed):
                 time.sleep(0.002)
+        if self.starts == 1:
+            check_port(self.told())
         return False
 
     def connect(self, **options):

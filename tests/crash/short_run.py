@@ -1,13 +1,14 @@
 """A short run that goes wrong at its n-th call, for every n."""
 import copy
-import os
 import random
 
 from load import Load
 from node import FILES, Node
+from suite import FAST
 
-# In the gate each n is tried; with FAST=1 one in so many.
-EVERY = 1 if os.environ.get("FAST", "0") == "0" else 10
+# `make test` tries one n in so many. A prime does not fall into step with the
+# calls that repeat in a run, such as the two writes of a page of SQLite.
+EVERY = 11 if FAST else 1
 # A number that so many runs in a row do not come to is beyond the last: how
 # many calls a run makes differs a little from run to run.
 MISSES = 3

@@ -77,7 +77,8 @@ def test_each_call_of_a_compaction(how, calls, written, record_property):
             shutil.copytree(disk, node.disk)
             if not run_until_compacted(node, how, calls, at):
                 assert at > 5, "nothing was counted"
-                record_property("told", f"compaction, {how}: {at - 1} points")
+                record_property("told", f"compaction, {how}: "
+                                f"{(at - 1) // EVERY} points")
                 return
             cut = node.power_cut()
             node.settings["storage.retention_check"] = "1d"

@@ -14,8 +14,8 @@ import pytest
 from ask import new_producer, read_all
 from calls import committed, create
 from load import Committer, Idempotent, Plain, together
+from suite import FAST
 
-FAST = os.environ.get("FAST", "0") != "0"
 ROUNDS = int(os.environ.get("ROUNDS", 5 if FAST else 50))
 ID_KILLS = 10 if FAST else 100
 FOREVER = 1 << 60

@@ -15,9 +15,9 @@ from ask import read_all
 from calls import create
 from load import Aged, Load
 from node import SHIMS
+from suite import FAST
 import power
 
-FAST = os.environ.get("FAST", "0") != "0"
 # Of each kind; three kinds.
 ROUNDS = int(os.environ.get("ROUNDS", 3 if FAST else 10))
 FOREVER = 1 << 40

@@ -8,9 +8,9 @@ import pytest
 from ask import offsets, read_all, receive, send
 from calls import append, create
 from records import batch
+from suite import FAST
 
 GIB = int(os.environ.get("GIB", "1"))
-FAST = os.environ.get("FAST", "0") != "0"
 MIB = 1 << 20
 READS = "read,readv,pread64,preadv,preadv2"
 

@@ -1,7 +1,7 @@
 """Groups are reset, restored and deleted, and the broker is killed at each call
 that this takes."""
 from calls import ask, commit, committed, create
-from short_run import ShortRun
+from short_run import EVERY, ShortRun
 
 GROUPS, PARTITIONS = ("g", "h"), range(3)
 # Each step, and the offset that both groups have in each partition afterwards;
@@ -82,4 +82,4 @@ def test_killed_at_each_call_while_groups_change(each):
     for run, _ in each("quorum", "kill", "write,sync", kind=Run):
         run.live_on("all", "nothing")
         runs += 1
-    assert runs > 3
+    assert runs * EVERY > 3

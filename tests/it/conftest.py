@@ -22,11 +22,11 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 
 import clients  # noqa: E402
 from clients import OURS  # noqa: E402
+from suite import check_port  # noqa: E402
 from wire import Connection  # noqa: E402
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "slow: left out with FAST=1")
     config.addinivalue_line("markers", "ours: what Apache Kafka cannot pass")
     config.addinivalue_line(
         "markers", "clients(**what): the clients that have all this")
@@ -57,13 +57,7 @@ def pytest_terminal_summary(terminalreporter):
         terminalreporter.section("records by client")
         for line in clients.table():
             terminalreporter.write_line(line)
-        if "IT_COUNTS" in os.environ:
-            # What was skipped was not tested.
-            passed, *others = (
-                len(terminalreporter.stats.get(kind, []))
-                for kind in ("passed", "failed", "error", "skipped"))
-            pathlib.Path(os.environ["IT_COUNTS"]).write_text(
-                f"{passed} {sum(others)}\n")
+        terminalreporter.write_line("")
 
 
 @pytest.fixture(scope="session")
@@ -132,8 +126,12 @@ class Broker:
 
     def run(self, *args, env=None):
         done = subprocess.run(
-            [clients.ROOT / "scripts/broker", *args], text=True, check=True,
-            stdout=subprocess.PIPE, env={**os.environ, **(env or {})})
+            [clients.ROOT / "scripts/broker", *args], text=True,
+            capture_output=True, env={**os.environ, **(env or {})})
+        sys.stderr.write(done.stderr)
+        if done.returncode != 0 and args[0] == "start":
+            check_port(done.stderr)
+        done.check_returncode()
         return done.stdout.strip()
 
     def log(self):

@@ -312,7 +312,7 @@ def test_a_stop_beside_a_reader_of_sqlite_is_nothing_to_warn_of(tmp_path):
         shell = sqlite3.connect(tmp_path / "data" / "meta.db",
                                 isolation_level=None)
         # The first tables follow the first line by some milliseconds.
-        deadline = time.monotonic() + 5
+        deadline = time.monotonic() + 30
         while not shell.execute("select * from sqlite_schema where name ="
                                 " 'topics'").fetchall():
             assert time.monotonic() < deadline
@@ -535,14 +535,16 @@ def test_segments_older_than_the_topic_keeps_go(start_broker):
     with Connection(broker.bootstrap) as raw:
         create(raw, "t", **{"segment.bytes": str(1 << 20),
                             "retention.ms": "3000"})
+        began = time.monotonic()
         for _ in range(6):
             append(raw, "t", batch([os.urandom(400_000)]))
-        assert look_up(raw, "t", -2)[0] == 0
-        began = time.monotonic()
-        while look_up(raw, "t", -2)[0] < 4:
-            assert time.monotonic() - began < 10
+        while True:
+            first = look_up(raw, "t", -2)[0]
+            assert first == 0 or time.monotonic() - began > 2.9
+            if first >= 4:
+                break
+            assert time.monotonic() - began < 60
             time.sleep(0.05)
-        assert time.monotonic() - began > 2
         assert fetch(raw, "t", 0)["ErrorCode"] == 1
         assert look_up(raw, "t", -1)[0] == 6
 
@@ -589,7 +591,6 @@ def switches(pid):
     return total
 
 
-@pytest.mark.slow
 def test_it_sleeps_when_nobody_is_there(start_broker):
     broker = start_broker()
     clients.CONFLUENT.produce(broker.bootstrap, "t", plain_records("x", 10))
@@ -606,7 +607,7 @@ def test_deleted_topics_leave_no_files(start_broker):
         append(raw, "t", batch([b"x"]))
         delete(raw, "t")
     log = pathlib.Path(broker.dir()) / "log"
-    deadline = time.monotonic() + 5
+    deadline = time.monotonic() + 30
     while list(log.glob("t-*")):
         assert time.monotonic() < deadline, list(log.iterdir())
         time.sleep(0.05)

@@ -12,6 +12,7 @@ import time
 import pytest
 
 import clients
+from test_tutorial import wait
 
 TIDEMARK = str(clients.PROGRAM)
 
@@ -371,32 +372,30 @@ def test_a_group_goes_on_where_it_stopped(cli, topic):
     assert cli.lines("consume", topic, "--group", topic, "--to", "end") == []
 
 
-def test_two_members_share_and_one_takes_over(cli, topic):
+def test_two_members_share_and_one_takes_over(cli, raw, topic):
     made(cli, topic, 4)
-    members = [cli.start("consume", topic, "--group", topic, "--offsets")]
-    time.sleep(4)
-    members.append(cli.start("consume", topic, "--group", topic, "--offsets"))
-    time.sleep(8)  # a heartbeat interval and the initial delay
+    members = []
 
-    def produce(tag):
+    def is_stable():
+        group, = raw.call("DescribeGroups", 5, Groups=[topic])["Groups"]
+        return (group["GroupState"], len(group["Members"])) == (
+            "Stable", len(members))
+
+    for _ in range(2):
+        members.append(
+            cli.start("consume", topic, "--group", topic, "--offsets"))
+        wait(is_stable, 60)
+    for tag, end in ("both", signal.SIGTERM), ("one", signal.SIGINT):
         for partition in range(4):
             cli.run("produce", topic, f"{tag}-{partition}", "--partition",
                     str(partition))
-
-    produce("both")
-    time.sleep(2)
-    members[0].send_signal(signal.SIGTERM)
-    out = members[0].communicate(timeout=20)[0].split()[2::3]
-    assert members[0].returncode == 0
-    assert len(out) == 2
-    time.sleep(6)
-    produce("one")
-    time.sleep(2)
-    members[1].send_signal(signal.SIGINT)
-    other = members[1].communicate(timeout=20)[0].split()[2::3]
-    assert members[1].returncode == 0
-    assert sorted(out + other) == sorted(
-        f"{tag}-{p}" for tag in ("both", "one") for p in range(4))
+        assert sorted(member.stdout.readline().split()[2] for member in members
+                      for _ in range(4 // len(members))) == [
+                          f"{tag}-{p}" for p in range(4)]
+        with members.pop(0) as leaving:
+            leaving.send_signal(end)
+            assert leaving.stdout.read() == ""
+        assert leaving.returncode == 0
 
 
 def test_a_reader_that_has_enough_is_no_failure(cli, topic):
@@ -633,7 +632,6 @@ def test_the_nearest_topic_is_suggested(cli, topic):
 
 
 @pytest.mark.ours
-@pytest.mark.slow
 def test_a_kill_in_the_middle_loses_and_doubles_nothing(start_broker):
     broker = start_broker()
     cli = Cli(broker.bootstrap)

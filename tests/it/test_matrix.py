@@ -9,7 +9,6 @@ import clients
 from clients import plain_records
 from wire import Connection
 
-pytestmark = pytest.mark.slow
 EACH = 30
 WAYS = ("none", *clients.CODECS)
 
@@ -49,6 +48,7 @@ def write(bootstrap, topic, way, writers):
     pytest.param(way, reader, id=f"{way}-{reader.name}")
     for way in WAYS for reader in clients.ALL
     if way == "none" or way in reader.foreign])
+@pytest.mark.slow(cover="way,reader")
 def test_reads_what_all_wrote(way, reader, written, bootstrap):
     topic, writers = written(way)
     reads = reader.consume(bootstrap, topic, EACH * len(writers))

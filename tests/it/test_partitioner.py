@@ -72,6 +72,7 @@ def check(reads, sent, lane):
 
 
 @pytest.mark.parametrize("codec", ("none", *clients.CODECS))
+@pytest.mark.slow(cover="client,codec")
 def test_records_go_where_the_script_says(client, codec, broker):
     if codec not in ("none", *client.codecs):
         return  # test_roundtrip: the client has no such codec

@@ -35,6 +35,7 @@ def test_nulls_and_bytes_that_are_no_text_come_back(client, bootstrap, topic):
 
 
 @pytest.mark.parametrize("codec", clients.CODECS)
+@pytest.mark.slow(cover="client,codec")
 def test_codec_reaches_the_disk_and_comes_back(
         client, codec, bootstrap, topic, create, log_dir):
     if codec not in client.codecs:
@@ -56,6 +57,7 @@ def test_codec_reaches_the_disk_and_comes_back(
 
 
 @pytest.mark.parametrize("kept", ("uncompressed", *clients.CODECS))
+@pytest.mark.slow(cover="client,kept")
 def test_the_topics_codec_replaces_the_clients(
         client, kept, bootstrap, topic, create, log_dir):
     """Repacked batches have the same records at the same offsets."""
@@ -76,6 +78,7 @@ def test_the_topics_codec_replaces_the_clients(
 
 
 @pytest.mark.parametrize("acks", ("0", "1", "all"))
+@pytest.mark.slow(cover="client,acks")
 def test_every_kind_of_acknowledgement(client, acks, bootstrap, topic, create):
     create(topic)
     sent = plain_records(client.name, 50)

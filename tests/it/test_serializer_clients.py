@@ -69,6 +69,7 @@ def plain(values):
 
 @pytest.mark.parametrize("client,codec", CASES,
                          ids=lambda one: getattr(one, "name", one))
+@pytest.mark.slow(cover="client,codec")
 def test_ten_of_a_thousand_are_dead_letters(broker, client, codec):
     """The first answer is lost with its connection. Without compression, the
     second one is lost with the broker."""
