@@ -55,10 +55,10 @@ struct admin_options {
     uint64_t reserve_bytes; /* of the volume: less is free when it is full */
     const struct request_counts *counts; /* one for each loop */
     unsigned loops_count;
-    /* Calls done(done_arg) when the plugins run that the metadata names;
-     * perhaps at once. */
-    void (*settle_plugins)(void *arg, void (*done)(void *done_arg),
-                           void *done_arg);
+    /* Before an apply: makes the broker note the edits of its own config, so
+     * that they count as older than the apply. done: perhaps at once. */
+    void (*note_config)(void *arg, void (*done)(void *done_arg),
+                        void *done_arg);
     void (*reload)(void *arg); /* starts to read the config again */
     void *arg;
 };

@@ -22,6 +22,7 @@
 #include "broker/shown.h"
 #include "cluster/auto_balance.h"
 #include "cluster/digest_check.h"
+#include "settings/settings_create.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -133,10 +134,8 @@ static void broker_plugins_published(void *arg)
     }
 }
 
-static void broker_topics_declared(struct declare *declare)
+static void broker_apply_config(struct server *server)
 {
-    struct server *server = container_of(declare, struct server, declare);
-
     server->reload = reload_open(
         &(struct reload_options){.settings = server->settings,
                                  .input = server->input,
@@ -147,8 +146,7 @@ static void broker_topics_declared(struct declare *declare)
                                  .failed = broker_not_declared,
                                  .arg = server,
                                  .env = loop_env(loops_at(server->loops, 0))});
-    reload_apply(server->reload, &server->created, broker_plugins_ready,
-                 server);
+    reload_apply(server->reload, broker_plugins_ready, server);
 }
 
 /* Lists the settings of this broker for DescribeConfigs, and for admin.sock. */
@@ -179,8 +177,8 @@ static void broker_open_api(struct server *server)
         .auto_create = settings->auto_create == AUTO_CREATE_ON,
         .auto_create_local = settings->auto_create == AUTO_CREATE_LOOPBACK,
         .fetch_sessions = settings->limits.fetch_sessions,
-        .topic_defaults = declare_defaults(settings),
-        .specify = declare_specify,
+        .topic_defaults = settings_create_defaults(settings),
+        .specify = settings_create_specify,
         .settings = settings,
         .broker_settings = server->shown_items,
         .broker_settings_count = server->shown_count,
@@ -191,17 +189,10 @@ static void broker_open_api(struct server *server)
     server->api = api_open(&options);
 }
 
-/* While it starts, it waits for all plugins before clients may come. */
-static void broker_settle_plugins(void *arg, void (*done)(void *done_arg),
-                                  void *done_arg)
+static void broker_note_config(void *arg, void (*done)(void *done_arg),
+                               void *done_arg)
 {
-    struct server *server = arg;
-
-    if (server->reload == NULL) {
-        done(done_arg);
-    } else {
-        plugin_manager_settle(server->plugins, done, done_arg);
-    }
+    reload_note(((struct server *)arg)->reload, done, done_arg);
 }
 
 /* A broker without this socket serves its clients as well. */
@@ -231,11 +222,11 @@ static void broker_open_admin(struct server *server)
         .coordinator = server->coordinator,
         .plugins = server->plugins,
         .plugin_errors = server->plugin_errors,
-        .topic_defaults = declare_defaults(server->settings),
+        .topic_defaults = settings_create_defaults(server->settings),
         .reserve_bytes = folder_reserve_bytes(server->folder),
         .counts = server->counts,
         .loops_count = loops_count(server->loops),
-        .settle_plugins = broker_settle_plugins,
+        .note_config = broker_note_config,
         .reload = broker_reload,
         .arg = server};
     if (admin_open(&server->admin_options, &server->admin, &why) != ERR_NONE) {
@@ -281,28 +272,7 @@ static void broker_metadata_ready(void *arg,
     broker_show_settings(server);
     broker_open_admin(server);
     broker_open_api(server);
-    server->declare =
-        (struct declare){.settings = settings,
-                         .controller = server->controller,
-                         .env = loop_env(loops_at(server->loops, 0)),
-                         .done = broker_topics_declared,
-                         .failed = broker_not_declared,
-                         .is_stopping = &server->stopping,
-                         .arg = server};
-    declare_tell(settings, controller_state(server->controller),
-                 controller_is_clustered(server->controller));
-    declare_topics(&server->declare);
-}
-
-static void broker_topic_created(void *arg, const struct topic *topic)
-{
-    struct server *server = arg;
-
-    if (server->reload != NULL) {
-        reload_topic_created(server->reload, topic);
-    } else if (!server->ready) {
-        map_put(&server->created, topic->name, server);
-    }
+    broker_apply_config(server);
 }
 
 static void broker_make_room(void *arg)
@@ -380,7 +350,6 @@ static void broker_start(void *arg)
         .waiting = broker_waiting,
         .left = broker_left,
         .make_room = broker_make_room,
-        .topic_created = broker_topic_created,
         .failed = broker_failed,
         .arg = server};
 

@@ -7,7 +7,6 @@
 #include "api/dispatch.h"
 #include "attach/plugin_errors.h"
 #include "attach/plugin_manager.h"
-#include "broker/declare.h"
 #include "broker/folder.h"
 #include "broker/notify.h"
 #include "broker/reload.h"
@@ -51,9 +50,7 @@ struct server {
     struct api_listener *api_listeners;
     struct broker_listener *registered;
     int32_t registered_count;
-    struct declare declare;
-    struct map created;    /* names of topics that appeared during the start */
-    struct reload *reload; /* NULL: not yet, or no more */
+    struct reload *reload;    /* NULL: not yet, or no more */
     struct settings *initial; /* the defaults, for DescribeConfigs */
     struct arena shown;       /* holds the list for DescribeConfigs: */
     struct api_setting *shown_items;

@@ -1,98 +1,195 @@
-/* reload.c - a running broker reads its settings again.
+/* reload.c - runs one occasion at a time.
  *
- *   reload_start -> reload_read, on a plugin thread -> reload_take -> attach
- *   -> reload_attached -> plugin_manager_settle -> reload_settled ->
- * reload_declare
+ *   start:  reload_apply -> declared_file_note -> reconcile -> reload_started
+ *   SIGHUP: reload_start -> reload_read -> reload_take -> controller_catch_up
+ *           -> declared_file_note -> reconcile -> reload_finish
+ *   apply:  reload_note -> reload_read -> declared_file_note -> reload_noted
+ *   client: reload_on_applied -> reconcile
  *
- * New topics come last: a mistake in a plugin leaves all as it is. They get
- * their plugins in a second round from attach on. A start joins at attach: its
- * settings are there. */
+ * Each ends in reload_end(), and reload_next() begins an occasion that waits.
+ */
 #include "broker/reload.h"
 
 #include "base/mem.h"
 #include "base/trace.h"
-#include "broker/attach.h"
-#include "broker/declare.h"
+#include "plan/declared_file.h"
+#include "plan/reconcile.h"
 
 #include <stdio.h>
 
+/* A large apply comes in many requests. A pause that grows with the config
+ * keeps the broker from reading the config for each of them. */
+enum { RELOAD_NOTE_PAUSE_MS_PER_TOPIC = 1 };
+
+/* An apply that waits in reload_note(). */
+struct reload_waiter {
+    struct list node;
+    void (*done)(void *arg);
+    void *arg;
+};
+
 struct reload {
     struct reload_options options;
-    struct attach attach;
-    struct declare declare;
+    struct declared_file *declared;
+    struct controller_watch watch;
+    struct settings *applied; /* by the last SIGHUP; NULL: there was none */
+
+    bool is_running; /* an occasion is under way, and uses these: */
     struct work work;
-    struct settings *read;    /* NULL: those of the start, or none */
-    struct settings *applied; /* the last that were; NULL: those of the start */
-    struct map created; /* names of new topics that may lack their plugin */
+    struct controller_barrier barrier;
+    struct settings_input input;
+    struct settings *read; /* NULL: the config has errors */
     char *report;
-    size_t waiting;         /* settings that wait for a restart */
-    size_t changed;         /* partitioners, in the first round */
-    size_t changed_lineups; /* likewise */
-    bool is_declared;       /* this is the second round */
-    bool is_running;
-    bool is_wanted;           /* once more */
-    bool has_new_topic;       /* since topics got their plugins */
+    size_t errors;  /* of plugins that do not fit their topics */
+    size_t waiting; /* settings that wait for a restart */
+
+    bool is_wanted;     /* a SIGHUP waits */
+    struct map created; /* names of auto-created topics that wait */
+    struct list waiters;
+    int64_t next_note_ms;
     void (*ready)(void *arg); /* NULL: it was called */
     void *ready_arg;
     void (*closed)(void *arg); /* NULL: it is open */
     void *closed_arg;
 };
 
-static void reload_attach(struct reload *reload,
-                          const struct settings *settings, bool is_strict);
-static void reload_attach_new(struct reload *reload);
+static void reload_next(struct reload *reload);
+
+static const struct settings *reload_applied(const struct reload *reload)
+{
+    return reload->applied != NULL ? reload->applied : reload->options.settings;
+}
 
 static void reload_end(struct reload *reload)
 {
-    struct reload was = *reload;
-
     settings_free(reload->read);
     reload->read = NULL;
     reload->is_running = false;
-    reload->ready = NULL;
-    if (was.closed != NULL) {
-        reload_close(reload, was.closed, was.closed_arg);
-        return;
-    }
-    if (was.is_wanted) {
-        reload_start(reload);
-    } else if (was.has_new_topic) {
-        reload_attach_new(reload);
-    }
-    if (was.ready != NULL) {
-        was.ready(was.ready_arg); /* the last, for it may close */
+    reload_next(reload);
+}
+
+static void
+reload_reconcile(struct reload *reload, enum reconcile_occasion occasion,
+                 void (*done)(void *arg, const struct reconcile_result *result))
+{
+    const struct reload_options *options = &reload->options;
+
+    reconcile_start(&(struct reconcile_options){
+        .occasion = occasion,
+        .settings = occasion == RECONCILE_RELOAD ? reload->read
+                                                 : reload_applied(reload),
+        .declared = declared_file_content(reload->declared),
+        .data_folder = options->settings->node.data_dir,
+        .controller = options->controller,
+        .plugins = options->plugins,
+        .created = &reload->created,
+        .is_stopping = options->is_stopping,
+        .failed = options->failed,
+        .failed_arg = options->arg,
+        .done = done,
+        .arg = reload});
+}
+
+static void reload_load(struct work *work)
+{
+    struct reload *reload = container_of(work, struct reload, work);
+
+    if (settings_load(&reload->input, &reload->read, &reload->report) !=
+        ERR_NONE) {
+        reload->read = NULL;
     }
 }
 
-/* What was read has a mistake: the broker goes on as before. */
-static void reload_refuse(struct reload *reload)
+/* Reads the config on a plugin thread. */
+static void reload_read(struct reload *reload, bool checks_plugins,
+                        void (*done)(struct work *work))
 {
-    notify_reloaded(reload->options.notify,
-                    "the settings have errors, so nothing was changed: see "
-                    "the log");
+    reload->is_running = true;
+    reload->input = *reload->options.input;
+    reload->input.skips_plugin_checks = !checks_plugins;
+    reload->work = (struct work){
+        .run = reload_load, .done = done, .key = (uint64_t)(uintptr_t)reload};
+    env_compute(reload->options.env, &reload->work);
+}
+
+/* --- the start --- */
+
+static void reload_started(void *arg, const struct reconcile_result *result)
+{
+    struct reload *reload = arg;
+    void (*ready)(void *) = reload->ready;
+    void *ready_arg = reload->ready_arg;
+
+    (void)result;
+    reload->ready = NULL;
+    reload_end(reload);
+    ready(ready_arg); /* last, because it may close the reload */
+}
+
+static void reload_reconcile_start(void *arg)
+{
+    struct reload *reload = arg;
+
+    reload_reconcile(reload,
+                     controller_is_clustered(reload->options.controller)
+                         ? RECONCILE_CLUSTER_START
+                         : RECONCILE_SINGLE_START,
+                     reload_started);
+}
+
+void reload_apply(struct reload *reload, void (*ready)(void *arg), void *arg)
+{
+    reload->ready = ready;
+    reload->ready_arg = arg;
+    reload->is_running = true;
+    declared_file_note(reload->declared, reload->options.settings,
+                       reload_reconcile_start, reload);
+}
+
+/* --- SIGHUP --- */
+
+/* The config has a mistake, so the broker goes on as before. */
+static void reload_refuse(void *arg)
+{
+    struct reload *reload = arg;
+
+    notify_reloaded(
+        reload->options.notify,
+        "the settings have errors, so nothing was changed: see the log");
     reload_end(reload);
 }
 
-/* The settings that were read are those of the broker. */
-static void reload_finish(struct reload *reload, size_t changed)
+static void reload_undone(void *arg)
 {
-    int32_t created = reload->declare.topics;
-    size_t lineups = reload->changed_lineups;
+    struct reload *reload = arg;
+
+    trace(TRACE_ERROR, "read %s again: %zu error%s, nothing was changed",
+          reload->read->config_path, reload->errors,
+          reload->errors == 1 ? "" : "s");
+    reload_refuse(reload);
+}
+
+static void reload_finish(void *arg, const struct reconcile_result *result)
+{
+    struct reload *reload = arg;
     char waiting[64];
     char more[80] = "";
 
-    if (lineups > 0) {
+    if (result->is_refused) {
+        reload->errors = result->errors;
+        declared_file_undo(reload->declared, reload_undone, reload);
+        return;
+    }
+    if (result->lineups > 0) {
         snprintf(more, sizeof(more),
-                 ", %zu list%s of serializers or assignors changed", lineups,
-                 lineups == 1 ? "" : "s");
+                 ", %zu list%s of serializers or assignors changed",
+                 result->lineups, result->lineups == 1 ? "" : "s");
     }
     trace(TRACE_INFO,
-          "read %s again: %zu partitioner%s changed, %d topic%s created%s",
-          reload->read->config_path, changed, changed == 1 ? "" : "s", created,
-          created == 1 ? "" : "s", more);
-    if (reload->attach.failed + reload->declare.attach.failed == 0) {
-        plugin_manager_lift_bars(reload->options.plugins);
-    }
+          "read %s again: %zu partitioner%s changed, %zu topic%s created%s",
+          reload->read->config_path, result->partitioners,
+          result->partitioners == 1 ? "" : "s", result->topics,
+          result->topics == 1 ? "" : "s", more);
     settings_free(reload->applied);
     reload->applied = reload->read;
     reload->read = NULL;
@@ -103,149 +200,19 @@ static void reload_finish(struct reload *reload, size_t changed)
     reload_end(reload);
 }
 
-static void reload_declared(struct declare *declare)
+static void reload_reconcile_read(void *arg)
 {
-    struct reload *reload = container_of(declare, struct reload, declare);
-
-    if (declare->topics == 0) {
-        reload_finish(reload, reload->changed);
-        return;
-    }
-    reload->is_declared = true;
-    reload_attach(reload, reload->read, false);
+    reload_reconcile(arg, RECONCILE_RELOAD, reload_finish);
 }
 
-static void reload_not_declared(void *arg, const struct why *why)
+/* Without a controller, the state may be behind. That is safe: edits then look
+ * older than they are, and each step fails with its own error. */
+static void reload_caught_up(struct controller_barrier *barrier)
 {
-    (void)arg;
-    trace(TRACE_ERROR, "%s", why->text);
-}
+    struct reload *reload = container_of(barrier, struct reload, barrier);
 
-static void reload_declare(struct reload *reload)
-{
-    reload->changed = reload->attach.changed;
-    reload->changed_lineups = reload->attach.changed_lineups;
-    reload->declare = (struct declare){.settings = reload->read,
-                                       .controller = reload->options.controller,
-                                       .env = reload->options.env,
-                                       .done = reload_declared,
-                                       .failed = reload_not_declared};
-    declare_topics(&reload->declare);
-}
-
-static void reload_settled(void *arg)
-{
-    struct reload *reload = arg;
-    size_t changed = reload->attach.changed;
-    size_t failed = reload->attach.failed;
-
-    if (reload->read == NULL || reload->closed != NULL) {
-        reload_end(reload);
-    } else if (reload->is_declared) {
-        reload->is_declared = false;
-        reload_finish(reload, reload->changed + changed);
-    } else if (failed > 0 && changed + reload->attach.changed_lineups == 0) {
-        trace(TRACE_ERROR, "read %s again: %zu error%s, nothing was changed",
-              reload->read->config_path, failed, failed == 1 ? "" : "s");
-        reload_refuse(reload);
-    } else {
-        reload_declare(reload);
-    }
-}
-
-/* A broker of a cluster starts even if it could not attach serializers. It must
- * not store unchecked records then, also if a client creates the topic. */
-static void reload_bar_unguarded(const struct reload *reload)
-{
-    const struct settings *settings = reload->options.settings;
-    const struct state *state = controller_state(reload->options.controller);
-
-    for (size_t i = 0; i < settings->topic_count; i++) {
-        const struct settings_topic *wanted = &settings->topics[i];
-        struct str name = str_of(wanted->name);
-
-        if (!wanted->absent && wanted->serializers != NULL &&
-            wanted->serializers->count > 0 &&
-            topics_find_lineup(&state->topics, name) == NULL) {
-            plugin_manager_bar(reload->options.plugins, name);
-            trace(TRACE_ERROR,
-                  "topic \"%s\" refuses records until it has its serializers, "
-                  "or until you remove them and send SIGHUP",
-                  wanted->name);
-        }
-    }
-}
-
-static void reload_attached(struct attach *attach)
-{
-    struct reload *reload = container_of(attach, struct reload, attach);
-    struct why why;
-
-    if (reload->ready != NULL && attach->unguarded != NULL) {
-        (void)why_set(&why, ERR_INVALID,
-                      "topic \"%s\" did not get its serializers: correct the "
-                      "error above, or remove them",
-                      attach->unguarded);
-        reload->options.failed(reload->options.arg, &why);
-    }
-    if (reload->ready != NULL) {
-        reload_bar_unguarded(reload);
-    }
-    plugin_manager_settle(reload->options.plugins, reload_settled, reload);
-}
-
-static void reload_attach(struct reload *reload,
-                          const struct settings *settings, bool is_strict)
-{
-    reload->has_new_topic = false;
-    reload->attach = (struct attach){.settings = settings,
-                                     .controller = reload->options.controller,
-                                     .env = reload->options.env,
-                                     .is_strict = is_strict,
-                                     .done = reload_attached};
-    if (reload->read == NULL &&
-        controller_is_clustered(reload->options.controller)) {
-        reload->attach.only = &reload->created;
-    } else {
-        map_fini(&reload->created);
-    }
-    /* Settings that were read earlier must not undo an apply. */
-    reload->attach.keeps_lineups =
-        reload->attach.only != NULL ||
-        (reload->read == NULL && reload->ready == NULL);
-    if (reload->ready != NULL) {
-        reload->attach.is_stopping = reload->options.is_stopping;
-    }
-    attach_topics(&reload->attach);
-}
-
-struct reload *reload_open(const struct reload_options *options)
-{
-    struct reload *reload = MEM_NEW(struct reload);
-
-    reload->options = *options;
-    return reload;
-}
-
-void reload_apply(struct reload *reload, struct map *created,
-                  void (*ready)(void *arg), void *arg)
-{
-    reload->created = *created;
-    *created = (struct map){0};
-    reload->ready = ready;
-    reload->ready_arg = arg;
-    reload->is_running = true;
-    reload_attach(reload, reload->options.settings, false);
-}
-
-static void reload_read(struct work *work)
-{
-    struct reload *reload = container_of(work, struct reload, work);
-
-    if (settings_load(reload->options.input, &reload->read, &reload->report) !=
-        ERR_NONE) {
-        reload->read = NULL;
-    }
+    declared_file_note(reload->declared, reload->read, reload_reconcile_read,
+                       reload);
 }
 
 static void reload_tell(void *arg, const char *path)
@@ -305,93 +272,152 @@ static void reload_take(struct work *work)
     plugin_manager_retry(reload->options.plugins);
     settings_compare(reload->options.settings, reload->read, reload_tell,
                      reload);
-    declare_tell(reload->read, controller_state(reload->options.controller),
-                 false);
-    reload_attach(reload, reload->read, true);
+    reload->barrier = (struct controller_barrier){
+        .controller = reload->options.controller, .done = reload_caught_up};
+    controller_catch_up(&reload->barrier);
 }
 
 void reload_start(struct reload *reload)
 {
-    reload->is_wanted = reload->is_running;
-    if (reload->is_running) {
-        return;
-    }
-    notify_reloading(reload->options.notify);
     if (reload->options.input->config_path == NULL) {
+        notify_reloading(reload->options.notify);
         trace(TRACE_WARN, "SIGHUP changes nothing: there is no config file; "
                           "write config.lua and restart tidemark");
         notify_reloaded(reload->options.notify, "there is no config file");
         return;
     }
-    reload->is_running = true;
-    reload->work.run = reload_read;
-    reload->work.done = reload_take;
-    reload->work.key = (uint64_t)(uintptr_t)reload;
-    env_compute(reload->options.env, &reload->work);
+    reload->is_wanted = true;
+    reload_next(reload);
 }
 
-static const struct settings *reload_applied(const struct reload *reload)
-{
-    return reload->applied != NULL ? reload->applied : reload->options.settings;
-}
+/* --- before an apply --- */
 
-/* Whether a client has created the topic by asking for it, and the settings
- * name a plugin for it. One that a client has created as it wanted it gets the
- * plugin when the settings are read again. */
-static bool reload_lacks_plugin(const struct reload *reload,
-                                const struct topic *topic)
-{
-    const struct settings *settings = reload_applied(reload);
-
-    if (!str_eq(topic->source, STR_LIT("auto"))) {
-        return false;
-    }
-    for (size_t i = 0; i < settings->topic_count; i++) {
-        const struct settings_topic *wanted = &settings->topics[i];
-
-        if (str_eq(topic->name, str_of(wanted->name))) {
-            return !wanted->absent && wanted->partitioner != NULL &&
-                   !str_is_null(wanted->partitioner->spec.plugin);
-        }
-    }
-    return false;
-}
-
-static void reload_attach_new(struct reload *reload)
-{
-    reload->is_running = true;
-    reload_attach(reload, reload_applied(reload), false);
-}
-
-void reload_topic_created(struct reload *reload, const struct topic *topic)
-{
-    if (reload->closed != NULL || !reload_lacks_plugin(reload, topic)) {
-        return;
-    }
-    map_put(&reload->created, topic->name, reload);
-    if (reload->is_running) {
-        reload->has_new_topic = true;
-    } else {
-        reload_attach_new(reload);
-    }
-}
-
-static void reload_closed(void *arg)
+static void reload_noted(void *arg)
 {
     struct reload *reload = arg;
-    struct reload was = *reload;
+    struct list *node;
 
+    while ((node = list_pop(&reload->waiters)) != NULL) {
+        struct reload_waiter *waiter =
+            container_of(node, struct reload_waiter, node);
+
+        waiter->done(waiter->arg);
+        mem_free(waiter);
+    }
+    reload_end(reload);
+}
+
+/* A mistake in the broker's own config does not hold up the apply. */
+static void reload_note_read(struct work *work)
+{
+    struct reload *reload = container_of(work, struct reload, work);
+
+    mem_free(reload->report);
+    if (reload->read == NULL) {
+        reload_noted(reload);
+        return;
+    }
+    reload->next_note_ms =
+        env_now_ms(reload->options.env) +
+        (int64_t)reload->read->topic_count * RELOAD_NOTE_PAUSE_MS_PER_TOPIC;
+    declared_file_note(reload->declared, reload->read, reload_noted, reload);
+}
+
+void reload_note(struct reload *reload, void (*done)(void *arg), void *arg)
+{
+    struct reload_waiter *waiter;
+
+    if (reload->ready != NULL || reload->options.input->config_path == NULL ||
+        env_now_ms(reload->options.env) < reload->next_note_ms) {
+        done(arg);
+        return;
+    }
+    waiter = MEM_NEW(struct reload_waiter);
+    waiter->done = done;
+    waiter->arg = arg;
+    list_push(&reload->waiters, &waiter->node);
+    reload_next(reload);
+}
+
+/* --- auto-created topics --- */
+
+static void reload_attached(void *arg, const struct reconcile_result *result)
+{
+    (void)result;
+    reload_end(arg);
+}
+
+/* A topic from CreateTopics is as its client wanted it. It gets the declared
+ * partitioner only when the config is read again. */
+static void reload_on_applied(struct controller_watch *watch,
+                              const struct state_result *result)
+{
+    struct reload *reload = container_of(watch, struct reload, watch);
+    const struct topic *topic = result->topic_after;
+    const struct settings_topic *wanted;
+
+    if (result->type != COMMAND_CREATE_TOPIC || result->err != ERR_NONE ||
+        !str_eq(topic->source, STR_LIT("auto"))) {
+        return;
+    }
+    wanted = settings_find_topic(reload_applied(reload), topic->name);
+    if (wanted != NULL && wanted->partitioner != NULL) {
+        map_put(&reload->created, topic->name, reload);
+        reload_next(reload);
+    }
+}
+
+/* --- the order of occasions --- */
+
+static void reload_free(struct reload *reload)
+{
+    void (*closed)(void *) = reload->closed;
+    void *closed_arg = reload->closed_arg;
+
+    declared_file_close(reload->declared);
     settings_free(reload->applied);
     map_fini(&reload->created);
     mem_free(reload);
-    was.closed(was.closed_arg);
+    closed(closed_arg);
+}
+
+static void reload_next(struct reload *reload)
+{
+    if (reload->is_running) {
+        return;
+    }
+    if (!list_is_empty(&reload->waiters)) {
+        reload_read(reload, false, reload_note_read);
+    } else if (reload->closed != NULL) {
+        reload_free(reload);
+    } else if (reload->is_wanted) {
+        reload->is_wanted = false;
+        notify_reloading(reload->options.notify);
+        reload_read(reload, true, reload_take);
+    } else if (map_count(&reload->created) > 0) {
+        reload->is_running = true;
+        reload_reconcile(reload, RECONCILE_AUTO_CREATE, reload_attached);
+        map_fini(&reload->created);
+    }
+}
+
+struct reload *reload_open(const struct reload_options *options)
+{
+    struct reload *reload = MEM_NEW(struct reload);
+
+    reload->options = *options;
+    reload->declared = declared_file_open(options->controller,
+                                          options->settings->node.data_dir);
+    list_init(&reload->waiters);
+    reload->watch.applied = reload_on_applied;
+    controller_watch(options->controller, &reload->watch);
+    return reload;
 }
 
 void reload_close(struct reload *reload, void (*done)(void *arg), void *arg)
 {
+    controller_unwatch(&reload->watch);
     reload->closed = done;
     reload->closed_arg = arg;
-    if (!reload->is_running) {
-        reload_closed(reload);
-    }
+    reload_next(reload);
 }

@@ -1,11 +1,9 @@
-/* reload.h - a running broker reads its settings again.
+/* reload.h - the occasions on which a broker acts on its own config: its start,
+ * SIGHUP, and a declared topic that a client auto-creates.
  *
- * What they say about plugins is applied, also where only a plugin's file has
- * changed. New topics are created, and cluster.peers takes effect. Everything
- * else waits for a restart, and is told. A mistake in the settings or in a
- * plugin leaves all as it is.
- *
- * A start is the same, but for the reading. Control loop alone. */
+ * They run one at a time; plan/reconcile.h makes the changes. SIGHUP also sets
+ * cluster.peers, and logs the settings that need a restart. After a mistake in
+ * the settings or in a plugin, it changes nothing. Control loop. */
 #ifndef BROKER_RELOAD_H
 #define BROKER_RELOAD_H
 
@@ -24,25 +22,20 @@ struct reload_options {
     struct notify *notify; /* hears of each time they are read again */
     struct env *env;
     const bool *is_stopping; /* ends the start's wait for a controller */
-    /* At the start: a topic would take records without its serializers. */
+    /* At the start: a topic cannot be created, or lacks its serializers. */
     void (*failed)(void *arg, const struct why *why);
     void *arg;
 };
 
-/* Does nothing yet. options: copied. */
+/* Call reload_apply() next, in the same turn. options: copied. */
 struct reload *reload_open(const struct reload_options *options);
-/* Gives topics the plugins that the settings of the start name. In a cluster
- * that concerns only lineups that were never set, and partitioners of the
- * topics in created, a set of names that this takes over: a broker with an old
- * config.lua must not undo an apply. ready: when all plugins run, perhaps at
- * once. The first call. */
-void reload_apply(struct reload *reload, struct map *created,
-                  void (*ready)(void *arg), void *arg);
+/* Applies the settings of the start. ready: later, when all plugins run. */
+void reload_apply(struct reload *reload, void (*ready)(void *arg), void *arg);
 /* Reads the settings again. While that goes on, it will be done once more. */
 void reload_start(struct reload *reload);
-/* A topic was created. If that was because a client asked for it, the topic
- * gets the plugin that the settings name. */
-void reload_topic_created(struct reload *reload, const struct topic *topic);
+/* Reads the config only to note its edits, which a later start or SIGHUP then
+ * does not take for newer than an apply. done: perhaps at once. */
+void reload_note(struct reload *reload, void (*done)(void *arg), void *arg);
 /* What is under way ends first; no new one begins. done: perhaps at once. */
 void reload_close(struct reload *reload, void (*done)(void *arg), void *arg);
 

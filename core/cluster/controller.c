@@ -14,15 +14,6 @@ enum {
     ELECTION_MS = 600,             /* up to twice as long */
 };
 
-static void controller_tell(const struct controller_options *options,
-                            const struct state_result *result)
-{
-    if (result->type == COMMAND_CREATE_TOPIC &&
-        options->topic_created != NULL) {
-        options->topic_created(options->arg, result->topic_after);
-    }
-}
-
 /* From now on the mesh refuses the nodes of other clusters. */
 static void controller_name_cluster(struct controller *controller)
 {
@@ -46,9 +37,6 @@ static void controller_on_command(void *arg, const struct state_result *result)
     }
     controller_watch_standing(controller);
     controller->replicas->follow(controller->replicas, result);
-    if (controller->opened && result->err == ERR_NONE) {
-        controller_tell(&controller->options, result);
-    }
     controller_watch_applied(controller, result);
     forward_applied(controller->forward, result);
 }

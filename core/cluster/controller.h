@@ -54,8 +54,6 @@ struct controller_options {
      * that is needed, or that makes room: gives back what is held ready for it.
      * NULL: nothing is. */
     void (*make_room)(void *arg);
-    /* A topic was created; borrowed for the call. May be NULL. */
-    void (*topic_created)(void *arg, const struct topic *topic);
     /* The node cannot go on (a disk failed, the state is not ours). */
     void (*failed)(void *arg, const struct why *why);
     /* With peers only. The start takes long, for this reason; repeated. */

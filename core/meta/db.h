@@ -81,6 +81,20 @@ MUST_USE enum err db_find_attacher(struct db *db, struct str topic,
                                    struct arena *arena, struct author *by,
                                    int64_t *at_ms, struct why *why);
 
+/* A row of deleted_topics. Borrowed for the call. */
+struct db_deletion {
+    uint64_t index;
+    struct str topic;
+    bool is_by_client; /* false: by `tidemark apply` */
+};
+
+/* For a reader: calls each for the last deleted topics. *forgotten: deletions
+ * below this index may be missing; 0: none is. Errors: as above. */
+MUST_USE enum err
+db_each_deletion(struct db *db,
+                 void (*each)(void *arg, const struct db_deletion *deletion),
+                 void *arg, uint64_t *forgotten, struct why *why);
+
 /* For a load that failed, and for a reader: closes at once. Nothing was
  * applied.
  */

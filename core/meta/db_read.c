@@ -123,3 +123,35 @@ enum err db_find_attacher(struct db *db, struct str topic, struct arena *arena,
     sqlite3_finalize(row);
     return err;
 }
+
+enum err db_each_deletion(struct db *db,
+                          void (*each)(void *arg,
+                                       const struct db_deletion *deletion),
+                          void *arg, uint64_t *forgotten, struct why *why)
+{
+    sqlite3_stmt *row;
+    enum err err = db_prepare(db,
+                              "select log_index, name, by_address is not null "
+                              "from deleted_topics order by log_index desc",
+                              false, &row, why);
+    int rc = SQLITE_DONE;
+    int count = 0;
+
+    *forgotten = 0;
+    while (err == ERR_NONE && (rc = sqlite3_step(row)) == SQLITE_ROW) {
+        struct db_deletion deletion = {
+            .index = (uint64_t)sqlite3_column_int64(row, 0),
+            .topic = db_text(row, 1),
+            .is_by_client = sqlite3_column_int(row, 2) != 0};
+
+        each(arg, &deletion);
+        if (++count >= STATE_DELETED_TOPICS_MAX) {
+            *forgotten = deletion.index;
+        }
+    }
+    if (err == ERR_NONE && rc != SQLITE_DONE) {
+        err = db_error(db, rc, "could not read", why);
+    }
+    sqlite3_finalize(row);
+    return err;
+}

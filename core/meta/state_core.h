@@ -27,6 +27,7 @@ enum {
     STATE_SCHEMA_OF_CORRECTIONS = 5,
     STATE_SCHEMA_OF_REPLICATION = 6,
     STATE_SCHEMA_OF_LINEUPS = 7,
+    STATE_DELETED_TOPICS_MAX = 1000, /* deleted_topics keeps the last ones */
     COORDINATOR_SLOTS = 64,
     CLUSTER_ID_BYTES = 22,
 };

@@ -6,7 +6,6 @@
 #include "meta/state_core.h"
 
 enum {
-    STATE_DELETED_TOPICS_MAX = 1000,  /* deleted_topics keeps the last ones */
     STATE_DELETED_GROUPS_MAX = 10000, /* so does deleted_groups */
     STATE_PLUGIN_ERRORS_MAX = 100,    /* so does plugin_errors */
 };

@@ -96,6 +96,9 @@ struct plan_item {
 struct plan_input {
     const struct settings *settings;
     const struct state *state;
+    /* A broker runs only some items, so an error must not hide other items.
+     * Leaves the checks to the controller, and omits unmanaged topics. */
+    bool is_for_broker;
     bool allow_delete; /* --allow-delete */
     bool force;        /* --force: also topics that somebody reads */
     int64_t now_ms;    /* since 1970 */

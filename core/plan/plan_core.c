@@ -53,7 +53,8 @@ static bool plan_take_partitions(struct plan_work *work, int32_t count,
     int64_t most = work->input->settings->limits.partitions;
     struct plan_item *item;
 
-    if (count == 0 || work->partitions + count <= most) {
+    if (work->input->is_for_broker || count == 0 ||
+        work->partitions + count <= most) {
         work->partitions += count;
         return true;
     }
@@ -114,16 +115,13 @@ static int32_t plan_count_companions(const struct plan_work *work,
     return count;
 }
 
-static void plan_create(struct plan_work *work,
-                        const struct settings_topic *wanted)
+/* False, with an item that says why: the topic cannot be created. */
+static bool plan_check_create(struct plan_work *work,
+                              const struct settings_topic *wanted,
+                              int32_t partitions, struct topic_settings *after)
 {
-    const struct settings *settings = work->input->settings;
     const struct topic *like =
         topics_find_like(&work->input->state->topics, str_of(wanted->name));
-    int32_t partitions = wanted->partitions >= 0
-                             ? wanted->partitions
-                             : settings->defaults.partitions;
-    struct topic_settings after;
 
     if (like != NULL) {
         plan_add(work, PLAN_ERROR, wanted, NULL, NULL)->why = arena_printf(
@@ -131,14 +129,27 @@ static void plan_create(struct plan_work *work,
             "collides with the existing topic \"%.*s\": names must differ in "
             "more than \".\" and \"_\"",
             STR_ARG(like->name));
-        return;
+        return false;
     }
-    if (!plan_take_copies(work, wanted, NULL) ||
-        !plan_compare_configs(work, wanted, NULL, &after) ||
-        !plan_take_partitions(
-            work,
-            partitions + plan_count_companions(work, wanted, NULL, partitions),
-            wanted, NULL)) {
+    return plan_take_copies(work, wanted, NULL) &&
+           plan_compare_configs(work, wanted, NULL, after) &&
+           plan_take_partitions(work,
+                                partitions + plan_count_companions(work, wanted,
+                                                                   NULL,
+                                                                   partitions),
+                                wanted, NULL);
+}
+
+static void plan_create(struct plan_work *work,
+                        const struct settings_topic *wanted)
+{
+    int32_t partitions = wanted->partitions >= 0
+                             ? wanted->partitions
+                             : work->input->settings->defaults.partitions;
+    struct topic_settings after = work->defaults;
+
+    if (!work->input->is_for_broker &&
+        !plan_check_create(work, wanted, partitions, &after)) {
         return;
     }
     plan_add(work, PLAN_CREATE, wanted, NULL, NULL)->to = partitions;
@@ -219,24 +230,13 @@ static void plan_compare_topic(struct plan_work *work,
 
         plan_compare_partitions(work, wanted, topic);
         plan_compare_copies(work, wanted, topic);
-        if (plan_compare_configs(work, wanted, topic, &after) &&
+        if ((plan_compare_configs(work, wanted, topic, &after) ||
+             work->input->is_for_broker) &&
             plan_take_partitions(work, companions, wanted, topic)) {
             plan_compare_lineup(work, wanted, topic);
             plan_compare_plugin(work, wanted, topic, &after);
         }
     }
-}
-
-static int plan_find_name(const void *name, const void *topic)
-{
-    return strcmp(name, ((const struct settings_topic *)topic)->name);
-}
-
-static bool plan_is_declared(const struct settings *settings, const char *name)
-{
-    return settings->topic_count > 0 &&
-           bsearch(name, settings->topics, settings->topic_count,
-                   sizeof(settings->topics[0]), plan_find_name) != NULL;
 }
 
 /* Whether the broker itself keeps the topic. */
@@ -263,7 +263,7 @@ static void plan_find_unmanaged(struct plan_work *work)
 
     while (topics_next(topics, &at, &topic)) {
         if (!plan_is_internal(topics, topic) &&
-            !plan_is_declared(settings, topic->name.ptr)) {
+            settings_find_topic(settings, topic->name) == NULL) {
             plan_add(work, PLAN_UNMANAGED, NULL, topic, NULL);
         }
     }
@@ -271,7 +271,7 @@ static void plan_find_unmanaged(struct plan_work *work)
     while ((lineup = topics_next_lineup(topics, &at)) != NULL) {
         if (lineup->topic.len > 0 &&
             topics_find(topics, lineup->topic) == NULL &&
-            !plan_is_declared(settings, lineup->topic.ptr)) {
+            settings_find_topic(settings, lineup->topic) == NULL) {
             plan_add(work, PLAN_UNMANAGED, NULL, NULL, "serializers")->topic =
                 lineup->topic;
         }
@@ -358,7 +358,9 @@ void plan_compare(const struct plan_input *input,
         plan_compare_topic(&work, &input->settings->topics[i]);
     }
     plan_compare_lineup(&work, NULL, NULL);
-    plan_find_unmanaged(&work);
+    if (!input->is_for_broker) {
+        plan_find_unmanaged(&work);
+    }
     map_fini(&work.digests);
     if (input->look != NULL) {
         input->look(input->arg, work.items, work.count, &plan->arena);

@@ -59,7 +59,8 @@ void plan_compare_plugin(struct plan_work *work,
         item = plan_add(work, PLAN_UNMANAGED, wanted, topic, "partitioner");
     } else if (plugin == NULL || is_same) {
         return;
-    } else if (!str_is_null(plugin->spec.plugin) &&
+    } else if (!work->input->is_for_broker &&
+               !str_is_null(plugin->spec.plugin) &&
                plugin_attach_allows(str_of(wanted->name), after,
                                     plugin->spec.is_by_key, &why) != ERR_NONE) {
         item = plan_add(work, PLAN_ERROR, wanted, topic, "partitioner");

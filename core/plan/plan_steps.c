@@ -2,6 +2,7 @@
 #include "plan/plan_steps.h"
 
 #include "base/jsonwrite.h"
+#include "plan/reconcile_core.h"
 
 #include <inttypes.h>
 
@@ -131,7 +132,9 @@ bool plan_step_write(const struct plan_item *item, FILE *out)
 {
     const struct settings_topic *wanted = item->wanted;
 
-    if (item->kind > PLAN_DELETE || item->needs != NULL) {
+    if (reconcile_select(RECONCILE_APPLY, item->kind, false,
+                         RECONCILE_OUTDATED) != RECONCILE_RUN ||
+        item->needs != NULL) {
         return false;
     }
     if (item->kind == PLAN_CREATE) {

@@ -45,6 +45,12 @@ struct step {
         struct plugin_attach_spec attach;
         struct plugin_attach_lineup lineup;
     } to;
+    /* The outcome. */
+    bool is_over;
+    bool is_left_out; /* an earlier step of its topic failed */
+    bool is_outdated; /* the topic has changed since the plan */
+    enum err err;
+    struct str error; /* null: it succeeded */
 };
 
 #endif

@@ -26,7 +26,8 @@ struct steps_change {
 static void steps_change_end(struct steps_change *change, enum err err,
                              const struct why *why)
 {
-    change->done(change->arg, err == ERR_NONE ? STR_NULL : str_of(why->text));
+    change->done(change->arg, err,
+                 err == ERR_NONE ? STR_NULL : str_of(why->text));
     mem_free(change);
 }
 
@@ -77,7 +78,11 @@ static void steps_change_changed(struct controller_change *change)
 static enum err steps_change_expect(void *arg, const struct state *state,
                                     struct why *why)
 {
-    return steps_expect(((struct steps_change *)arg)->step, state, why);
+    struct step *step = ((struct steps_change *)arg)->step;
+    enum err err = steps_expect(step, state, why);
+
+    step->is_outdated = err != ERR_NONE;
+    return err;
 }
 
 static struct controller_change steps_change_base(struct steps_change *own)

@@ -192,6 +192,9 @@ struct settings_input {
     const char *(*env)(const char *name); /* NULL: getenv() */
     /* A plugin that fails to load is not an error: see skipped. */
     bool skips_broken_plugins;
+    /* Reads the files of plugins without running them. Such settings can be
+     * compared, but their plugins must not be attached. */
+    bool skips_plugin_checks;
     /* Only a broker and `config check` read secrets, so other commands work
      * without access to them. */
     bool reads_secrets;
@@ -223,6 +226,10 @@ MUST_USE enum err settings_try_plugins(const struct settings *settings,
                                        const struct settings_plugin *plugins,
                                        int32_t count, int32_t partitions,
                                        struct why *why);
+
+/* NULL: the settings do not mention the topic. */
+const struct settings_topic *
+settings_find_topic(const struct settings *settings, struct str name);
 
 /* What topics get that do not say otherwise. */
 struct topic_settings settings_topic_defaults(const struct settings *settings);

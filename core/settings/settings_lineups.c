@@ -8,8 +8,6 @@
 #include "cluster/plugin_attach_core.h"
 #include "meta/lineup_core.h"
 
-#include <stdlib.h>
-
 enum { LINEUPS_PATTERN_BYTES_MAX = 1000 };
 
 /* A lineup on its way. */
@@ -247,12 +245,6 @@ void settings_check_serializers(struct settings_work *work,
     out->serializers = lineups_end(&l, out->name);
 }
 
-static int lineups_find_topic(const void *name, const void *topic)
-{
-    return str_cmp(*(const struct str *)name,
-                   str_of(((const struct settings_topic *)topic)->name));
-}
-
 void settings_check_dead_letters(struct settings_work *work)
 {
     const struct settings *out = work->out;
@@ -261,9 +253,7 @@ void settings_check_dead_letters(struct settings_work *work)
         const struct settings_topic *dlq = &out->topics[i];
         struct str name = topic_name_without_dlq(str_of(dlq->name));
         const struct settings_topic *owner =
-            str_is_null(name) ? NULL
-                              : bsearch(&name, out->topics, out->topic_count,
-                                        sizeof(*dlq), lineups_find_topic);
+            str_is_null(name) ? NULL : settings_find_topic(out, name);
 
         if (owner != NULL && !owner->absent &&
             settings_has_dead_letters(owner) &&

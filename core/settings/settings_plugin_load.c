@@ -277,7 +277,7 @@ void settings_load_plugin(struct plugin_taken *p)
         complaint_add(load_complaints(p), p->given->value->place,
                       p->given->path, "%s", why.text);
         p->is_wrong = true;
-    } else if (!p->is_wrong) {
+    } else if (!p->is_wrong && !p->work->input->skips_plugin_checks) {
         load_try(p);
     }
 }

@@ -1,0 +1,276 @@
+/* declared_core.c - fingerprints of declarations, and the format of their file:
+ *
+ *   u32 CRC-32C of the rest, u32 version, 22 bytes cluster id,
+ *   then for each entry: u64 key, u64 fingerprint, u64 since
+ *
+ * Whoever changes a fingerprint, also by a new row of attachment_settings[],
+ * must raise DECLARED_VERSION. Otherwise an upgrade would look like an edit. */
+#include "plan/declared_core.h"
+
+#include "base/bytes.h"
+#include "base/crc32c.h"
+#include "base/mem.h"
+#include "meta/fingerprint_core.h"
+#include "wire/reader.h"
+#include "wire/writer.h"
+
+#include <stdlib.h>
+
+enum {
+    DECLARED_VERSION = 1,
+    DECLARED_CRC_BYTES = 4,
+    DECLARED_HEAD_BYTES = DECLARED_CRC_BYTES + 4 + CLUSTER_ID_BYTES,
+    DECLARED_ENTRY_BYTES = 24,
+};
+
+struct declared_builder {
+    const struct declared *before;
+    uint64_t index;
+    struct declared next;
+    size_t capacity;
+    struct map skipped; /* names of topics with a plugin that failed to load */
+};
+
+static uint64_t declared_key(struct str topic, enum declared_part part)
+{
+    uint64_t key = 0;
+
+    fingerprint_text(&key, topic);
+    fingerprint_int(&key, part);
+    return key;
+}
+
+static int declared_order(const void *a, const void *b)
+{
+    const struct declared_entry *left = a;
+    const struct declared_entry *right = b;
+
+    return (left->key > right->key) - (left->key < right->key);
+}
+
+static const struct declared_entry *
+declared_find(const struct declared *declared, uint64_t key)
+{
+    struct declared_entry wanted = {.key = key};
+
+    return declared->count == 0
+               ? NULL
+               : bsearch(&wanted, declared->entries, declared->count,
+                         sizeof(wanted), declared_order);
+}
+
+uint64_t declared_since(const struct declared *declared, struct str topic,
+                        enum declared_part part)
+{
+    const struct declared_entry *entry =
+        declared_find(declared, declared_key(topic, part));
+
+    return entry == NULL ? 0 : entry->since;
+}
+
+/* fingerprint 0: a plugin failed to load, which does not count as an edit. If
+ * it was never readable, its correction counts as an edit of the source only.
+ */
+static void declared_add(struct declared_builder *builder, struct str topic,
+                         enum declared_part part, uint64_t fingerprint)
+{
+    struct declared *next = &builder->next;
+    struct declared_entry entry = {declared_key(topic, part), fingerprint, 0};
+    const struct declared_entry *old =
+        declared_find(builder->before, entry.key);
+    bool is_source =
+        part == DECLARED_PARTITIONER_SOURCE || part == DECLARED_LINEUP_SOURCE;
+
+    if (old != NULL && (fingerprint == 0 || fingerprint == old->fingerprint)) {
+        entry = *old;
+    } else if (old == NULL ? builder->before->is_known
+                           : old->fingerprint != 0 || is_source) {
+        entry.since = builder->index;
+    } else if (old != NULL) {
+        entry.since = old->since;
+    }
+    if (next->count == builder->capacity) {
+        builder->capacity = 2 * builder->capacity + 16;
+        next->entries =
+            mem_realloc(next->entries, builder->capacity * sizeof(entry));
+    }
+    next->entries[next->count++] = entry;
+}
+
+uint64_t declared_hash_source(const struct plugin_source_file *files,
+                              int32_t count)
+{
+    uint64_t hash = 0;
+
+    for (int32_t i = 0; i < count; i++) {
+        struct str text = files[i].text;
+
+        while (text.len > 0 && text.ptr[0] == '\n') {
+            text = str_sub(text.ptr + 1, text.len - 1);
+        }
+        fingerprint_text(&hash, text);
+    }
+    return hash;
+}
+
+static void declared_hash_settings(uint64_t *hash,
+                                   const struct attachment_spec *spec)
+{
+    fingerprint_text(hash, spec->pattern);
+    fingerprint_text(hash, spec->plugin);
+    fingerprint_text(hash, spec->options);
+    for (const struct attachment_setting *at = attachment_settings;
+         at->name != NULL; at++) {
+        fingerprint_text(hash, attachment_spec_get(spec, at));
+    }
+}
+
+/* Adds the part and its source. lineup: NULL if the settings have none. */
+static void declared_add_plugins(struct declared_builder *builder,
+                                 struct str topic, enum declared_part part,
+                                 const struct settings_lineup *lineup)
+{
+    uint64_t settings = 0;
+    uint64_t source = 0;
+
+    if (lineup != NULL) {
+        fingerprint_int(&settings, lineup->dead_letter_retention_ms);
+        /* A call of tm.dead_letter in the source sets this too. */
+        fingerprint_int(&source, lineup->has_dead_letters);
+        for (int32_t i = 0; i < lineup->count; i++) {
+            const struct attachment_spec *spec = &lineup->items[i].spec;
+
+            declared_hash_settings(&settings, spec);
+            fingerprint_int(&source, (int64_t)declared_hash_source(
+                                         spec->files, spec->files_count));
+        }
+    } else if (map_find(&builder->skipped, topic) == NULL) {
+        return;
+    }
+    declared_add(builder, topic, part, settings);
+    declared_add(builder, topic,
+                 part == DECLARED_LINEUP ? DECLARED_LINEUP_SOURCE
+                                         : DECLARED_PARTITIONER_SOURCE,
+                 source);
+}
+
+static void declared_add_topic(struct declared_builder *builder,
+                               const struct settings_topic *topic)
+{
+    struct settings_lineup partitioner = {.items = topic->partitioner,
+                                          .count = 1};
+    struct str name = str_of(topic->name);
+    uint64_t hash = 0;
+
+    fingerprint_int(&hash, topic->partitions);
+    fingerprint_int(&hash, topic->replication_factor);
+    for (size_t i = 0; i < topic->configs.count; i++) {
+        uint64_t config = 0;
+
+        fingerprint_text(&config, str_of(topic->configs.items[i].name));
+        fingerprint_text(&config, str_of(topic->configs.items[i].value));
+        hash += config; /* their order does not matter */
+    }
+    declared_add(builder, name, DECLARED_TOPIC, hash);
+    declared_add_plugins(builder, name, DECLARED_PARTITIONER,
+                         topic->partitioner == NULL ? NULL : &partitioner);
+    declared_add_plugins(builder, name, DECLARED_LINEUP, topic->serializers);
+}
+
+struct declared declared_next(const struct declared *before,
+                              const struct settings *settings, uint64_t index)
+{
+    struct declared_builder builder = {
+        .before = before, .index = index, .next = {.is_known = true}};
+
+    for (const struct settings_skipped *at = settings->skipped; at != NULL;
+         at = at->next) {
+        map_put(&builder.skipped, str_of(at->topic), &builder);
+    }
+    for (size_t i = 0; i < settings->topic_count; i++) {
+        if (!settings->topics[i].absent) {
+            declared_add_topic(&builder, &settings->topics[i]);
+        }
+    }
+    declared_add_plugins(&builder, STR_LIT(""), DECLARED_LINEUP,
+                         settings->assignors);
+    map_fini(&builder.skipped);
+    if (builder.next.count > 0) {
+        qsort(builder.next.entries, builder.next.count,
+              sizeof(struct declared_entry), declared_order);
+    }
+    return builder.next;
+}
+
+void declared_fini(struct declared *declared)
+{
+    mem_free(declared->entries);
+    *declared = (struct declared){0};
+}
+
+bool declared_eq(const struct declared *a, const struct declared *b)
+{
+    return a->is_known == b->is_known && a->count == b->count &&
+           (a->count == 0 || memcmp(a->entries, b->entries,
+                                    a->count * sizeof(*a->entries)) == 0);
+}
+
+static uint32_t declared_crc(struct str file)
+{
+    return crc32c(0, file.ptr + DECLARED_CRC_BYTES,
+                  file.len - DECLARED_CRC_BYTES);
+}
+
+struct str declared_encode(const struct declared *declared,
+                           const struct state *state, struct arena *arena)
+{
+    struct writer w;
+    struct str file;
+
+    writer_init(&w, arena,
+                DECLARED_HEAD_BYTES + declared->count * DECLARED_ENTRY_BYTES);
+    writer_u32(&w, 0);
+    writer_u32(&w, DECLARED_VERSION);
+    writer_raw(&w, state->cluster_id, CLUSTER_ID_BYTES);
+    for (size_t i = 0; i < declared->count; i++) {
+        writer_i64(&w, (int64_t)declared->entries[i].key);
+        writer_i64(&w, (int64_t)declared->entries[i].fingerprint);
+        writer_i64(&w, (int64_t)declared->entries[i].since);
+    }
+    file = writer_output(&w);
+    bytes_put_u32((uint8_t *)(uintptr_t)file.ptr, declared_crc(file));
+    return file;
+}
+
+enum err declared_decode(struct str bytes, const struct state *state,
+                         struct declared *out, struct why *why)
+{
+    struct reader r;
+
+    *out = (struct declared){0};
+    reader_init(&r, bytes.ptr, bytes.len);
+    if (bytes.len < DECLARED_HEAD_BYTES ||
+        reader_u32(&r) != declared_crc(bytes)) {
+        return why_set(why, ERR_DAMAGED, "its checksum is wrong");
+    }
+    if (reader_u32(&r) != DECLARED_VERSION) {
+        return why_set(why, ERR_DAMAGED, "another version wrote it");
+    }
+    if (!str_eq(str_sub(reader_take(&r, CLUSTER_ID_BYTES), CLUSTER_ID_BYTES),
+                str_sub(state->cluster_id, CLUSTER_ID_BYTES))) {
+        return why_set(why, ERR_DAMAGED, "it belongs to another cluster");
+    }
+    out->is_known = true;
+    out->count = reader_left(&r) / DECLARED_ENTRY_BYTES;
+    out->entries = mem_alloc((out->count + 1) * sizeof(*out->entries));
+    for (size_t i = 0; i < out->count; i++) {
+        out->entries[i].key = (uint64_t)reader_i64(&r);
+        out->entries[i].fingerprint = (uint64_t)reader_i64(&r);
+        out->entries[i].since = (uint64_t)reader_i64(&r);
+        if (out->entries[i].since > state->index) {
+            declared_fini(out);
+            return why_set(why, ERR_DAMAGED, "it is newer than the metadata");
+        }
+    }
+    return ERR_NONE;
+}

@@ -1,0 +1,59 @@
+/* declared_core.h - since when this broker has known each declaration of its
+ * config.
+ *
+ * A declaration is a topic (partitions, replication factor and configs), its
+ * partitioner, its serializers, or the assignors of all groups. Each has a
+ * fingerprint, and the index of the metadata at which the broker first read it
+ * with that fingerprint. A change with a higher index is newer than the file.
+ * Pure; any thread. */
+#ifndef PLAN_DECLARED_CORE_H
+#define PLAN_DECLARED_CORE_H
+
+#include "meta/state_core.h"
+#include "settings/settings.h"
+
+/* These numbers are stored. The assignors are the lineup of the topic "". */
+enum declared_part {
+    DECLARED_TOPIC,
+    DECLARED_PARTITIONER, /* name, options and settings */
+    DECLARED_PARTITIONER_SOURCE,
+    DECLARED_LINEUP,
+    DECLARED_LINEUP_SOURCE,
+};
+
+struct declared_entry {
+    uint64_t key;         /* a hash of the topic's name and the part */
+    uint64_t fingerprint; /* 0: unknown, because a plugin failed to load */
+    uint64_t since;       /* 0: unknown, so every change is newer */
+};
+
+/* Zero is valid, and means that the previous config is unknown. */
+struct declared {
+    struct declared_entry *entries; /* sorted by key */
+    size_t count;
+    bool is_known;
+};
+
+/* The declarations of settings that were read at this index of the metadata.
+ * Unchanged declarations keep their index. Free with declared_fini(). */
+struct declared declared_next(const struct declared *before,
+                              const struct settings *settings, uint64_t index);
+void declared_fini(struct declared *declared);
+bool declared_eq(const struct declared *a, const struct declared *b);
+/* The index at which the declaration was first read; 0: unknown. */
+uint64_t declared_since(const struct declared *declared, struct str topic,
+                        enum declared_part part);
+/* The fingerprint of a plugin's code. It ignores file names and leading empty
+ * lines, which change when a folder or an inline plugin only moves. */
+uint64_t declared_hash_source(const struct plugin_source_file *files,
+                              int32_t count);
+
+/* The bytes of the file, in the arena. */
+struct str declared_encode(const struct declared *declared,
+                           const struct state *state, struct arena *arena);
+/* Errors: ERR_DAMAGED, also if the bytes belong to another cluster or to a
+ * later state of this cluster. *out is zero then. */
+MUST_USE enum err declared_decode(struct str bytes, const struct state *state,
+                                  struct declared *out, struct why *why);
+
+#endif

@@ -1,0 +1,128 @@
+/* reconcile_core.c - the table of occasions, and the age of a declaration. */
+#include "plan/reconcile_core.h"
+
+/* Each age is the highest that the occasion carries out; 0: none. */
+static const struct reconcile_rule {
+    enum reconcile_age create;
+    enum reconcile_age partitioner;     /* of an existing topic */
+    enum reconcile_age lineup;          /* likewise, and the assignors */
+    enum reconcile_age new_partitioner; /* of a new topic */
+    enum reconcile_age new_lineup;
+    enum reconcile_action otherwise;
+} reconcile_rules[] = {
+    [RECONCILE_SINGLE_START] = {.create = RECONCILE_EDITED,
+                                .partitioner = RECONCILE_EDITED,
+                                .lineup = RECONCILE_EDITED,
+                                .new_partitioner = RECONCILE_EDITED,
+                                .new_lineup = RECONCILE_EDITED,
+                                .otherwise = RECONCILE_WARN},
+    [RECONCILE_RELOAD] = {.create = RECONCILE_EDITED,
+                          .partitioner = RECONCILE_EDITED,
+                          .lineup = RECONCILE_EDITED,
+                          .new_partitioner = RECONCILE_EDITED,
+                          .new_lineup = RECONCILE_EDITED,
+                          .otherwise = RECONCILE_WARN},
+    [RECONCILE_CLUSTER_START] = {.create = RECONCILE_EDITED,
+                                 .lineup = RECONCILE_UNSET,
+                                 .new_partitioner = RECONCILE_EDITED,
+                                 .new_lineup = RECONCILE_EDITED,
+                                 .otherwise = RECONCILE_WARN},
+    /* Serializers outlive their topic, so they are in place already. */
+    [RECONCILE_AUTO_CREATE] = {.new_partitioner = RECONCILE_UNSET,
+                               .otherwise = RECONCILE_IGNORE},
+    [RECONCILE_APPLY] = {.otherwise = RECONCILE_RUN},
+};
+
+enum reconcile_action reconcile_select(enum reconcile_occasion occasion,
+                                       enum plan_kind kind, bool is_new,
+                                       enum reconcile_age age)
+{
+    const struct reconcile_rule *rule = &reconcile_rules[occasion];
+    const enum reconcile_age highest[PLAN_KINDS] = {
+        [PLAN_CREATE] = rule->create,
+        [PLAN_PLUGIN] = is_new ? rule->new_partitioner : rule->partitioner,
+        [PLAN_LINEUP] = is_new ? rule->new_lineup : rule->lineup};
+
+    if (kind == PLAN_UNMANAGED) {
+        return RECONCILE_IGNORE;
+    }
+    if (kind == PLAN_ERROR && rule->otherwise == RECONCILE_RUN) {
+        return RECONCILE_WARN;
+    }
+    return age <= highest[kind] ? RECONCILE_RUN : rule->otherwise;
+}
+
+/* Whether the pair only updates the source of a plugin: to edited code, or to
+ * the same code at another path or line. An edited plugin file must not replace
+ * the plugins or the options that an apply has chosen. */
+static bool reconcile_updates_source(const struct plan_plugin *pair,
+                                     bool is_edited)
+{
+    const struct plugin_source *source = pair->source;
+    const struct attachment_spec *spec;
+
+    if (pair->wanted == NULL || source == NULL) {
+        return false;
+    }
+    spec = &pair->wanted->spec;
+    return attachment_spec_matches(spec, pair->attached) &&
+           (is_edited ||
+            declared_hash_source(spec->files, spec->files_count) ==
+                declared_hash_source(source->files, source->files_count));
+}
+
+static bool reconcile_lineup_is_edited(const struct plan_item *item,
+                                       const struct declared *declared)
+{
+    const struct lineup *now = item->lineup_now;
+    bool has_new_source = declared_since(declared, item->topic,
+                                         DECLARED_LINEUP_SOURCE) >= now->index;
+
+    if (declared_since(declared, item->topic, DECLARED_LINEUP) >= now->index) {
+        return true;
+    }
+    for (size_t i = 0; i < item->plugins_count; i++) {
+        if (!reconcile_updates_source(&item->plugins[i], has_new_source)) {
+            return false;
+        }
+    }
+    return now->dead_letter_retention_ms ==
+               item->lineup->dead_letter_retention_ms &&
+           (has_new_source ||
+            now->has_dead_letters == item->lineup->has_dead_letters);
+}
+
+/* index: of the command that last attached or detached the partitioner. */
+static bool reconcile_partitioner_is_edited(const struct plan_item *item,
+                                            const struct declared *declared,
+                                            uint64_t index)
+{
+    struct plan_plugin pair = {.attached = item->attached,
+                               .source = item->source,
+                               .wanted = item->wanted->partitioner};
+    bool has_new_source = declared_since(declared, item->topic,
+                                         DECLARED_PARTITIONER_SOURCE) >= index;
+
+    return declared_since(declared, item->topic, DECLARED_PARTITIONER) >=
+               index ||
+           reconcile_updates_source(&pair, has_new_source);
+}
+
+enum reconcile_age reconcile_plugin_age(const struct plan_item *item,
+                                        const struct state *state,
+                                        const struct declared *declared)
+{
+    const struct topic *topic = topics_find(&state->topics, item->topic);
+    bool is_edited;
+
+    if (item->kind == PLAN_LINEUP && item->lineup_now != NULL) {
+        is_edited = reconcile_lineup_is_edited(item, declared);
+    } else if (item->kind == PLAN_PLUGIN && topic != NULL &&
+               topic->partitioner != NULL) {
+        is_edited = reconcile_partitioner_is_edited(item, declared,
+                                                    topic->partitioner->index);
+    } else {
+        return RECONCILE_UNSET;
+    }
+    return is_edited ? RECONCILE_EDITED : RECONCILE_OUTDATED;
+}

@@ -1,0 +1,121 @@
+/* reconcile_log.c - the log lines about changes and remaining differences. */
+#include "plan/reconcile_private.h"
+
+#include "base/trace.h"
+#include "plan/plan_text.h"
+
+enum { RECONCILE_WARNINGS_MAX = 20 }; /* further differences are only counted */
+
+const char *reconcile_log_path(const struct settings *settings)
+{
+    return settings->config_path == NULL ? "the settings"
+                                         : settings->config_path;
+}
+
+static void reconcile_log_removal(const struct reconcile_change *change,
+                                  const struct attachment *old)
+{
+    for (int32_t i = 0; i < change->plugins_count; i++) {
+        const struct attachment_spec *spec = &change->plugins[i].spec;
+
+        if (str_eq(spec->plugin, old->plugin) &&
+            str_eq(spec->pattern, old->pattern)) {
+            return;
+        }
+    }
+    if (!str_is_null(old->plugin)) {
+        trace(TRACE_INFO, "removed the %s %s from %s \"%s\"",
+              attachment_stage_name(old->stage), old->plugin.ptr,
+              change->wanted == NULL ? "groups" : "topic",
+              change->wanted == NULL ? old->pattern.ptr : change->wanted->name);
+    }
+}
+
+void reconcile_log_change(const struct reconcile_change *change)
+{
+    const char *name = change->step->topic.ptr;
+
+    for (int32_t i = 0; i < change->before_count; i++) {
+        reconcile_log_removal(change, &change->before[i]);
+    }
+    if (change->plugins_count == 0 && change->wanted == NULL) {
+        trace(TRACE_INFO, "no group has an assignor any more");
+    } else if (change->plugins_count == 0) {
+        trace(TRACE_INFO, "topic \"%s\" has no serializers any more", name);
+    }
+    for (int32_t i = 0; i < change->plugins_count; i++) {
+        const struct attachment_spec *spec = &change->plugins[i].spec;
+        const char *plugin = spec->plugin.ptr;
+
+        if (change->wanted == NULL) {
+            trace(TRACE_INFO, "groups \"%s\" have the assignor %s",
+                  spec->pattern.ptr,
+                  plugin == NULL ? "of their members" : plugin);
+        } else if (plugin == NULL) {
+            trace(TRACE_INFO, "topic \"%s\" has no partitioner any more", name);
+        } else {
+            trace(TRACE_INFO, "topic \"%s\" has the %s %s, mode %s", name,
+                  attachment_stage_name(spec->stage), plugin,
+                  spec->words.mode.ptr);
+        }
+    }
+}
+
+void reconcile_log_error(const struct reconcile_change *change)
+{
+    const struct step *step = change->step;
+    const char *file = str_is_null(step->by.file) ? "--set" : step->by.file.ptr;
+
+    if (change->wanted == NULL) {
+        trace(TRACE_ERROR, "%s:%d: groups: %s", file, step->by.line,
+              step->error.ptr);
+    } else {
+        trace(TRACE_ERROR, "%s:%d: topics.%s.%s: %s", file, step->by.line,
+              change->wanted->name,
+              step->kind == STEP_ATTACH ? "partitioner" : "serializers",
+              step->error.ptr);
+    }
+}
+
+static void reconcile_log_line(void *arg, const struct plan_line *line)
+{
+    size_t *lines = arg;
+
+    if ((*lines)++ < RECONCILE_WARNINGS_MAX) {
+        trace(TRACE_WARN, "%.*s: %.*s", STR_ARG(line->what),
+              STR_ARG(line->text));
+    }
+}
+
+void reconcile_log_difference(const struct plan_item *item, size_t *lines)
+{
+    struct arena arena = {0};
+
+    if (item->kind != PLAN_CREATE) {
+        plan_tell(item, &arena, reconcile_log_line, lines);
+        arena_reset(&arena);
+    } else if ((*lines)++ < RECONCILE_WARNINGS_MAX) {
+        trace(TRACE_WARN,
+              "topic \"%s\" was not created, because that could undo its "
+              "deletion: remove it from the config, or create it with "
+              "`tidemark apply`",
+              item->wanted->name);
+    }
+}
+
+void reconcile_log_remedy(const struct settings *settings, size_t lines)
+{
+    const char *path = reconcile_log_path(settings);
+
+    if (lines > RECONCILE_WARNINGS_MAX) {
+        trace(TRACE_WARN, "%zu more differences from %s",
+              lines - RECONCILE_WARNINGS_MAX, path);
+    }
+    if (lines > 0) {
+        trace(TRACE_WARN,
+              "existing topics were not changed: `tidemark plan` shows all "
+              "differences from %s, `tidemark apply` changes the topics; if "
+              "the cluster is right, update the file instead",
+              path);
+    }
+}

@@ -1,0 +1,67 @@
+/* step_of_item.c - a function for each kind of item. */
+#include "plan/step_of_item.h"
+
+#include "settings/settings_create.h"
+
+static void step_of_create(const struct plan_item *item, struct arena *arena,
+                           struct step *step)
+{
+    step->kind = STEP_CREATE;
+    step->by = (struct author){.file = str_of(item->wanted->file),
+                               .line = item->wanted->line};
+    step->to.create = (struct topic_create_spec){
+        .name = step->topic, .source = "config.lua", .by = step->by};
+    settings_create_fill(item->wanted, arena, &step->to.create);
+}
+
+static void step_of_partitioner(const struct plan_item *item,
+                                struct arena *arena, struct step *step)
+{
+    step->kind = STEP_ATTACH;
+    step->to.attach = (struct plugin_attach_spec){
+        .topic = step->topic, .wanted = item->wanted->partitioner->spec};
+    step->by = step->to.attach.wanted.by;
+    step->from.plugin.name = STR_NULL;
+    if (item->attached != NULL) {
+        step->from.plugin.name = arena_str(arena, item->attached->plugin);
+        step->from.plugin.generation = item->attached->generation;
+    }
+}
+
+static void step_of_lineup(const struct plan_item *item, struct arena *arena,
+                           struct step *step)
+{
+    const struct settings_lineup *lineup = item->lineup;
+    struct attachment_spec *items =
+        arena_array(arena, (size_t)lineup->count, sizeof(*items));
+
+    for (int32_t i = 0; i < lineup->count; i++) {
+        items[i] = lineup->items[i].spec;
+    }
+    step->kind = STEP_LINEUP;
+    step->by =
+        (struct author){.file = str_of(lineup->file), .line = lineup->line};
+    step->from.lineup = lineup_index(item->lineup_now);
+    step->to.lineup = (struct plugin_attach_lineup){
+        .topic = step->topic,
+        .items = items,
+        .count = lineup->count,
+        .has_dead_letters = lineup->has_dead_letters,
+        .dead_letter_retention_ms = lineup->dead_letter_retention_ms,
+        .by = step->by};
+}
+
+struct step step_of_item(const struct plan_item *item, struct arena *arena)
+{
+    struct step step = {.topic = arena_str(arena, item->topic),
+                        .topic_id = item->topic_id};
+
+    if (item->kind == PLAN_CREATE) {
+        step_of_create(item, arena, &step);
+    } else if (item->kind == PLAN_PLUGIN) {
+        step_of_partitioner(item, arena, &step);
+    } else {
+        step_of_lineup(item, arena, &step);
+    }
+    return step;
+}

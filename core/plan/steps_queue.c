@@ -1,0 +1,148 @@
+/* steps_queue.c - orders the steps, and begins some of them in each turn.
+ *
+ * Of the steps that attach the same plugin, the first runs alone: it stores the
+ * source, which the others find.
+ *
+ * Invariant: a change may be answered within the call that starts it, so
+ * steps_changed() starts nothing. It leaves that to the next steps_turn(). */
+#include "plan/steps_queue.h"
+
+enum { STEPS_RUNNING_MAX = 256 };
+
+struct steps_item {
+    struct steps_queue *queue;
+    struct step *step;
+    struct list node;             /* in the list of steps that may begin */
+    uint32_t waits;               /* for so many steps */
+    struct steps_item *next;      /* of the same topic */
+    struct steps_item *followers; /* that attach the same plugin later */
+    struct steps_item *next_follower;
+};
+
+static void steps_release(struct steps_item *item)
+{
+    if (--item->waits == 0) {
+        list_push(&item->queue->ready, &item->node);
+    }
+}
+
+/* A steps_change_cb. */
+static void steps_changed(void *arg, enum err err, struct str error)
+{
+    struct steps_item *item = arg;
+    struct steps_queue *queue = item->queue;
+
+    queue->running--;
+    item->step->is_over = true;
+    item->step->err = err;
+    item->step->error = arena_str(queue->arena, error);
+    if (item->next != NULL) {
+        item->next->step->is_left_out = err != ERR_NONE;
+        steps_release(item->next);
+    }
+    for (struct steps_item *follower = item->followers; follower != NULL;
+         follower = follower->next_follower) {
+        steps_release(follower);
+    }
+    env_soon(queue->env, &queue->turn);
+}
+
+static void steps_begin(struct steps_item *item)
+{
+    struct step *step = item->step;
+
+    item->queue->running++;
+    if (step->is_left_out) {
+        steps_changed(
+            item, ERR_INVALID,
+            STR_LIT("left out, because an earlier step of this topic failed"));
+    } else if (step->err != ERR_NONE) {
+        steps_changed(item, step->err, step->error);
+    } else {
+        steps_change(&item->queue->options, step, steps_changed, item);
+    }
+}
+
+static void steps_turn(struct env_task *task)
+{
+    struct steps_queue *queue = container_of(task, struct steps_queue, turn);
+    bool goes_on = queue->progress == NULL || queue->progress(queue);
+    struct list *node;
+
+    if (queue->running == 0 && (!goes_on || list_is_empty(&queue->ready))) {
+        queue->done(queue);
+        return;
+    }
+    for (int i = 0; goes_on && i < STEPS_RUNNING_MAX &&
+                    queue->running < STEPS_RUNNING_MAX &&
+                    (node = list_pop(&queue->ready)) != NULL;
+         i++) {
+        steps_begin(container_of(node, struct steps_item, node));
+    }
+}
+
+/* The first step that attaches this plugin; NULL: it is this one, or the step
+ * attaches none. */
+static struct steps_item *steps_find_first(struct steps_item *item,
+                                           struct map *plugins)
+{
+    const struct step *step = item->step;
+    struct str plugin = STR_NULL;
+    struct steps_item *first;
+
+    if (step->kind == STEP_ATTACH) {
+        plugin = step->to.attach.wanted.plugin;
+    } else if (step->kind == STEP_LINEUP && step->to.lineup.count > 0) {
+        plugin = step->to.lineup.items[0].plugin;
+    }
+    if (str_is_null(plugin)) {
+        return NULL;
+    }
+    first = map_find(plugins, plugin);
+    if (first == NULL) {
+        map_put(plugins, plugin, item);
+    }
+    return first;
+}
+
+static void steps_order_one(struct steps_item *item, struct map *topics,
+                            struct map *plugins)
+{
+    struct steps_item *before = map_put(topics, item->step->topic, item);
+    struct steps_item *first = steps_find_first(item, plugins);
+
+    if (before != NULL) {
+        item->step->attached = before->step->kind == STEP_ATTACH
+                                   ? before->step
+                                   : before->step->attached;
+        before->next = item;
+        item->waits++;
+    }
+    if (first != NULL) {
+        item->next_follower = first->followers;
+        first->followers = item;
+        item->waits++;
+    }
+}
+
+void steps_queue_start(struct steps_queue *queue)
+{
+    struct steps_item *items =
+        arena_array(queue->arena, queue->count, sizeof(*items));
+    struct map topics = {0};
+    struct map plugins = {0};
+
+    list_init(&queue->ready);
+    for (size_t i = 0; i < queue->count; i++) {
+        items[i].queue = queue;
+        items[i].step = &queue->steps[i];
+        items[i].waits = 1; /* this function's own */
+        steps_order_one(&items[i], &topics, &plugins);
+        steps_release(&items[i]);
+    }
+    map_fini(&topics);
+    map_fini(&plugins);
+    queue->env = loop_env(controller_loop(queue->options.controller));
+    queue->turn.run = steps_turn;
+    env_soon(queue->env, &queue->turn);
+}
