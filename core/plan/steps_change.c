@@ -14,12 +14,14 @@ struct steps_change {
     struct step *step;
     steps_change_cb done;
     void *arg;
-    struct topic_create create; /* one of these */
-    struct topic_alter alter;
-    struct topic_grow grow;
-    struct plugin_attach attach;
-    struct controller_change delete;
-    struct controller_change copies;
+    union {
+        struct topic_create create;
+        struct topic_alter alter;
+        struct topic_grow grow;
+        struct controller_change delete;
+        struct controller_change copies;
+    };
+    struct plugin_attach attach; /* may follow one of these */
     struct plugin_attach_lineup none;
 };
 
