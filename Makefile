@@ -187,7 +187,7 @@ debian: ## deps and build from nothing but git and make, Debian 12 and 13
 	@scripts/deps house && tests/house/debian
 package-test: ## that package installed, used, upgraded and removed, Debian 12 and 13
 	+@scripts/deps house && $(MAKE) -s deb && tests/house/package
-tidy: ## floors, doors, what only tests call (these fail); sizes (these do not)
+tidy: ## check floors, doors, cycles, dead code and pages; print sizes
 	@lua5.4 scripts/tidy.lua
 fmt: ## clang-format on all of core/ and tests/
 	@scripts/deps lint

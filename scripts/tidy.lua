@@ -3,12 +3,18 @@
 -- It fails on what must never be: an include that points up or sideways, an
 -- outside library through a second door (core/FLOORS says what both are), an
 -- exported function that only tests call, a warning that clients can cause
--- without a gate, and a page that names a function which does not exist.  Then it prints, as a guide that fails nothing, our
--- sizes beside those of C code that reads well, and each place that is longer,
--- or less explained, than nine tenths of it.
+-- without a gate, a page that names a function or a file (tidy_paths.lua) which
+-- does not exist, and a cycle or folder above its limit (tidy_layout.lua).
+-- Then it prints, as a guide that fails nothing, our sizes beside those of C
+-- code that reads well, and each place that is longer, or less explained, than
+-- nine tenths of it.
 --
 -- It reads C by lines and not by grammar.  That is enough because the code is
 -- formatted: a function's braces stand alone in column 0.
+
+package.path = arg[0]:gsub("[^/]+$", "?.lua;") .. package.path
+local layout = require("tidy_layout")
+local paths = require("tidy_paths")
 
 local LIMIT = {
     c_lines = 1000, h_lines = 300, function_lines = 70, columns = 80,
@@ -33,21 +39,15 @@ local GATED = "api/ coord/"
 -- Exported functions that only tests call, and what they are there for.
 local FOR_TESTS = {
     ["a test looks into what the product only changes"] =
-        "producer_state_find offsets_count rows_count state_find_offset " ..
-        "topic_find_override reserve_is_held",
-    ["the text of a transcript"] = "group_state_name row_kind_name",
+        "state_find_offset reserve_is_held",
+    ["the text of a transcript"] = "row_kind_name",
     ["a step of the simulator or of a fuzzer"] =
         "log_abandon log_producers_open log_producers_close " ..
         "group_effects_clear",
     ["the slow way, beside the fast one"] = "crc32c_tables group_check",
     ["tests that provoke errors are silent"] = "trace_level_set",
-    ["a cluster of several nodes: simulated, not served yet"] =
-        "quorum_read quorum_receive quorum_is_leader image_ref",
-    ["lanes: the caller does not need them yet"] =
-        "lane_tick lane_is_full",
     ["lanes: a step of the simulator"] = "lane_check",
     ["transactions: compared with Kafka's bytes"] = "batch_control",
-    ["configs that change while a log is open"] = "log_configure",
 }
 local UNUSED = {}
 for why, names in pairs(FOR_TESTS) do
@@ -169,13 +169,17 @@ local function check_outside(file, line, header)
         table.concat(places, ", "))
 end
 
+local function blanks(text)
+    return (" "):rep(#text)
+end
+
 -- The text with comments and the insides of literals made blank, line for
 -- line; and the comments alone, the same way.
 local function split(text)
     local code, comments = {}, {}
     local function put(into, other, s)
         into[#into + 1] = s
-        other[#other + 1] = s:gsub("[^\n]", " ")
+        other[#other + 1] = s:gsub("[^\n]+", blanks)
     end
     local at = 1
     while true do
@@ -216,6 +220,8 @@ local words = {}    -- every identifier of the code
 local exports = {}  -- { file, line, name } of each function that is not static
 local uses = {}     -- name -> how often code names it, declarations apart
 local headers = {}
+local sources = {}  -- a tidy.Source for each file
+local all_includes = {}
 local pasted = {}   -- each "prefix_" that a macro completes with ##
 local listed = {}   -- each argument in a list of macro calls, like COMMANDS
 
@@ -262,7 +268,7 @@ local function look_at_function(file, code, first, open, close)
     return name
 end
 
-local function look_at_functions(file, code)
+local function look_at_functions(file, code, source)
     local exported = {}
     local open
     for i, line in ipairs(code) do
@@ -280,6 +286,7 @@ local function look_at_functions(file, code)
                 if name then
                     table.insert(exported, { name, first })
                     table.insert(exports, { file, first, name })
+                    table.insert(source.functions, name)
                 end
             end
             open = nil
@@ -348,15 +355,16 @@ local function look_at_line(file, i, line, code, comment)
         note(file, i, "%d columns", width)
     end
     if code:find("%S") then total.code = total.code + 1 end
-    if comment:find("%S") and not code:find("%S") then
+    local has_comment = comment ~= blanks(comment)
+    if has_comment and not code:find("%S") then
         total.comment = total.comment + 1
         if i > 25 then
             total.placed = total.placed + 1
             if not line:find("^    ") then total.above = total.above + 1 end
         end
     end
-    local mark = comment:match("%f[%w]TODO%f[%W]") or
-        comment:match("%f[%w]FIXME%f[%W]") or comment:match("%f[%w]XXX%f[%W]")
+    local mark = has_comment and (comment:match("%f[%w]TODO%f[%W]") or
+        comment:match("%f[%w]FIXME%f[%W]") or comment:match("%f[%w]XXX%f[%W]"))
     if mark then note(file, i, "%s", mark) end
     if code:find("typedef%s+struct") then note(file, i, "typedef struct") end
     for call in code:gmatch("%f[%w_]([%a_][%w_]*)%(") do
@@ -366,7 +374,9 @@ local function look_at_line(file, i, line, code, comment)
                 or "belongs to " .. place)
         end
     end
-    for prefix in code:gmatch("([%w_]+)##") do pasted[prefix] = true end
+    if code:find("##", 1, true) then
+        for prefix in code:gmatch("([%w_]+)##") do pasted[prefix] = true end
+    end
     local row = code:match("^    [%u_]+(%b())[%s\\]*$") or ""
     for word in row:gmatch("[%w_]+") do listed[word] = true end
     -- In a header what stands in column 0 declares.
@@ -377,16 +387,18 @@ local function look_at_line(file, i, line, code, comment)
     end
 end
 
-local function look_at_includes(file, lines, code)
+local function look_at_includes(file, lines, code, source)
     local own = file:gsub("%.c$", ".h")
     local first
     for i, line in ipairs(lines) do
         local kind, header = line:match('^%s*#%s*include%s*([<"])([^>"]+)')
         if kind and code[i]:find("#") then
+            table.insert(all_includes, header)
             if kind == "<" then
                 check_outside(file, i, header)
             else
                 check_own(file, i, header)
+                table.insert(source.includes, header)
                 if header ~= own then
                     included[header] = (included[header] or 0) + 1
                 end
@@ -423,8 +435,13 @@ local function look_at(file)
     for i, line in ipairs(lines) do
         look_at_line(file, i, line, code[i] or "", comments[i] or "")
     end
-    look_at_includes(file, lines, code)
-    look_at_functions(file, code)
+    local source = {
+        file = file, code = "\n" .. table.concat(code, "\n"),
+        includes = {}, functions = {},
+    }
+    table.insert(sources, source)
+    look_at_includes(file, lines, code, source)
+    look_at_functions(file, code, source)
     if is_header then
         look_at_docstrings(file, lines, code)
         local guard = file:upper():gsub("[^%w]", "_")
@@ -455,7 +472,7 @@ end
 -- An exported function that only tests call is theirs, or nobody's. What
 -- scripts write into generated code ("reader_%s") is called there.
 local function look_for_unused()
-    local written = {}
+    local written, uncalled = {}, {}
     for path in io.popen("ls scripts/*.lua"):lines() do
         for name in read(path):gmatch("[%a_][%w_]*_%%s") do
             written[name:match("^[^_]+")] = true
@@ -469,8 +486,13 @@ local function look_for_unused()
             not (file:find("^wire/") and written[name:match("^[^_]+")])
         if is_unused and not UNUSED[name] then
             fail("core/" .. file .. ":" .. line, "only tests call %s", name)
-        elseif UNUSED[name] and not is_unused then
-            note(file, line, "%s is called: tidy.lua has it for tests", name)
+        end
+        uncalled[name] = is_unused
+    end
+    for name in pairs(UNUSED) do
+        if not uncalled[name] then
+            fail("scripts/tidy.lua", "core/ %s %s: remove it from FOR_TESTS",
+                uncalled[name] == nil and "does not export" or "calls", name)
         end
     end
 end
@@ -544,6 +566,8 @@ for _, file in ipairs(files) do
 end
 look_at_readme()
 look_for_unused()
+paths.check(all_includes, fail)
+local figures = layout.check(sources, listed, fail)
 for file in pairs(headers) do
     if not included[file] then note(file, 1, "no other file includes it") end
 end
@@ -557,6 +581,7 @@ for _, g in ipairs(guide) do
 end
 if #guide > 0 then print() end
 sizes()
+print(figures)
 for _, line in ipairs(failures) do print("FAILED " .. line) end
 local bad = {}
 for _, line in ipairs(failures) do bad[line:match("^[^:]+")] = true end
