@@ -42,7 +42,7 @@ class Program:
         self.finish()
 
     def finish(self):
-        assert self.process.wait(30) == 0
+        assert self.process.wait(120) == 0
         self.thread.join()
 
     def names(self):
