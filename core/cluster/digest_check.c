@@ -8,6 +8,7 @@ enum { DIGEST_CHECK_PAUSE_MS = 200, DIGEST_CHECK_RETRY_MS = 1000 };
 struct digest_check {
     struct controller_task task;
     bool has_proposed;
+    bool has_warned;   /* since the last proposal */
     uint64_t disputes; /* of the witness, as last seen */
 };
 
@@ -28,6 +29,7 @@ static bool digest_check_run(struct controller_task *task)
         return false;
     }
     check->has_proposed = true;
+    check->has_warned = false;
     task->change.term = 0; /* any node may propose it */
     task->change.command = (struct command){
         .type = COMMAND_SHOW_DIGEST,
@@ -61,12 +63,19 @@ static void digest_check_applied(struct controller_watch *watch,
         &controller_state(check->task.controller)->witness;
 
     (void)result;
-    if (witness->disputes > check->disputes && check->has_proposed) {
+    /* Until its registration a node replays old commands. It then reports
+     * their disputes only if a broker still differs. */
+    if (controller_broker_epoch(check->task.controller) < 0) {
+        return;
+    }
+    if (witness->disputes > check->disputes && witness->dissenters_count > 0 &&
+        !check->has_warned) {
         trace(TRACE_WARN,
               "the metadata of broker %d differs from this node's; a node "
               "stops if most brokers disagree with it",
               witness->disputed_by);
         check->has_proposed = false;
+        check->has_warned = true;
     }
     check->disputes = witness->disputes;
     digest_check_wake(watch);

@@ -22,10 +22,11 @@ enum {
 
 /* Zero is a valid empty one. */
 struct witness {
-    uint64_t disputes;   /* grows when this node should show its digest */
-    int32_t disputed_by; /* the broker of the last dispute */
+    uint64_t disputes;        /* grows when this node should show its digest */
+    int32_t disputed_by;      /* the broker of the last dispute */
+    int32_t dissenters_count; /* brokers that differ now */
 
-    int32_t dissenters_count; /* private from here on */
+    /* Private from here on. */
     struct witness_dissenter {
         int32_t broker_id;
         uint64_t difference;
