@@ -173,7 +173,7 @@ chaos: $(BIN) $(SHIMS) ## random faults in a cluster under load; HOURS=0.1 SEED=
 	@OUT=$(OUT) HOURS=$(or $(HOURS),0.1) tests/cluster/run -n0 -s chaos.py
 .PHONY: bench bench-programs
 bench: ## figures beside Apache Kafka; T="CASE ...": these, SHORT=1: a quick look
-	+@scripts/deps build bench && $(MAKE) -s all && tests/bench/run $(T)
+	+@scripts/deps build bench && scripts/build all && tests/bench/run $(T)
 bench-programs: $(filter $(OUT)/bench/%,$(PROGRAMS)) $(OUT)/bench/load
 $(OUT)/bench/load: $(OBJ)/tests/bench/librdkafka/load.o
 	$(call say,ld $@) $(CC) $(LDFLAGS) -o $@ $< -lrdkafka

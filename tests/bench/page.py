@@ -50,7 +50,7 @@ def rewrite(page: str, cases: dict[str, dict]) -> tuple[str, list[str]]:
     if missing and MACHINE.search(page)[0] != machine:
         print("the tables that were kept are from another machine or version",
               file=sys.stderr)
-    return MACHINE.sub(lambda _: machine, page), missing
+    return MACHINE.sub(lambda _: machine, page, count=1), missing
 
 
 def main() -> None:
