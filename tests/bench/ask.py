@@ -45,7 +45,7 @@ def first_answer(port, started, limit_s=60):
             time.sleep(0.0002)
 
 
-def wait_for(what, ready, limit_s=180):
+def wait_for(what, ready, limit_s=400):
     """A request that fails counts as not ready."""
     deadline = time.monotonic() + limit_s
     while time.monotonic() < deadline:

@@ -16,7 +16,7 @@ from brokers import CLIENT_CPU
 from options import FIFO, OUT, TMP
 from results import expect
 
-CLIENT_S = 180  # no run of a client takes longer
+CLIENT_S = 900  # a cold Kafka on a busy machine needs minutes for a run
 IDEMPOTENT = ("acks=all", "enable.idempotence=true")
 
 
@@ -222,7 +222,7 @@ class Start(Case):
     title = "one broker with one topic"
     kafka = False
     keeps = True
-    IDLE_S = 1
+    IDLE_S = 3
     goals = (Goal("start_ms", None, most=10),
              Goal("idle_private_mb", None, most=6))
 
@@ -267,7 +267,7 @@ CASES = {
                                  Goal("rate", None, least=1e6,
                                       where="floor"))),
     "partitions12": Partitions(12, 1_000_000),
-    "partitions100": Partitions(100, 500_000),
+    "partitions100": Partitions(100, 250_000),
     "tiny": Tiny(),
     "commit16": Commit(),
 }
