@@ -82,7 +82,7 @@ static void reconcile_log_line(void *arg, const struct plan_line *line)
     size_t *lines = arg;
 
     if ((*lines)++ < RECONCILE_WARNINGS_MAX) {
-        trace(TRACE_WARN, "%.*s: %.*s", STR_ARG(line->what),
+        trace(TRACE_WARN, "%.*s: %.*s (not applied)", STR_ARG(line->what),
               STR_ARG(line->text));
     }
 }
