@@ -23,6 +23,7 @@ def main(group: str | None) -> None:
         group_id=group,
         auto_offset_reset="earliest",
         session_timeout_ms=10000)
+    consumer.partitions_for_topic("users")  # waits for the topic's metadata
     try:
         while True:
             try:
