@@ -15,7 +15,7 @@ from options import WARM_S
 from results import progress, short
 
 WINDOW = 3  # runs
-TOLERANCE = 0.1
+TOLERANCE = 0.05
 
 
 def compiler_s(pid: int) -> float:
