@@ -45,6 +45,10 @@ struct api_options {
     void (*specify)(const struct settings *settings, struct arena *arena,
                     struct topic_create_spec *spec);
     const struct settings *settings; /* of specify */
+    /* Control loop. False: the topic cannot be auto-created yet, so its client
+     * gets a retriable error. NULL: it always can. */
+    bool (*prepare_auto_create)(void *arg, struct str topic);
+    void *arg; /* of prepare_auto_create */
     /* Of this broker, sorted by name; see configs.h. */
     const struct api_setting *broker_settings;
     size_t broker_settings_count;

@@ -171,6 +171,21 @@ static void metadata_made(struct controller_change *change)
     }
 }
 
+static enum err metadata_expect(void *arg, const struct state *state,
+                                struct why *why)
+{
+    const struct metadata_create *make = arg;
+    const struct api_options *options = &make->metadata->r->api->options;
+
+    (void)state;
+    if (options->prepare_auto_create == NULL ||
+        options->prepare_auto_create(options->arg, make->spec.name)) {
+        return ERR_NONE;
+    }
+    return why_set(why, ERR_LEADER_NOT_AVAILABLE,
+                   "the topic's serializers are not stored yet");
+}
+
 static bool metadata_wants(const struct metadata *m,
                            const struct metadata_item *item)
 {
@@ -198,6 +213,8 @@ static void metadata_start(struct metadata *m, struct metadata_item *item)
     make->create.spec = &make->spec;
     make->create.defaults = options->topic_defaults;
     make->create.change.controller = options->controller;
+    make->create.change.expect = metadata_expect;
+    make->create.change.expect_arg = make;
     make->create.change.done = metadata_made;
     m->creates_count++;
     m->pending++;

@@ -162,6 +162,11 @@ static void broker_show_settings(struct server *server)
                                          &server->shown, &server->shown_items);
 }
 
+static bool broker_prepare_auto_create(void *arg, struct str topic)
+{
+    return reload_prepare_auto_create(((struct server *)arg)->reload, topic);
+}
+
 static void broker_open_api(struct server *server)
 {
     const struct settings *settings = server->settings;
@@ -179,6 +184,8 @@ static void broker_open_api(struct server *server)
         .fetch_sessions = settings->limits.fetch_sessions,
         .topic_defaults = settings_create_defaults(settings),
         .specify = settings_create_specify,
+        .prepare_auto_create = broker_prepare_auto_create,
+        .arg = server,
         .settings = settings,
         .broker_settings = server->shown_items,
         .broker_settings_count = server->shown_count,

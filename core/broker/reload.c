@@ -4,7 +4,7 @@
  *   SIGHUP: reload_start -> reload_read -> reload_take -> controller_catch_up
  *           -> declared_file_note -> reconcile -> reload_finish
  *   apply:  reload_note -> reload_read -> declared_file_note -> reload_noted
- *   client: reload_on_applied -> reconcile
+ *   client: reload_prepare_auto_create or reload_on_applied -> reconcile
  *
  * Each ends in reload_end(), and reload_next() begins an occasion that waits.
  */
@@ -20,6 +20,8 @@
 /* A large apply comes in many requests. A pause that grows with the config
  * keeps the broker from reading the config for each of them. */
 enum { RELOAD_NOTE_PAUSE_MS_PER_TOPIC = 1 };
+/* After a failure, so that clients cannot flood the log by asking again. */
+enum { RELOAD_PREPARE_RETRY_MS = 5000 };
 
 /* An apply that waits in reload_note(). */
 struct reload_waiter {
@@ -47,6 +49,7 @@ struct reload {
     struct map created; /* names of auto-created topics that wait */
     struct list waiters;
     int64_t next_note_ms;
+    int64_t next_prepare_ms;
     void (*ready)(void *arg); /* NULL: it was called */
     void *ready_arg;
     void (*closed)(void *arg); /* NULL: it is open */
@@ -343,8 +346,31 @@ void reload_note(struct reload *reload, void (*done)(void *arg), void *arg)
 
 static void reload_attached(void *arg, const struct reconcile_result *result)
 {
-    (void)result;
-    reload_end(arg);
+    struct reload *reload = arg;
+
+    if (result->errors > 0) {
+        reload->next_prepare_ms =
+            env_now_ms(reload->options.env) + RELOAD_PREPARE_RETRY_MS;
+    }
+    reload_end(reload);
+}
+
+bool reload_prepare_auto_create(struct reload *reload, struct str topic)
+{
+    const struct state *state = controller_state(reload->options.controller);
+    const struct settings_topic *wanted =
+        settings_find_topic(reload_applied(reload), topic);
+
+    if (wanted == NULL || wanted->absent || wanted->serializers == NULL ||
+        wanted->serializers->count == 0 ||
+        topics_find_lineup(&state->topics, topic) != NULL) {
+        return true;
+    }
+    if (env_now_ms(reload->options.env) >= reload->next_prepare_ms) {
+        map_put(&reload->created, topic, reload);
+        reload_next(reload);
+    }
+    return false;
 }
 
 /* A topic from CreateTopics is as its client wanted it. It gets the declared

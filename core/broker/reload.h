@@ -36,7 +36,11 @@ void reload_start(struct reload *reload);
 /* Reads the config only to note its edits, which a later start or SIGHUP then
  * does not take for newer than an apply. done: perhaps at once. */
 void reload_note(struct reload *reload, void (*done)(void *arg), void *arg);
-/* What is under way ends first; no new one begins. done: perhaps at once. */
+/* Whether a client may auto-create the topic now. False: its declared
+ * serializers are not stored, as after an apply has deleted the topic. This
+ * call then starts to store them. */
+bool reload_prepare_auto_create(struct reload *reload, struct str topic);
+/* A running occasion ends first; no other begins. done: perhaps at once. */
 void reload_close(struct reload *reload, void (*done)(void *arg), void *arg);
 
 #endif

@@ -88,8 +88,9 @@ struct db_deletion {
     bool is_by_client; /* false: by `tidemark apply` */
 };
 
-/* For a reader: calls each for the last deleted topics. *forgotten: deletions
- * below this index may be missing; 0: none is. Errors: as above. */
+/* For a reader: calls each for the last deleted topics, newest first.
+ * *forgotten: deletions below this index may be missing; 0: none is. Errors: as
+ * above. */
 MUST_USE enum err
 db_each_deletion(struct db *db,
                  void (*each)(void *arg, const struct db_deletion *deletion),

@@ -21,6 +21,8 @@ enum {
     DECLARED_CRC_BYTES = 4,
     DECLARED_HEAD_BYTES = DECLARED_CRC_BYTES + 4 + CLUSTER_ID_BYTES,
     DECLARED_ENTRY_BYTES = 24,
+    DECLARED_MISSING_MAX = 100000, /* entries that the config no longer has */
+    DECLARED_ABSENT = 1,           /* the fingerprint of state = "absent" */
 };
 
 struct declared_builder {
@@ -68,18 +70,30 @@ uint64_t declared_since(const struct declared *declared, struct str topic,
     return entry == NULL ? 0 : entry->since;
 }
 
+static void declared_push(struct declared_builder *builder,
+                          struct declared_entry entry)
+{
+    struct declared *next = &builder->next;
+
+    if (next->count == builder->capacity) {
+        builder->capacity = 2 * builder->capacity + 16;
+        next->entries =
+            mem_realloc(next->entries, builder->capacity * sizeof(entry));
+    }
+    next->entries[next->count++] = entry;
+}
+
 /* fingerprint 0: a plugin failed to load, which does not count as an edit. If
  * it was never readable, its correction counts as an edit of the source only.
  */
 static void declared_add(struct declared_builder *builder, struct str topic,
                          enum declared_part part, uint64_t fingerprint)
 {
-    struct declared *next = &builder->next;
     struct declared_entry entry = {declared_key(topic, part), fingerprint, 0};
     const struct declared_entry *old =
         declared_find(builder->before, entry.key);
     bool is_source =
-        part == DECLARED_PARTITIONER_SOURCE || part == DECLARED_LINEUP_SOURCE;
+        part == DECLARED_PARTITIONER_SOURCE || part >= DECLARED_LINEUP_SOURCE;
 
     if (old != NULL && (fingerprint == 0 || fingerprint == old->fingerprint)) {
         entry = *old;
@@ -89,12 +103,7 @@ static void declared_add(struct declared_builder *builder, struct str topic,
     } else if (old != NULL) {
         entry.since = old->since;
     }
-    if (next->count == builder->capacity) {
-        builder->capacity = 2 * builder->capacity + 16;
-        next->entries =
-            mem_realloc(next->entries, builder->capacity * sizeof(entry));
-    }
-    next->entries[next->count++] = entry;
+    declared_push(builder, entry);
 }
 
 uint64_t declared_hash_source(const struct plugin_source_file *files,
@@ -139,10 +148,14 @@ static void declared_add_plugins(struct declared_builder *builder,
         fingerprint_int(&source, lineup->has_dead_letters);
         for (int32_t i = 0; i < lineup->count; i++) {
             const struct attachment_spec *spec = &lineup->items[i].spec;
+            uint64_t code =
+                declared_hash_source(spec->files, spec->files_count);
 
             declared_hash_settings(&settings, spec);
-            fingerprint_int(&source, (int64_t)declared_hash_source(
-                                         spec->files, spec->files_count));
+            fingerprint_int(&source, (int64_t)code);
+            if (part == DECLARED_LINEUP) {
+                declared_add(builder, topic, declared_item_source(i), code);
+            }
         }
     } else if (map_find(&builder->skipped, topic) == NULL) {
         return;
@@ -162,6 +175,10 @@ static void declared_add_topic(struct declared_builder *builder,
     struct str name = str_of(topic->name);
     uint64_t hash = 0;
 
+    if (topic->absent) {
+        declared_add(builder, name, DECLARED_TOPIC, DECLARED_ABSENT);
+        return;
+    }
     fingerprint_int(&hash, topic->partitions);
     fingerprint_int(&hash, topic->replication_factor);
     for (size_t i = 0; i < topic->configs.count; i++) {
@@ -177,28 +194,55 @@ static void declared_add_topic(struct declared_builder *builder,
     declared_add_plugins(builder, name, DECLARED_LINEUP, topic->serializers);
 }
 
+static void declared_sort(struct declared *declared)
+{
+    if (declared->count > 0) {
+        qsort(declared->entries, declared->count, sizeof(*declared->entries),
+              declared_order);
+    }
+}
+
+/* An included file may be missing for one read. Its declarations must not look
+ * new when it is back. */
+static void declared_keep_missing(struct declared_builder *builder)
+{
+    const struct declared *before = builder->before;
+    struct declared *next = &builder->next;
+    size_t count = next->count;
+
+    for (size_t i = 0;
+         i < before->count && next->count - count < DECLARED_MISSING_MAX; i++) {
+        struct declared present = {.entries = next->entries, .count = count};
+
+        if (declared_find(&present, before->entries[i].key) == NULL) {
+            declared_push(builder, before->entries[i]);
+        }
+    }
+    if (next->count > count) {
+        declared_sort(next);
+    }
+}
+
 struct declared declared_next(const struct declared *before,
                               const struct settings *settings, uint64_t index)
 {
     struct declared_builder builder = {
-        .before = before, .index = index, .next = {.is_known = true}};
+        .before = before,
+        .index = index,
+        .next = {.is_known = true, .is_first = !before->is_known}};
 
     for (const struct settings_skipped *at = settings->skipped; at != NULL;
          at = at->next) {
         map_put(&builder.skipped, str_of(at->topic), &builder);
     }
     for (size_t i = 0; i < settings->topic_count; i++) {
-        if (!settings->topics[i].absent) {
-            declared_add_topic(&builder, &settings->topics[i]);
-        }
+        declared_add_topic(&builder, &settings->topics[i]);
     }
     declared_add_plugins(&builder, STR_LIT(""), DECLARED_LINEUP,
                          settings->assignors);
     map_fini(&builder.skipped);
-    if (builder.next.count > 0) {
-        qsort(builder.next.entries, builder.next.count,
-              sizeof(struct declared_entry), declared_order);
-    }
+    declared_sort(&builder.next);
+    declared_keep_missing(&builder);
     return builder.next;
 }
 

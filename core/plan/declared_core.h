@@ -18,8 +18,15 @@ enum declared_part {
     DECLARED_PARTITIONER, /* name, options and settings */
     DECLARED_PARTITIONER_SOURCE,
     DECLARED_LINEUP,
-    DECLARED_LINEUP_SOURCE,
+    DECLARED_LINEUP_SOURCE, /* of all its plugins */
+    DECLARED_ITEM_SOURCE,   /* of its first plugin; the others follow */
 };
+
+/* The source of the plugin at this place of a lineup. */
+static inline enum declared_part declared_item_source(int32_t place)
+{
+    return DECLARED_ITEM_SOURCE + (uint32_t)place;
+}
 
 struct declared_entry {
     uint64_t key;         /* a hash of the topic's name and the part */
@@ -32,10 +39,12 @@ struct declared {
     struct declared_entry *entries; /* sorted by key */
     size_t count;
     bool is_known;
+    bool is_first; /* no earlier config is known; not stored */
 };
 
 /* The declarations of settings that were read at this index of the metadata.
- * Unchanged declarations keep their index. Free with declared_fini(). */
+ * Unchanged declarations keep their index, also if they are missing for a
+ * while. Free with declared_fini(). */
 struct declared declared_next(const struct declared *before,
                               const struct settings *settings, uint64_t index);
 void declared_fini(struct declared *declared);

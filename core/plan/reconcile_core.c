@@ -27,8 +27,8 @@ static const struct reconcile_rule {
                                  .new_partitioner = RECONCILE_EDITED,
                                  .new_lineup = RECONCILE_EDITED,
                                  .otherwise = RECONCILE_WARN},
-    /* Serializers outlive their topic, so they are in place already. */
     [RECONCILE_AUTO_CREATE] = {.new_partitioner = RECONCILE_UNSET,
+                               .new_lineup = RECONCILE_UNSET,
                                .otherwise = RECONCILE_IGNORE},
     [RECONCILE_APPLY] = {.otherwise = RECONCILE_RUN},
 };
@@ -71,6 +71,28 @@ static bool reconcile_updates_source(const struct plan_plugin *pair,
                 declared_hash_source(source->files, source->files_count));
 }
 
+/* Whether one plugin may change in a list that does not count as edited. */
+static bool reconcile_may_replace(const struct plan_item *item,
+                                  const struct plan_plugin *pair,
+                                  const struct declared *declared)
+{
+    const struct lineup *now = item->lineup_now;
+    enum declared_part source;
+
+    if (pair->wanted == NULL) {
+        return false;
+    }
+    /* After an upgrade, an edit cannot be told from a later apply. To append a
+     * serializer is then safer than to leave out a new mask. */
+    if (pair->attached == NULL) {
+        return declared->is_first && item->wanted != NULL && now->count > 0;
+    }
+    source =
+        declared_item_source((int32_t)(pair->wanted - item->lineup->items));
+    return reconcile_updates_source(
+        pair, declared_since(declared, item->topic, source) >= now->index);
+}
+
 static bool reconcile_lineup_is_edited(const struct plan_item *item,
                                        const struct declared *declared)
 {
@@ -82,7 +104,7 @@ static bool reconcile_lineup_is_edited(const struct plan_item *item,
         return true;
     }
     for (size_t i = 0; i < item->plugins_count; i++) {
-        if (!reconcile_updates_source(&item->plugins[i], has_new_source)) {
+        if (!reconcile_may_replace(item, &item->plugins[i], declared)) {
             return false;
         }
     }

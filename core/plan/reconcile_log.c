@@ -12,20 +12,30 @@ const char *reconcile_log_path(const struct settings *settings)
                                          : settings->config_path;
 }
 
+/* Logs a removed plugin, or changed options. For a serializer that is a
+ * warning, because it can uncover a masked field. */
 static void reconcile_log_removal(const struct reconcile_change *change,
                                   const struct attachment *old)
 {
+    bool stays = false;
+
     for (int32_t i = 0; i < change->plugins_count; i++) {
         const struct attachment_spec *spec = &change->plugins[i].spec;
 
         if (str_eq(spec->plugin, old->plugin) &&
             str_eq(spec->pattern, old->pattern)) {
-            return;
+            if (str_eq(spec->options, old->options)) {
+                return;
+            }
+            stays = true;
         }
     }
     if (!str_is_null(old->plugin)) {
-        trace(TRACE_INFO, "removed the %s %s from %s \"%s\"",
+        trace(old->stage == ATTACHMENT_SERIALIZER ? TRACE_WARN : TRACE_INFO,
+              "%s the %s %s %s %s \"%s\"",
+              stays ? "changed the options of" : "removed",
               attachment_stage_name(old->stage), old->plugin.ptr,
+              stays ? "of" : "from",
               change->wanted == NULL ? "groups" : "topic",
               change->wanted == NULL ? old->pattern.ptr : change->wanted->name);
     }

@@ -44,11 +44,9 @@ static void missing_take(void *arg, const struct db_deletion *deletion)
     struct reconcile_topic *topic =
         map_find(&reconcile->topics, deletion->topic);
 
-    if (topic != NULL) {
+    if (topic != NULL && !topic->is_listed) { /* its last deletion decides */
         topic->is_listed = true;
-        if (!deletion->is_by_client) {
-            topic->deleted_at = MAX(topic->deleted_at, deletion->index);
-        }
+        topic->deleted_at = deletion->is_by_client ? 0 : deletion->index;
     }
 }
 

@@ -38,8 +38,9 @@ static void steps_change_attached(struct plugin_attach *attach)
     steps_change_end(attach->expect_arg, attach->err, &attach->why);
 }
 
-/* A topic with serializers that was created or grown gets its companions; one
- * that was deleted loses its serializers. False: there is nothing to do. */
+/* A topic with serializers that was created or grown gets its internal topics.
+ * A topic that was deleted loses its serializers. False: there is nothing to
+ * do. */
 static bool steps_change_follow_up(struct steps_change *own)
 {
     struct controller *controller = own->options->controller;

@@ -15,7 +15,7 @@ struct steps_item {
     struct list node;             /* in the list of steps that may begin */
     uint32_t waits;               /* for so many steps */
     struct steps_item *next;      /* of the same topic */
-    struct steps_item *followers; /* that attach the same plugin later */
+    struct steps_item *followers; /* other steps that wait for it */
     struct steps_item *next_follower;
 };
 
@@ -105,6 +105,15 @@ static struct steps_item *steps_find_first(struct steps_item *item,
     return first;
 }
 
+/* Makes the item wait for a step of another topic; at most once for each item.
+ */
+static void steps_follow(struct steps_item *item, struct steps_item *first)
+{
+    item->next_follower = first->followers;
+    first->followers = item;
+    item->waits++;
+}
+
 static void steps_order_one(struct steps_item *item, struct map *topics,
                             struct map *plugins)
 {
@@ -119,10 +128,31 @@ static void steps_order_one(struct steps_item *item, struct map *topics,
         item->waits++;
     }
     if (first != NULL) {
-        item->next_follower = first->followers;
-        first->followers = item;
-        item->waits++;
+        steps_follow(item, first);
     }
+}
+
+/* Creates a declared NAME.dlq before NAME, whose creation would otherwise add
+ * it with default configs. */
+static void steps_order_dead_letters(struct steps_item *items, size_t count)
+{
+    struct map by_owner = {0};
+
+    for (size_t i = 0; i < count; i++) {
+        struct str owner = topic_name_without_dlq(items[i].step->topic);
+
+        if (items[i].step->kind == STEP_CREATE && !str_is_null(owner)) {
+            map_put(&by_owner, owner, &items[i]);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct steps_item *dlq = map_find(&by_owner, items[i].step->topic);
+
+        if (items[i].step->kind == STEP_CREATE && dlq != NULL) {
+            steps_follow(&items[i], dlq);
+        }
+    }
+    map_fini(&by_owner);
 }
 
 void steps_queue_start(struct steps_queue *queue)
@@ -138,6 +168,9 @@ void steps_queue_start(struct steps_queue *queue)
         items[i].step = &queue->steps[i];
         items[i].waits = 1; /* this function's own */
         steps_order_one(&items[i], &topics, &plugins);
+    }
+    steps_order_dead_letters(items, queue->count);
+    for (size_t i = 0; i < queue->count; i++) {
         steps_release(&items[i]);
     }
     map_fini(&topics);

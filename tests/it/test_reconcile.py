@@ -4,6 +4,7 @@ import contextlib
 import pathlib
 import re
 import sqlite3
+import subprocess
 import time
 
 import pytest
@@ -16,6 +17,8 @@ from two_configs import APPLIED, OWN, PLUGINS, STORED, apply, write_plugins
 from wire import Connection
 
 pytestmark = pytest.mark.ours
+
+MASK = "{ 'redact', mask = { 'email' } }"
 
 
 class Own(Folder):
@@ -54,18 +57,18 @@ def own(tmp_path, start_broker):
     return Own(tmp_path, start_broker)
 
 
-def test_auto_creation_sets_only_the_partitioner_of_its_topic(own):
+def test_auto_creation_sets_only_the_plugins_of_its_topic(own):
     own.apply_elsewhere()
     own.delete("b")
-    with Connection(own.broker.bootstrap) as raw:
-        raw.call("Metadata", 9, Topics=[{"Name": "b"}],
-                 AllowAutoTopicCreation=True)
     deadline = time.monotonic() + 30
     while ("b", "first") not in own.stored():
         assert time.monotonic() < deadline
+        with Connection(own.broker.bootstrap) as raw:
+            raw.call("Metadata", 9, Topics=[{"Name": "b"}],
+                     AllowAutoTopicCreation=True)
         time.sleep(0.02)
     assert own.home("a") == 2
-    assert own.stored() == APPLIED
+    assert own.stored() == sorted([*APPLIED, ("b", "check")])
 
 
 @pytest.mark.parametrize("how", ["stop", "kill", "sighup"])
@@ -85,8 +88,7 @@ def test_unchanged_declarations_do_not_undo_an_apply(own, how):
     own.read_again(how)
     assert own.stored() == [*APPLIED, ("new", "last")]
     assert send(own.broker, b'{"email":"a@b"}', "js")["ErrorCode"] == 0
-    assert [value for batch in records.on_disk(own.data / "log", "js", 0)
-            for _, _, value in batch.records()] == [b'{"email":"***"}']
+    assert stored_values(own, "js") == [b'{"email":"***"}']
 
 
 @pytest.mark.parametrize("how", ["stop", "sighup"])
@@ -173,3 +175,89 @@ def test_a_topic_stays_deleted_when_the_list_of_deletions_overflows(own):
     own.config(OWN + "topics.new = { partitioner = 'last' }")
     own.broker.restart()
     assert own.stored() == [*APPLIED, ("new", "last")]
+
+
+def stored_values(own, topic):
+    return [value for batch in records.on_disk(own.data / "log", topic, 0)
+            for _, _, value in batch.records()]
+
+
+@pytest.mark.parametrize("how", [None, "stop"])
+def test_a_deleted_topic_is_auto_created_only_with_its_mask(own, how):
+    own.config(OWN + f"topics.old.serializers = {{ {MASK} }}")
+    own.read_again("sighup")
+    own.apply_elsewhere()
+    if how:
+        own.read_again(how)
+    subprocess.run(["kcat", "-b", own.broker.bootstrap, "-P", "-t", "old"],
+                   input=b'{"email":"a@b"}\n', check=True, timeout=100)
+    assert stored_values(own, "old") == [b'{"email":"***"}']
+    assert own.stored() == [*APPLIED, ("old", "exists"), ("old", "redact")]
+
+
+def test_the_last_deletion_decides_whether_a_topic_returns(own):
+    own.apply_elsewhere()
+    own.apply_elsewhere("topics = { old = {} }")
+    own.delete("old")
+    own.read_again("stop")
+    assert ("old", "exists") in own.stored()
+
+
+def test_a_topic_returns_when_the_file_no_longer_calls_it_absent(own):
+    apply(own.path, own.data)
+    own.config(OWN)
+    own.read_again("sighup")
+    assert ("old", "exists") in own.stored()
+
+
+def test_a_declaration_that_was_missing_for_a_while_is_not_an_edit(own):
+    own.apply_elsewhere()
+    for config, how in ("topics = {}", "sighup"), (OWN, "stop"):
+        own.config(config)
+        own.read_again(how)
+    assert own.stored() == APPLIED
+
+
+def test_an_edited_plugin_file_keeps_the_applied_code_of_others(own):
+    config = OWN + "topics.js.serializers = { 'check', 'hide' }"
+    own.plugin("hide", PLUGINS["check"])
+    own.config(config)
+    own.read_again("sighup")
+    write_plugins(own.path / "elsewhere/plugins")
+    (own.path / "elsewhere/plugins/hide.lua").write_text(
+        PLUGINS["check"].replace("()", "() return 'hidden'"))
+    own.apply_elsewhere(config)
+    own.plugin("check", PLUGINS["check"] + " -- upgraded")
+    own.read_again("sighup")
+    assert send(own.broker, b"secret", "js")["ErrorCode"] == 0
+    assert stored_values(own, "js") == [b"hidden"]
+
+
+def test_a_mask_that_is_added_with_the_upgrade_is_attached(own):
+    own.broker.kill()
+    (own.data / ".declared").unlink()
+    own.config(OWN + f"topics.js.serializers = {{ 'check', {MASK} }}")
+    own.broker.restart()
+    assert ("js", "redact") in own.stored()
+    own.apply_elsewhere("topics = { js = { serializers = 'check' } }")
+    own.read_again("stop")
+    assert ("js", "redact") not in own.stored()
+
+
+def test_an_edit_that_changes_the_options_of_a_mask_is_a_warning(own):
+    own.apply_elsewhere()
+    other = MASK.replace("email", "phone")
+    own.config(OWN + f"topics.js.serializers = {{ 'check', {other} }}")
+    assert re.search('warn.*options of the serializer redact of topic "js"',
+                     own.read_again("sighup"))
+
+
+def test_a_declared_dead_letter_topic_is_created_as_declared(own):
+    """More topics sort between the two than are created at one time."""
+    own.config(OWN + """
+        topics.t = { serializers = { { 'check', on_error = 'dead_letter' } } }
+        for i = 1, 600 do topics['t-' .. i] = {} end
+        topics['t.dlq'] = { config = { ['retention.ms'] = 12345678 } }""")
+    own.read_again("stop")
+    assert own.stored("select value from topic_configs where topic = 't.dlq' "
+                      "and name = 'retention.ms'") == [("12345678",)]

@@ -35,7 +35,7 @@ static void each_occasion_selects_its_items(void **state)
         [RECONCILE_CLUSTER_START] =
             {"RRw", {"www", "RRw"}, {"Rww", "RRw"}, "www", "www"},
         [RECONCILE_AUTO_CREATE] =
-            {"...", {"...", "R.."}, {"...", "..."}, "...", "..."},
+            {"...", {"...", "R.."}, {"...", "R.."}, "...", "..."},
         [RECONCILE_APPLY] =
             {"RRR", {"RRR", "RRR"}, {"RRR", "RRR"}, "RRR", "www"},
     };
