@@ -89,7 +89,6 @@ end
 local function compile(schema, at)
   if schema == true then return function() end end
   if schema == false then return function() return "is not allowed" end end
-  ---@cast schema table
   local checks = {}
   for _, name in ipairs(sorted_names(expect(schema, "object", at))) do
     local keyword, place = keywords[name], at .. "." .. name
@@ -287,7 +286,7 @@ end
 ---@return Check
 local function matching(pattern, at, why)
   local is_good, matches = pcall(require "lib.regex", pattern)
-  demand(is_good, at, matches --[[@as string]])
+  demand(is_good, at, matches)
   return function(value)
     if type(value) == "string" and not matches(value) then return why end
   end

@@ -36,7 +36,7 @@ local ESCAPES = {
     \u{2029}\u{202f}\u{202f}\u{205f}\u{205f}\u{3000}\u{3000}\u{feff}\u{feff}"),
 }
 for name in ("dws"):gmatch "." do
-  ESCAPES[name:upper()] = except(ESCAPES[name] --[[@as regex.Test]])
+  ESCAPES[name:upper()] = except(ESCAPES[name])
 end
 
 ---Consumes the text that a Lua pattern matches next.
