@@ -26,7 +26,9 @@ WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wundef -Wvla \
     -Wformat=2 -Wstrict-prototypes -Wmissing-prototypes -Werror
 INCLUDE := $(patsubst -I%,-isystem %,$(if $(RAFT),-Ibuild/deps/raft/usr/include) \
     $(shell pkg-config --cflags-only-I $(LUA_PKG) $(if $(RAFT),,raft) 2> /dev/null))
-OPT := $(if $(SAN),-O1 -g -fno-omit-frame-pointer -fno-sanitize-recover=all \
+# With ASan, gcc needs 60 % more time for -O1 -g than for -Og -g1.
+SAN_OPT := $(if $(filter address%,$(SAN)),-Og -g1,-O1 -g)
+OPT := $(if $(SAN),$(SAN_OPT) -fno-omit-frame-pointer -fno-sanitize-recover=all \
     -fsanitize=$(SAN),-O2 -g1 -D_FORTIFY_SOURCE=2 -fstack-protector-strong)
 CFLAGS := -std=c11 -D_GNU_SOURCE $(OPT) $(WARN) -fPIE -pthread \
     -ffunction-sections -fdata-sections -Icore -Ibuild/gen $(INCLUDE)
