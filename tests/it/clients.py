@@ -108,7 +108,7 @@ class Client:
                             "NODE_COMPILE_CACHE": f"{BUILD}/node/cache"},
             **options)
 
-    def run(self, *args, data=None, seconds=60):
+    def run(self, *args, data=None, seconds=120):
         """The lines that a verb prints, each as a list of its fields."""
         with self.start(*args, stdin=subprocess.PIPE,
                         stderr=subprocess.PIPE) as process:

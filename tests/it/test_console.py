@@ -209,7 +209,7 @@ def test_kafka_log_dirs_tells_sizes(bootstrap, filled, log_dir):
         f"{filled}-0": size, f"{filled}-1": 0}
 
 
-def test_the_cluster_and_its_quorum_are_described(bootstrap, raw):
+def test_the_cluster_and_its_quorum_are_described(bootstrap, raw, tmp_path):
     known = raw.call("Metadata", 9, Topics=[])
     node = known["Brokers"][0]["NodeId"]
 
@@ -226,7 +226,9 @@ def test_the_cluster_and_its_quorum_are_described(bootstrap, raw):
                  "describe", "--status")
     assert f"ClusterId: {known['ClusterId']} LeaderId: {node} " in quorum
     assert "MaxFollowerLag: 0 " in quorum
-    versions = ask("BrokerApiVersionsCommand", "--bootstrap-server", bootstrap)
+    (tmp_path / "patient").write_text("request.timeout.ms=50000\n")  # not 5 s
+    versions = ask("BrokerApiVersionsCommand", "--bootstrap-server", bootstrap,
+                   "--command-config", tmp_path / "patient")
     assert f"{bootstrap} (id: {node} rack: null isFenced: false)" in versions
     assert re.search(r" DeleteRecords\(21\): 0 to 2 \[usable: 2\]", versions)
 

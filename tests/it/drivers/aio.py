@@ -74,7 +74,10 @@ async def run_group(bootstrap, topic, group, options):
                 for m in messages:
                     state.record(tp.partition, m.offset, m.value)
             if polled:
-                await consumer.commit()
+                try:
+                    await consumer.commit()
+                except aiokafka.errors.CommitFailedError:
+                    continue  # a rebalance came between
                 state.committed()
     finally:
         await consumer.stop()

@@ -94,7 +94,9 @@ def group(bootstrap, topic, group, options):
                 consumer.commit(asynchronous=False)
             except ck.KafkaException as e:
                 # A rebalance came between: the next owner reads them again.
-                if e.args[0].code() != ck.KafkaError.ILLEGAL_GENERATION:
+                if e.args[0].code() not in (
+                        ck.KafkaError.ILLEGAL_GENERATION,
+                        ck.KafkaError.REBALANCE_IN_PROGRESS):
                     raise
                 continue
             state.committed()

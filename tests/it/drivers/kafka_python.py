@@ -50,10 +50,21 @@ def produce(bootstrap, topic, options):
     producer.close()
 
 
-def consume(bootstrap, topic, count, options):
+def subscribed(bootstrap, topic, **settings):
+    """A consumer that knows its topic's partitions. Version 3 has two races
+    without them, with any broker: it misses a subscription that is made while
+    it asks for metadata, and it never completes the rejoin that late metadata
+    causes if a poll times out meanwhile."""
     consumer = kafka.KafkaConsumer(
         topic, bootstrap_servers=bootstrap, auto_offset_reset="earliest",
-        **PATIENT)
+        **PATIENT, **settings)
+    if not kafka.__version__.startswith("2."):
+        consumer.partitions_for_topic(topic)
+    return consumer
+
+
+def consume(bootstrap, topic, count, options):
+    consumer = subscribed(bootstrap, topic)
     left = int(count)
     while left > 0:
         m = next(consumer)
@@ -64,10 +75,9 @@ def consume(bootstrap, topic, count, options):
 
 
 def group(bootstrap, topic, group, options):
-    consumer = kafka.KafkaConsumer(
-        topic, group_id=group, bootstrap_servers=bootstrap,
-        auto_offset_reset="earliest", enable_auto_commit=False,
-        **PATIENT, **set_up(options, {
+    consumer = subscribed(
+        bootstrap, topic, group_id=group, enable_auto_commit=False,
+        **set_up(options, {
             "session_ms": ("session_timeout_ms", int),
             "heartbeat_ms": ("heartbeat_interval_ms", int),
             "instance": ("group_instance_id", str)}))
@@ -80,7 +90,10 @@ def group(bootstrap, topic, group, options):
             for m in messages:
                 state.record(tp.partition, m.offset, m.value)
         if polled:
-            consumer.commit()
+            try:
+                consumer.commit()
+            except kafka.errors.CommitFailedError:
+                continue  # a rebalance came between
             state.committed()
     consumer.close()
 

@@ -112,7 +112,10 @@ async function group (bootstrap, topic, groupId, options) {
           topic,
           partition: batch.partition,
           offset: String(BigInt(batch.lastOffset()) + 1n)
-        }])
+        }]).catch(error => {
+          // kafkajs rejoins after a rebalance only if it sees the broker's error.
+          throw error.cause ?? error
+        })
         lines.say('committed')
         if (left <= 0) resolve()
       }

@@ -155,10 +155,13 @@ func group(bootstrap, topic, group string, options lines.Options) error {
 			lines.Say("record", r.Partition, r.Offset, lines.Pack(r.Value))
 		})
 		if fetches.NumRecords() > 0 {
-			if err := client.CommitRecords(background, fetches.Records()...); err != nil {
+			err := client.CommitRecords(background, fetches.Records()...)
+			if err == nil {
+				lines.Say("committed")
+			} else if !errors.Is(err, kerr.RebalanceInProgress) &&
+				!errors.Is(err, kerr.IllegalGeneration) {
 				return err
 			}
-			lines.Say("committed")
 		}
 		left -= int64(fetches.NumRecords())
 		client.AllowRebalance()
