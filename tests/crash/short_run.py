@@ -61,7 +61,7 @@ class ShortRun:
 
 
 def every_run(file, how, calls, meanwhile=lambda run: None, times=1,
-              kind=ShortRun):
+              kind=ShortRun, every=EVERY):
     """A run for each n up to the last; of each that came to its n the run,
     which has done `meanwhile` before the stop, and the process's status."""
     at, misses = 1, 0
@@ -72,7 +72,7 @@ def every_run(file, how, calls, meanwhile=lambda run: None, times=1,
             status = run.ended()
             if run.where():
                 yield run, status
-                at, misses = at + times * EVERY, 0
+                at, misses = at + times * every, 0
             else:
                 assert status == 0, node.told()
                 misses += 1

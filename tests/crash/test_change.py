@@ -3,7 +3,7 @@ each call that this takes."""
 from ask import append_to_all
 from node import FILES
 from records import batch
-from short_run import EVERY, ShortRun
+from short_run import ShortRun
 from wire import Closed
 
 
@@ -76,4 +76,4 @@ def test_killed_at_each_call_while_a_topic_changes(each):
     for run, _ in each("all", "kill", "write,sync", kind=Run):
         run.live_on("all", "nothing")
         runs += 1
-    assert runs * EVERY > 3
+    assert runs > 3

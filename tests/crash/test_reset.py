@@ -1,7 +1,7 @@
 """Groups are reset, restored and deleted, and the broker is killed at each call
 that this takes."""
 from calls import ask, commit, committed, create
-from short_run import EVERY, ShortRun
+from short_run import ShortRun
 
 GROUPS, PARTITIONS = ("g", "h"), range(3)
 # Each step, and the offset that both groups have in each partition afterwards;
@@ -79,7 +79,7 @@ class Run(ShortRun):
 
 def test_killed_at_each_call_while_groups_change(each):
     runs = 0
-    for run, _ in each("quorum", "kill", "write,sync", kind=Run):
+    for run, _ in each("quorum", "kill", "write,sync", kind=Run, every=1):
         run.live_on("all", "nothing")
         runs += 1
-    assert runs * EVERY > 3
+    assert runs > 3

@@ -132,6 +132,8 @@ def test_a_client_that_never_reads_costs_little_and_holds_up_nobody(tight):
                         time.sleep(0.005)
                 except BlockingIOError:
                     pass
+            # These answers come while the greedy clients are connected and
+            # have read nothing.
             for _ in range(20):
                 append(raw, "t", batch([b"x"]))
                 assert fetch(raw, "t", part_high=1)["ErrorCode"] == 0

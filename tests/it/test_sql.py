@@ -177,7 +177,7 @@ NUMBERS = ("with recursive a(x) as (select 1 union all select x + 1 from a{}) ")
     "select instr(hex(zeroblob(30000000)), hex(zeroblob(10000000)) || '1')":
         "--timeout",
 }.items())
-def test_a_hostile_query_ends_in_a_second(folder, query, reason):
+def test_a_hostile_query_ends_at_its_limit(folder, query, reason):
     said = ask(folder, query, "--timeout", "1s", code=1)
     assert re.search(reason, said)
     assert "--timeout" not in said or "took longer than 1s;" in said

@@ -46,8 +46,7 @@ def shown_after_ms(broker, query, values, expected):
 
 
 def test_a_change_is_there_10_ms_after_its_answer(start_broker):
-    """The quickest of each kind of change shows the broker's own delay. The
-    others include the load of the machine."""
+    """The median of many, because the slowest show the machine's load."""
     broker = start_broker()
     waits = []
     with Connection(broker.bootstrap) as raw:
@@ -62,7 +61,7 @@ def test_a_change_is_there_10_ms_after_its_answer(start_broker):
                 broker, 'select "offset", metadata from offsets where '
                 "group_id = 'g' and topic = ? and partition = 1",
                 (f"t{i}",), [(i, "note")]))
-    assert min(waits[0::2]) < 10 and min(waits[1::2]) < 10, waits
+    assert sorted(waits)[len(waits) // 2] < 10, waits
 
 
 COLUMNS = {
