@@ -513,7 +513,8 @@ def test_old_segments_go_and_the_log_starts_later(start_broker):
             append(raw, "t", batch([os.urandom(500_000)]))
         folder = pathlib.Path(broker.dir()) / "log" / "t-0"
         deadline = time.monotonic() + 10
-        while sum(p.stat().st_size for p in folder.glob("*.log")) > 5 << 20:
+        # A segment has two batches, and retention leaves four segments.
+        while ends(raw)[0] < 12 or len(list(folder.glob("*.log"))) > 4:
             assert time.monotonic() < deadline
             time.sleep(0.05)
         first, end = ends(raw)

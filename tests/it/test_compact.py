@@ -46,16 +46,32 @@ def read(raw, topic):
     return found
 
 
+def served_bytes(broker, topic, end):
+    """The size of the batches that a consumer gets below offset `end`."""
+    with Connection(broker.bootstrap) as raw:
+        offset, size = look_up(raw, topic, -2)[0], 0
+        while offset < end:
+            got = list(batches(fetch(raw, topic, offset)["Records"]))
+            size += sum(b.size for b in got if b.base < end)
+            offset = got[-1].base + got[-1].last_delta + 1
+    return size
+
+
 def await_compacted(broker, topic, most):
-    """Returns when the closed segments are no larger than that."""
+    """Returns when the closed segments are no larger than that, on the disk
+    and for consumers, who see new files a moment later."""
     folder = pathlib.Path(broker.dir()) / "log" / f"{topic}-0"
     deadline = time.monotonic() + 30
     while True:
         files = sorted(folder.glob("*.log"))
-        sizes = [p.stat().st_size for p in files if p.exists()]
-        if len(sizes) == len(files) and sum(sizes[:-1]) <= most and not [
+        try:
+            sizes = [p.stat().st_size for p in files]
+        except FileNotFoundError:
+            continue
+        if sum(sizes[:-1]) <= most and not [
                 *folder.glob("*.cleaned"), *folder.glob("*.swap")]:
-            return
+            if served_bytes(broker, topic, int(files[-1].stem)) <= most:
+                return
         assert time.monotonic() < deadline, sizes
         time.sleep(0.05)
 
