@@ -114,8 +114,9 @@ def run_gate(folder, it, fast="1"):
     (folder / "tests/lib").mkdir(parents=True)
     shutil.copy(LIB / "gate", folder / "tests/lib")
     (folder / "Makefile").write_text(
-        f".DEFAULT:\n\t@echo 1 passed, 0 failed\nit:\n\t@{it}\n")
-    return run(folder, "tests/lib/gate", FAST=fast)
+        f".DEFAULT:\n\t@{PASSED}\nit:\n\t@{it}\ngate:\n\t+@tests/lib/gate\n"
+        f"sim: a b c\n\t@{PASSED}\na b c:\n\t@sleep 0.1\n")  # parallel jobs
+    return run(folder, "make", "-sj2", "gate", FAST=fast)
 
 
 TABLE = "echo client version; echo kcat 1 5 5; echo java 4 5 {}; echo; "

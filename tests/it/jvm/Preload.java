@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.jar.JarEntry;
 import java.util.jar.JarFile;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.consumer.CloseOptions;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.common.serialization.StringDeserializer;
@@ -41,6 +42,7 @@ public final class Preload {
                 settings, new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of("t"));
             consumer.poll(Duration.ofMillis(500));
+            consumer.close(CloseOptions.timeout(Duration.ZERO));
         }
         admin.close(Duration.ZERO);
     }
