@@ -34,8 +34,8 @@ public final class Preload {
     }
 
     private static void startClients(Map<String, Object> settings) {
-        new KafkaProducer<>(
-            settings, new StringSerializer(), new StringSerializer()).close();
+        new KafkaProducer<>(settings, new StringSerializer(),
+            new StringSerializer()).close(Duration.ZERO);
         Admin admin = Admin.create(settings);
         admin.listTopics();
         try (KafkaConsumer<String, String> consumer = new KafkaConsumer<>(
