@@ -21,7 +21,8 @@ public final class Preload {
     public static void main(String[] jars) throws Exception {
         try (ServerSocket silent = new ServerSocket(
                 0, 9, InetAddress.getByName("127.0.0.1"))) {
-            startClients(Map.of("group.id", "g",
+            // An idempotent producer would wait 30 s for its id.
+            startClients(Map.of("group.id", "g", "enable.idempotence", false,
                 "bootstrap.servers", "127.0.0.1:" + silent.getLocalPort()));
         }
         for (String path : jars) {
