@@ -10,13 +10,13 @@ struct replica_manager {
     struct replica_manager_options options;
     struct controller *controller;
     struct env *env; /* of the control loop */
-    int32_t node_id;
     const char *log_folder;
     struct wall *wall;
     struct replication *replication;
+    int32_t node_id;
 
-    struct controller_replicas calls;
     struct controller_report report;
+    struct controller_replicas calls;
     struct controller_watch watch;
     struct map topics;     /* struct local_topic, by name */
     struct list touched;   /* topics to reconcile at the end of the turn */
@@ -30,11 +30,11 @@ struct replica_manager {
     bool is_closing;
     bool has_closed_logs;
 
-    struct list openings;     /* topics with partitions left to open */
-    uint32_t opening_count;   /* partitions that are being opened */
-    struct mail opening_mail; /* to this loop: open more in the next turn */
+    struct list openings;   /* topics with partitions left to open */
+    uint32_t opening_count; /* partitions that are being opened */
     bool is_mailed;
-    struct env_timer retry; /* of partitions that could not be opened */
+    struct mail opening_mail; /* to this loop: open more in the next turn */
+    struct env_timer retry;   /* of partitions that could not be opened */
     bool is_retry_set;
 
     struct env_timer rescue; /* of partitions that nobody serves */

@@ -127,7 +127,7 @@ static const char *tm_json_member(const struct jsonscan_value *in,
 {
     struct jsonscan scan = {.at = in->text.ptr,
                             .end = in->text.ptr + in->text.len};
-    struct jsonscan_value name;
+    struct jsonscan_value name = {0};
     struct jsonscan_value inner = {0};
     bool is_object = in->kind == JSONSCAN_OBJECT;
 
