@@ -100,6 +100,7 @@ void image_unref(const struct image *image)
 static void image_take_facts(struct image *image, const struct state *state)
 {
     image->index = state->index;
+    image->feature_level = state->schema_version;
     memcpy(image->cluster_id, state->cluster_id, sizeof(image->cluster_id));
     memcpy(image->coordinators, state->coordinators,
            sizeof(image->coordinators));
@@ -242,7 +243,8 @@ void images_apply(struct images *images, const struct state *state,
     if (result->err != ERR_NONE ||
         (result->changes_count == 0 && !result->brokers_changed &&
          !result->coordinators_changed && !result->plugins_changed &&
-         result->type != COMMAND_INIT_CLUSTER)) {
+         result->type != COMMAND_INIT_CLUSTER &&
+         result->type != COMMAND_MIGRATE)) {
         return;
     }
     image = image_next(images_current(images));
@@ -276,6 +278,7 @@ void images_set_controller(struct images *images, int32_t broker_id)
     }
     image = image_next(before);
     image->index = before->index;
+    image->feature_level = before->feature_level;
     memcpy(image->cluster_id, before->cluster_id, sizeof(image->cluster_id));
     memcpy(image->coordinators, before->coordinators,
            sizeof(image->coordinators));

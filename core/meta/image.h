@@ -18,6 +18,7 @@ struct image {
     uint64_t index;        /* of the last command that shows in it */
     char cluster_id[CLUSTER_ID_BYTES + 1]; /* "" : not yet */
     int32_t controller_id; /* the broker that leads the quorum; -1: unknown */
+    int32_t feature_level; /* the state's schema version; it never falls */
     const struct brokers *brokers; /* NULL: none yet */
     int64_t topics_count;          /* with those of lanes, ... */
     int64_t partitions_count;      /* ... which no function below finds */

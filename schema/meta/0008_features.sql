@@ -1,0 +1,4 @@
+-- 0008_features.sql - feature level 8.
+--
+-- No table changes. The version tells every broker that all others understand
+-- the commands, messages and receipts of level 8.
