@@ -113,6 +113,32 @@ static enum err chain_rebuild(const struct chain_run *run,
     return ERR_NONE;
 }
 
+/* Lists the current value of each record. NULL if no member encodes. */
+static struct str *chain_list_plain_values(const struct chain_run *run)
+{
+    const struct chain_input *input = run->input;
+    struct record_iter iter;
+    struct record sent;
+    struct str *values;
+    unsigned hooks = 0;
+
+    for (int32_t i = 0; i < input->members_count; i++) {
+        hooks |= input->members[i].hooks;
+    }
+    if ((hooks & PLUGIN_BIT(PLUGIN_ENCODE)) == 0) {
+        return NULL;
+    }
+    values = arena_array(run->arena, (size_t)input->header->record_count,
+                         sizeof(*values));
+    record_iter_init(&iter, input->header, input->payload);
+    for (int32_t i = 0; record_iter_next(&iter, &sent); i++) {
+        bool is_changed = run->changes != NULL && run->changes[i] != NULL;
+
+        values[i] = is_changed ? run->changes[i]->value : sent.value;
+    }
+    return values;
+}
+
 static enum err chain_run_all(struct chain_run *run, struct chain_result *out,
                               struct why *why)
 {
@@ -134,6 +160,9 @@ static enum err chain_run_all(struct chain_run *run, struct chain_result *out,
     if ((input->header->attributes & BATCH_CONTROL) == 0) {
         err = chain_run_hook(
             run, run->is_fetch ? PLUGIN_DECODE : PLUGIN_ON_PRODUCE, why);
+        if (!err && input->wants_plain_values) {
+            out->plain_values = chain_list_plain_values(run);
+        }
         err = err ? err
                   : chain_run_hook(
                         run, run->is_fetch ? PLUGIN_ON_FETCH : PLUGIN_ENCODE,

@@ -83,6 +83,7 @@ struct chain_input {
     int32_t partition;
     size_t record_bytes_max; /* a hook cannot grow a record beyond this */
     size_t bytes_max;        /* of all records that one hook rewrites */
+    bool wants_plain_values; /* see struct chain_result */
 };
 
 struct chain_result {
@@ -94,6 +95,9 @@ struct chain_result {
     struct str batch;
     struct batch_header header; /* of `batch`, or else the input's */
     struct str payload;         /* likewise */
+    /* Each record's value before encode(), if the input asks for them. NULL if
+     * no member encodes. */
+    struct str *plain_values;
 };
 
 /* In a transactional batch, drop and dead letter become reject. The result and

@@ -134,6 +134,9 @@ enum {
 struct plugin_batch {
     const struct batch_header *header;
     struct str payload; /* the records, not compressed */
+    /* Each record's value before the topic's codec encoded it, which
+     * record:json() reads. NULL: the topic has no codec. */
+    const struct str *plain_values;
     const struct plugin_context *context;
     int32_t lane;       /* the partition that the client addressed */
     int32_t partitions; /* of the topic */

@@ -116,6 +116,7 @@ static int plugin_run_records(lua_State *lua)
     lua_rawgeti(lua, LUA_REGISTRYINDEX, run->plugin->record_ref);
     plugin_push_context(lua, batch->context, batch->header);
     plugin_push_available(lua, batch, 2);
+    *shown = (struct plugin_record){.partition = batch->lane, .is_there = true};
     while (record_iter_next(&run->iter, &shown->record)) {
         const struct record *record = &shown->record;
 
@@ -126,8 +127,9 @@ static int plugin_run_records(lua_State *lua)
             continue;
         }
         shown->timestamp = record_timestamp(batch->header, record);
-        shown->partition = batch->lane;
-        shown->is_there = true;
+        if (batch->plain_values != NULL) {
+            shown->plain_value = &batch->plain_values[run->at];
+        }
         lua_pushvalue(lua, 1);
         if (str_is_null(record->key)) {
             lua_pushnil(lua);

@@ -158,7 +158,10 @@ static int plugin_record_json_of(lua_State *lua, struct str text)
 
 static int plugin_record_json(lua_State *lua)
 {
-    return plugin_record_json_of(lua, plugin_record_check(lua)->record.value);
+    const struct plugin_record *it = plugin_record_check(lua);
+
+    return plugin_record_json_of(
+        lua, it->plain_value != NULL ? *it->plain_value : it->record.value);
 }
 
 static int plugin_record_key_json(lua_State *lua)

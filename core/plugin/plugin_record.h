@@ -12,6 +12,7 @@
 
 struct plugin_record {
     struct record record;
+    const struct str *plain_value; /* before encode(); NULL: record.value */
     int64_t timestamp;
     const struct batch_header *stored_in; /* NULL: not stored yet */
     int32_t partition;                    /* that the client addressed */

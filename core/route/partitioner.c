@@ -147,6 +147,7 @@ enum partitioner_verdict partitioner_decide(struct runner *runner,
     struct plugin_batch batch = {
         .header = ask->header,
         .payload = ask->payload,
+        .plain_values = ask->plain_values,
         .context = ask->context,
         .lane = ask->lane,
         .partitions = ask->partitions,

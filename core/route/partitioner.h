@@ -12,6 +12,7 @@
 struct partitioner_ask {
     const struct batch_header *header; /* of the payload */
     struct str payload;
+    const struct str *plain_values; /* as in struct plugin_batch */
     const struct plugin_context *context;
     int32_t lane;
     int32_t partitions;

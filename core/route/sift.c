@@ -144,6 +144,19 @@ static void sift_take_homes(struct sift *sift,
     }
 }
 
+/* Removes dropped records and dead letters, and their plain values. */
+static void sift_select(struct sift *sift)
+{
+    const struct cut_source *records = &sift->records;
+    struct str *values = sift->plain_values;
+
+    cut_select(&sift->records, sift->plan.homes, &sift->arena);
+    for (int32_t i = 0;
+         values != NULL && i < records->payload_header.record_count; i++) {
+        values[i] = values[cut_index(records, i)];
+    }
+}
+
 /* The partitioner sees only the records that serializers have left. */
 static enum err sift_partition(struct sift *sift)
 {
@@ -152,7 +165,7 @@ static enum err sift_partition(struct sift *sift)
     enum partitioner_verdict verdict;
 
     if (!sift_all_stay(sift)) {
-        cut_select(&sift->records, sift->plan.homes, &sift->arena);
+        sift_select(sift);
     }
     if (sift->records.payload_header.record_count == 0) {
         return ERR_NONE;
@@ -160,6 +173,7 @@ static enum err sift_partition(struct sift *sift)
     ask = (struct partitioner_ask){
         .header = &sift->records.payload_header,
         .payload = sift->records.payload,
+        .plain_values = sift->plain_values,
         .context = &sift->asker->context,
         .lane = sift->asker->partition,
         .partitions = sift->plan.partitions,

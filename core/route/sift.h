@@ -24,6 +24,7 @@ struct sift {
     const struct route_append *asker;
     struct arena arena;        /* freed when the work ends */
     struct cut_source records; /* as they will be stored */
+    struct str *plain_values;  /* before encode(); NULL: there is no codec */
     struct cut_plan plan;
     struct memo memo;
     bool is_retry;  /* the plan is fixed */

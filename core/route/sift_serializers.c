@@ -176,15 +176,16 @@ enum err sift_run_serializers(struct sift *sift, int32_t flags)
         return ERR_NONE;
     }
     err = chain_produce(
-        &(struct chain_input){.members = chain.members,
-                              .members_count = chain.count,
-                              .header = &sift->records.payload_header,
-                              .payload = sift->records.payload,
-                              .context = &asker->context,
-                              .partition = asker->partition,
-                              .record_bytes_max =
-                                  (size_t)asker->rules.batch_bytes_max,
-                              .bytes_max = asker->rules.payload_bytes_max},
+        &(struct chain_input){
+            .members = chain.members,
+            .members_count = chain.count,
+            .header = &sift->records.payload_header,
+            .payload = sift->records.payload,
+            .context = &asker->context,
+            .partition = asker->partition,
+            .record_bytes_max = (size_t)asker->rules.batch_bytes_max,
+            .bytes_max = asker->rules.payload_bytes_max,
+            .wants_plain_values = topic_has_partitioner(sift->job->topic)},
         &sift->arena, &chain.result, &sift->job->refusal.why);
     for (int32_t i = 0; i < chain.count; i++) {
         sift_leave(sift, &chain, i);
@@ -193,5 +194,6 @@ enum err sift_run_serializers(struct sift *sift, int32_t flags)
         return err == ERR_TOO_LARGE ? ERR_MESSAGE_TOO_LARGE
                                     : ERR_POLICY_VIOLATION;
     }
+    sift->plain_values = chain.result.plain_values;
     return sift_take_verdicts(sift, &chain);
 }
