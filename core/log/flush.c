@@ -167,6 +167,22 @@ void flush_file(struct flush *flush, struct point_file *file)
     *at = file;
 }
 
+const struct point_file *flush_pending_state(const struct flush *flush,
+                                             int64_t offset)
+{
+    const struct point_file *lists[] = {flush->files, flush->job.files};
+
+    for (size_t i = 0; i < ARRAY_COUNT(lists) && !flush->retries; i++) {
+        for (const struct point_file *file = lists[i]; file != NULL;
+             file = file->next) {
+            if (file->offset == offset && file->is_synced && !file->is_kafka) {
+                return file;
+            }
+        }
+    }
+    return NULL;
+}
+
 void flush_now(struct flush *flush)
 {
     flush->wanted = true;

@@ -130,6 +130,10 @@ void flush_created(struct flush *flush);
 void flush_sealed(struct flush *flush, struct segment *segment);
 /* Takes file, which may be NULL: saved once what was written is on the disk. */
 void flush_file(struct flush *flush, struct point_file *file);
+/* The producers' state as of offset that a roll has asked to store; NULL: it is
+ * stored, or its sync lacks space or descriptors. */
+const struct point_file *flush_pending_state(const struct flush *flush,
+                                             int64_t offset);
 /* All that was written so far shall be on the disk. */
 void flush_now(struct flush *flush);
 /* Stores the point now, if it is behind. */

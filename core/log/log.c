@@ -199,6 +199,7 @@ static void log_advanced(void *arg)
 
     atomic_store_explicit(&log->view.flushed, log->flush.flushed.offset,
                           memory_order_release);
+    log_drop_waiting(log);
     watch_advance(&log->flushed_watch, log->flush.flushed.offset);
 }
 
@@ -237,21 +238,29 @@ static void log_spill(void *arg, int64_t base)
 }
 
 /* Producers' state is stored with each point while it is small; a large one
- * less often, by its size in MiB. */
+ * less often, by its size in MiB. If unsynced batches have displaced the state
+ * as of the point, the next sync stores the state as of the log's end. */
 static struct point_file *log_state(void *arg, int64_t offset)
 {
     struct log *log = arg;
     struct point_file *file = NULL;
     int64_t now_ms = env_now_ms(log->env);
+    bool is_known;
 
     if (log->state != LOG_OPEN ||
         now_ms - log->state_saved_ms < (int64_t)(log->state_bytes >> 10)) {
         return NULL;
     }
-    file = log_state_file(log, NAMES_STATE, offset, true);
+    is_known = log_remembers_producers(log, offset);
+    file = log_state_file(log, NAMES_STATE, is_known ? offset : log->end_offset,
+                          true);
     if (file != NULL) {
         log->state_bytes = file->count;
         log->state_saved_ms = now_ms;
+    }
+    if (!is_known) {
+        flush_file(&log->flush, file);
+        return NULL;
     }
     return file;
 }

@@ -22,6 +22,7 @@
 
 struct epochs;
 struct log;
+struct view_list;
 
 struct log_config {
     int64_t segment_bytes;
@@ -249,9 +250,13 @@ int32_t log_epoch_of(struct log *log, int64_t offset);
 /* Owner loop. Cuts everything from offset on; durable on return. */
 MUST_USE enum err log_truncate(struct log *log, int64_t offset,
                                struct why *why);
-/* Owner loop. Empties the log; it goes on at offset. */
+/* Owner loop. Empties the log and forgets its producers; it goes on at offset.
+ */
 MUST_USE enum err log_restart_at(struct log *log, int64_t offset,
                                  struct why *why);
+/* Owner loop. Restarts an empty log at a lower offset, and keeps its producers.
+ * Errors: those of log_restart_at() and log_import_producers(). */
+MUST_USE enum err log_rewind(struct log *log, int64_t offset);
 /* The log start is raised in two halves, so that a loop need not wait. First,
  * while the log is open, from a disk thread: durable on return, and a crash
  * from here on has raised it. Below the start that is there: nothing is done.
@@ -281,6 +286,33 @@ uint64_t log_bytes(struct log *log);
 /* Any loop, within one turn. The largest timestamp of the newest segment that
  * has one; -1: none has. */
 int64_t log_newest_ms(struct log *log);
+
+/* A request for the producers' state. Caller's memory, in use until done. */
+struct log_export {
+    struct log *log;
+    int64_t offset;         /* from the log's start to its end */
+    uint32_t producers_max; /* the longest silent ones are left out; 0: none */
+    void (*done)(struct log_export *export); /* in a later turn */
+    enum err err;                            /* out */
+    char *bytes; /* out: the caller frees them, also after an error */
+    size_t count;
+    struct work work; /* private from here on */
+    struct view_list *list;
+    int64_t end;
+    int64_t wall_ms;
+};
+
+/* Owner loop. Gives the state of the batches that end below export->offset.
+ * Errors (in export->err): ERR_BUSY (the log was shortened or closed
+ * meanwhile), ERR_LIMIT, ERR_DISK. */
+void log_export_producers(struct log_export *export);
+/* Owner loop. Whether the log is empty, starts above offset 0, and does not
+ * know the producers of the batches below. */
+bool log_lacks_producers(const struct log *log);
+/* Owner loop, while the log lacks its producers. bytes: another log's export at
+ * this log's end. Durable on return.
+ * Errors: ERR_CORRUPT, ERR_FULL, ERR_LIMIT, ERR_DISK; it still lacks them. */
+MUST_USE enum err log_import_producers(struct log *log, struct str bytes);
 
 /* The producer state of a partition: Kafka's rules, five batches deep. For
  * log_options.producers; outlives the log.

@@ -226,7 +226,7 @@ struct point_file *log_state_file(struct log *log, const char *name,
     size_t kafka_bytes = 0;
     size_t our_bytes = 0;
 
-    if (log->producers == NULL) {
+    if (log->producers == NULL || log_lacks_producers(log)) {
         return NULL;
     }
     log->producers->save(log->producers, offset, &kafka, &kafka_bytes, &ours,

@@ -4,7 +4,8 @@
  * The order that survives a crash:
  * - At the end: the flushed point is lowered first (above it recovery finds
  *   nothing missed), then segments go, newest first, then the last one is cut.
- * - At the start: the start is stored first, then segments go, oldest first.
+ * - At the start: the start and the producers' state of the first segment that
+ *   stays are stored first, then segments go, oldest first.
  * log_remove.c removes the files of these segments. */
 #include "log/log_private.h"
 
@@ -12,6 +13,7 @@
 #include "base/must.h"
 #include "base/trace.h"
 #include "log/names.h"
+#include "log/producer_files_core.h"
 #include "log/retain_core.h"
 
 /* Segments that retention takes in one turn: each is five names, and a disk may
@@ -144,15 +146,21 @@ enum err log_truncate(struct log *log, int64_t offset, struct why *why)
     return log_cut_failed(log, err, why);
 }
 
-/* Stored producers' state is of no log that begins elsewhere. */
-static void log_forget_state(struct log *log)
+/* Removes the stored states that a log which begins at offset would load. They
+ * may be of batches that its leader does not have. */
+static void log_forget_state(struct log *log, int64_t offset)
 {
-    char path[NAMES_PATH_BYTES];
-    enum err err;
+    char paths[3][NAMES_PATH_BYTES];
 
-    names_join(path, log->folder, NAMES_STATE);
-    err = disk_remove(log->env->disk, path, NULL);
-    (void)err; /* it may not be there */
+    names_join(paths[0], log->folder, NAMES_STATE);
+    names_path(paths[1], log->folder, offset, NAMES_DEEP);
+    names_path(paths[2], log->folder, offset, NAMES_SNAPSHOT);
+    for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
+        enum err err = disk_remove(log->env->disk, paths[i], NULL);
+
+        (void)err; /* it may not be there */
+    }
+    log->flush.files = point_files_cut(log->flush.files, offset - 1);
     if (log->producers != NULL) {
         log->producers->reset(log->producers);
     }
@@ -180,7 +188,7 @@ enum err log_restart_at(struct log *log, int64_t offset, struct why *why)
         return log_cut_failed(log, err, why);
     }
     err = log_drop_segments(log, 0, log->segment_count, true, why);
-    log_forget_state(log);
+    log_forget_state(log, offset);
     if (!err) {
         err =
             segment_create(log->env->disk, log->folder, offset, &segment, why);
@@ -238,6 +246,35 @@ int64_t log_segment_time(struct log *log, struct segment *segment,
     return time;
 }
 
+/* How many of the count oldest segments may go now. Until the state at the base
+ * behind them is on disk, only they can tell a recovery of their producers. */
+static uint32_t log_count_replaceable(const struct log *log, uint32_t count)
+{
+    for (; count > 0; count--) {
+        const struct point_file *state =
+            flush_pending_state(&log->flush, log->segments[count]->base);
+
+        if (state == NULL || state->count == PRODUCER_FILES_EMPTY_BYTES) {
+            break;
+        }
+    }
+    return count;
+}
+
+/* Drops the count oldest segments, some of them after the next sync. */
+static void log_drop_or_wait(struct log *log, uint32_t count, int64_t wall_ms,
+                             bool retain)
+{
+    uint32_t now = log_count_replaceable(log, count);
+
+    if (now < count) {
+        log->drop_waits = true;
+        log->drop_retains = log->drop_retains || retain;
+        log->drop_wall_ms = retain ? wall_ms : log->drop_wall_ms;
+    }
+    log_drop_oldest(log, now);
+}
+
 /* Asks retain_core which of the oldest may go, and lets them. */
 static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
                                 int64_t *next_ms, struct why *why)
@@ -284,8 +321,27 @@ static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
             *next_ms = LOG_RETAIN_RETRY_MS;
         }
     }
-    log_drop_oldest(log, count);
+    log_drop_or_wait(log, count, wall_ms, retain);
+    if (log->drop_waits) { /* in case that sync finds no space */
+        *next_ms = MIN(*next_ms, (int64_t)LOG_RETAIN_RETRY_MS);
+    }
     return err;
+}
+
+void log_drop_waiting(struct log *log)
+{
+    bool retain = log->drop_retains;
+    int64_t next_ms;
+    struct why why;
+
+    if (!log->drop_waits || log->state != LOG_OPEN || log->broken) {
+        return;
+    }
+    log->drop_waits = false;
+    log->drop_retains = false;
+    if (log_retain_some(log, log->drop_wall_ms, retain, &next_ms, &why)) {
+        trace(TRACE_WARN, "old segments stay for now: %s", why.text);
+    }
 }
 
 void log_drop_unreachable(struct log *log)

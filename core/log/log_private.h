@@ -7,6 +7,7 @@
  *   log_folder.c   what its folder has
  *   log_rebuild.c  one segment, read again
  *   log_replay.c   the producers' state, from files and batches
+ *   log_handover.c the producers' state, from a leader to an empty copy
  *   log_cut.c      truncation, the start, retention, removal of files
  *   log_compact.c  compaction: compact_run.c reads and writes
  *   log_read.c     ranges for readers
@@ -81,6 +82,10 @@ struct log {
     int64_t room_until_ms;
     int64_t state_saved_ms; /* of producer-state, and how large it was */
     size_t state_bytes;
+    /* Old segments wait for a sync that stores their producers' state. */
+    bool drop_waits;
+    bool drop_retains; /* retention wants them gone, at this time: */
+    int64_t drop_wall_ms;
     struct list doomed;
     struct log_compaction *compaction; /* NULL: nobody has looked yet */
     struct work remove_work;
@@ -93,6 +98,7 @@ struct log {
     bool epochs_changed; /* and not yet handed to a flush */
     bool roll_failed;    /* and that was told */
     bool state_removed;  /* by the last log_replay(): wants a sync */
+    bool has_no_state;   /* it found none, and the log starts above 0 */
     bool removing;
     bool broken;
     _Atomic int pins;
@@ -185,12 +191,32 @@ void log_report_damage(struct log *log, struct log_recovery *report,
 MUST_USE enum err log_replay(struct log *log, uint64_t *read_bytes,
                              struct why *why);
 
+/* Tells producers about the batches of segments. */
+struct log_notes {
+    struct log *log;
+    struct log_producers *producers;
+    int64_t from; /* batches that begin here or above ... */
+    int64_t end;  /* ... and end below this offset */
+    int64_t wall_ms;
+    uint64_t read_bytes; /* counted up */
+};
+
+/* Any thread. high: the offset at which the segment ends. */
+MUST_USE enum err log_replay_segment(struct log_notes *notes,
+                                     struct segment *segment, int64_t high,
+                                     struct why *why);
+
+/* log_handover.c: whether memory has the producers' state as of offset. */
+bool log_remembers_producers(struct log *log, int64_t offset);
+
 /* log_cut.c */
 /* The largest timestamp of the segment; of its file where no batch has one. */
 int64_t log_segment_time(struct log *log, struct segment *segment,
                          int64_t wall_ms);
 /* Takes the segments out that lie below the start. */
 void log_drop_unreachable(struct log *log);
+/* After a sync: takes out the segments that have waited for it. */
+void log_drop_waiting(struct log *log);
 
 /* log_compact.c */
 /* Whether segments may be replaced: none is taken out of the log meanwhile. */

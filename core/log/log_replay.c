@@ -95,9 +95,8 @@ static bool log_state_is_usable(const struct log *log, int64_t offset)
 }
 
 /* When the file was last written; now, where that cannot be told. */
-static int64_t log_written_ms(struct log *log, const char *path)
+static int64_t log_written_ms(struct log *log, const char *path, int64_t now_ms)
 {
-    int64_t now_ms = env_wall_ms(log->env);
     int64_t time = now_ms;
 
     return disk_modified_ms(log->env->disk, path, &time, NULL)
@@ -162,9 +161,9 @@ static enum err log_state_load(struct log_states *states,
     if (!err) {
         bool is_kafka = state->kind == STORED_KAFKA;
 
-        err = log->producers->load(log->producers, is_kafka ? it : STR_NULL,
-                                   is_kafka ? STR_NULL : it,
-                                   log_written_ms(log, path));
+        err = log->producers->load(
+            log->producers, is_kafka ? it : STR_NULL, is_kafka ? STR_NULL : it,
+            log_written_ms(log, path, env_wall_ms(log->env)));
     }
     mem_free(bytes);
     return err;
@@ -200,6 +199,7 @@ static int64_t log_states_load(struct log_states *states)
         }
     }
     log->producers->reset(log->producers);
+    log->has_no_state = log->segments[0]->base > 0;
     return log->segments[0]->base;
 }
 
@@ -239,21 +239,18 @@ static void log_states_tidy(struct log_states *states)
     states->count = kept;
 }
 
-/* Notes the batches of the at-th segment from offset on. */
-static enum err log_replay_segment(struct log *log, uint32_t at, int64_t offset,
-                                   uint64_t *read_bytes, struct why *why)
+enum err log_replay_segment(struct log_notes *notes, struct segment *segment,
+                            int64_t high, struct why *why)
 {
-    struct segment *segment = log->segments[at];
+    struct log *log = notes->log;
     int64_t low = segment->base;
-    int64_t high = log_segment_end(log, at);
     char path[NAMES_PATH_BYTES];
-    int64_t now_ms = env_wall_ms(log->env);
     int64_t written_ms;
     struct lazy_handle *handle = NULL;
     struct segment_spot spot;
     struct scan scan;
     enum err err =
-        segment_find(segment, offset, segment_bytes(segment), &spot, why);
+        segment_find(segment, notes->from, segment_bytes(segment), &spot, why);
 
     if (err == ERR_NOT_FOUND || err == ERR_DAMAGED) {
         return ERR_NONE;
@@ -263,31 +260,28 @@ static enum err log_replay_segment(struct log *log, uint32_t at, int64_t offset,
         return err;
     }
     names_path(path, log->folder, segment->base, NAMES_LOG);
-    written_ms = log_written_ms(log, path);
+    written_ms = log_written_ms(log, path, notes->wall_ms);
     log_scan_init(log, &scan, handle, spot.position, segment_bytes(segment));
     for (;;) {
         struct scan_batch batch;
 
         err = segment_scan_next(segment, &scan, &low, high, &batch, why);
-        if (err == ERR_NOT_FOUND) {
-            err = ERR_NONE;
+        if (err || batch_last_offset(&batch.header) >= notes->end) {
             break;
         }
-        if (err) {
-            break;
-        }
-        if (batch.header.base_offset >= offset) {
-            /* It was taken before its file was last written, and a client's
-             * times may be of any year. */
-            log->producers->note(
-                log->producers, &batch.header,
-                MIN(MAX(batch.header.max_timestamp, written_ms), now_ms));
+        if (batch.header.base_offset >= notes->from) {
+            /* The broker took it before its file was last written; a client's
+             * timestamps may be of any year. */
+            notes->producers->note(
+                notes->producers, &batch.header,
+                MIN(MAX(batch.header.max_timestamp, written_ms),
+                    notes->wall_ms));
         }
     }
-    *read_bytes += scan.read_bytes;
+    notes->read_bytes += scan.read_bytes;
     scan_fini(&scan);
     lazy_handle_unref(handle);
-    return err;
+    return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
 static bool log_states_has(const struct log_states *states, int64_t offset)
@@ -334,29 +328,34 @@ static enum err log_replay_save_roll(struct log_states *states, int64_t base,
 enum err log_replay(struct log *log, uint64_t *read_bytes, struct why *why)
 {
     struct log_states states = {.log = log};
-    uint64_t before = *read_bytes;
-    int64_t from;
+    struct log_notes notes = {.log = log,
+                              .producers = log->producers,
+                              .end = INT64_MAX,
+                              .wall_ms = env_wall_ms(log->env)};
     enum err err;
 
     if (log->producers == NULL) {
         return ERR_NONE;
     }
     log->state_removed = false;
+    log->has_no_state = false;
     err = disk_list(log->env->disk, log->folder, log_states_add, &states, why);
     if (!err) {
         log_states_tidy(&states);
-        from = log_states_load(&states);
+        notes.from = log_states_load(&states);
         for (uint32_t i = 0; !err && i < log->segment_count; i++) {
-            if (log->segments[i]->base > from) {
+            if (i > 0 && log->segments[i]->base >= notes.from) {
                 err =
                     log_replay_save_roll(&states, log->segments[i]->base, why);
             }
-            if (!err && log_segment_end(log, i) > from) {
-                err = log_replay_segment(log, i, from, read_bytes, why);
+            if (!err && log_segment_end(log, i) > notes.from) {
+                err = log_replay_segment(&notes, log->segments[i],
+                                         log_segment_end(log, i), why);
             }
         }
     }
-    if (!err && *read_bytes > before) {
+    *read_bytes += notes.read_bytes;
+    if (!err && notes.read_bytes > 0) {
         /* So that the next start need not read these batches again. */
         err = log_replay_save(
             log, log_state_file(log, NAMES_STATE, log->end_offset, true), why);

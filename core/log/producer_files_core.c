@@ -30,15 +30,19 @@ struct producer_view {
     int64_t txn_first_offset;
 };
 
-/* Of entries one after the other; false: it says nothing as of before_offset.
- */
-static bool producer_files_view(const struct list *node, int64_t before_offset,
+/* False: the entry at node has no batch below before_offset. */
+static bool producer_files_view(const struct producer_state *state,
+                                const struct list *node, int64_t before_offset,
                                 struct producer_view *out)
 {
-    const struct producer_entry *entry =
-        container_of(node, struct producer_entry, node);
-    uint8_t count = entry->count;
+    const struct producer_entry *entry = producer_state_before(
+        state, container_of(node, struct producer_entry, node), before_offset);
+    uint8_t count;
 
+    if (entry == NULL) {
+        return false;
+    }
+    count = entry->count;
     while (count > 0 &&
            entry->batches[count - 1].last_offset >= before_offset) {
         count--;
@@ -65,7 +69,7 @@ char *producer_files_encode_kafka(const struct producer_state *state,
         struct producer_view it;
         struct producer_batch last = {-1, 0, -1, -1};
 
-        if (!producer_files_view(node, before_offset, &it)) {
+        if (!producer_files_view(state, node, before_offset, &it)) {
             continue;
         }
         last.timestamp = it.entry->seen_ms;
@@ -103,7 +107,7 @@ char *producer_files_encode_deep(const struct producer_state *state,
     {
         struct producer_view it;
 
-        if (!producer_files_view(node, before_offset, &it)) {
+        if (!producer_files_view(state, node, before_offset, &it)) {
             continue;
         }
         bytes_put_i64(at, it.entry->producer_id);

@@ -7,6 +7,8 @@
 
 #include "log/producer_state_core.h"
 
+enum { PRODUCER_FILES_EMPTY_BYTES = 4 }; /* ours, without any producer */
+
 /* Kafka's .snapshot, version 1: the last batch of each. From mem_. */
 char *producer_files_encode_kafka(const struct producer_state *state,
                                   int64_t before_offset, size_t *bytes);

@@ -464,6 +464,26 @@ void producer_state_give_back(struct producer_state *state)
     }
 }
 
+const struct producer_entry *
+producer_state_before(const struct producer_state *state,
+                      const struct producer_entry *entry, int64_t offset)
+{
+    if (entry->count > 0 &&
+        entry->batches[entry->count - 1].last_offset < offset) {
+        return entry;
+    }
+    for (uint32_t i = 0; i < state->taken_count; i++) {
+        const struct producer_taken *taken = &state->taken[i];
+
+        if (taken->batch.producer_id == entry->producer_id &&
+            batch_last_offset(&taken->batch) >= offset) {
+            return taken->was_known && !taken->before.awaits ? &taken->before
+                                                             : NULL;
+        }
+    }
+    return entry;
+}
+
 static enum err producer_state_on_check(struct log_producers *producers,
                                         const struct batch_header *batch,
                                         bool *duplicate, int64_t *base_offset)
@@ -520,6 +540,24 @@ static void producer_state_on_save(struct log_producers *producers,
     *deep = producer_files_encode_deep(state, before_offset, deep_bytes);
 }
 
+static bool producer_state_on_remembers(struct log_producers *producers,
+                                        int64_t before_offset)
+{
+    const struct producer_state *state = producer_state_of(producers);
+    const struct producer_entry *entry = NULL;
+
+    while ((entry = producer_state_next(state, entry)) != NULL) {
+        const struct producer_entry *then =
+            producer_state_before(state, entry, before_offset);
+
+        if (then != NULL && then->count > 0 &&
+            then->batches[0].last_offset >= before_offset) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static enum err producer_state_on_load(struct log_producers *producers,
                                        struct str kafka, struct str deep,
                                        int64_t saved_ms)
@@ -549,6 +587,7 @@ void producer_state_init(struct producer_state *state, int64_t expiration_ms)
                       .note = producer_state_on_note,
                       .reset = producer_state_on_reset,
                       .save = producer_state_on_save,
+                      .remembers = producer_state_on_remembers,
                       .load = producer_state_on_load,
                       .expire = producer_state_on_expire},
         .expiration_ms = expiration_ms};

@@ -93,6 +93,12 @@ void producer_state_expire(struct producer_state *state, int64_t wall_ms);
 const struct producer_entry *
 producer_state_find(const struct producer_state *state, int64_t producer_id);
 
+/* The entry as it was before its batches at or above offset were taken; settled
+ * batches stay in it. NULL: none of its batches was in the log then. */
+const struct producer_entry *
+producer_state_before(const struct producer_state *state,
+                      const struct producer_entry *entry, int64_t offset);
+
 /* Walks over all producers of which something is in the log: start with NULL;
  * NULL at the end. */
 const struct producer_entry *

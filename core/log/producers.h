@@ -46,6 +46,10 @@ struct log_producers {
     void (*save)(struct log_producers *producers, int64_t before_offset,
                  char **kafka, size_t *kafka_bytes, char **deep,
                  size_t *deep_bytes);
+    /* Whether save() would leave out no producer that has a batch below
+     * before_offset. At the log's end that is always so. NULL: it never does.
+     */
+    bool (*remembers)(struct log_producers *producers, int64_t before_offset);
     /* What save() gave; one of the two is null when only the other is there.
      * saved_ms: when, by the wall clock: Kafka's bytes do not tell.
      * Errors: ERR_CORRUPT (nothing was loaded: an older one is tried). */

@@ -47,7 +47,7 @@ struct copies {
     struct list feeders;
     struct list watched; /* copy.watched: leaders that need the tick */
     struct list asking;  /* copy.asking: leaders that want another ISR */
-    struct list cutting; /* copy.due: followers that must shorten their log */
+    struct list cutting; /* copy.due: followers that must cut or import */
     struct env_task send;
     struct env_timer tick;
     struct env_timer cut;
@@ -86,6 +86,8 @@ struct copy {
     struct list member;      /* of the fetcher */
     struct list due;         /* in a queue of the fetcher, or in `cutting` */
     struct replica_step cut;
+    char *producers; /* the state for a STEP_IMPORT; mem_ */
+    size_t producers_bytes;
     bool is_repairing;         /* that cut is queued, and removes damage */
     struct replica_trim *trim; /* under way; NULL: none */
     enum err told_err;         /* the last one that was logged */

@@ -4,8 +4,16 @@
 #include "base/mem.h"
 
 enum {
-    FEED_BYTES = 1 << 20,      /* in one update; a larger batch comes alone */
-    FEED_MOVE_BYTES_MIN = 512, /* the same under a traffic limit, at least */
+    FEED_BYTES = 1 << 20,        /* in one update; a larger batch comes alone */
+    FEED_MOVE_BYTES_MIN = 512,   /* the same under a traffic limit, at least */
+    FEED_PRODUCERS_MAX = 500000, /* in an UPDATE_PRODUCERS: at most 72 MiB */
+};
+
+/* The producer state for a follower. It outlives its feed while it is read. */
+struct feed_export {
+    struct log_export log;
+    struct feed *feed; /* NULL: it was freed */
+    bool is_done;
 };
 
 struct feed {
@@ -16,6 +24,7 @@ struct feed {
     struct list due;
     struct log_cursor cursor;
     struct copy_reply_update last; /* is sent when it has ended */
+    struct feed_export *export;    /* for last; NULL: none */
 };
 
 /* NULL: the core no longer has the feed's session. */
@@ -53,8 +62,19 @@ static void feed_end(struct feed *feed)
     feed_queue(feed);
 }
 
+static void feed_export_free(struct feed_export *export)
+{
+    mem_free(export->log.bytes);
+    mem_free(export);
+}
+
 static void feed_free(struct feed *feed)
 {
+    if (feed->export != NULL && feed->export->is_done) {
+        feed_export_free(feed->export);
+    } else if (feed->export != NULL) {
+        feed->export->feed = NULL;
+    }
     list_remove(&feed->of_feeder);
     list_remove(&feed->due);
     mem_free(feed);
@@ -123,6 +143,42 @@ static void feed_redirect(struct feed *feed)
     }
 }
 
+static void feed_exported(struct log_export *log)
+{
+    struct feed_export *export = container_of(log, struct feed_export, log);
+    struct feed *feed = export->feed;
+    struct copy *copy;
+
+    if (feed == NULL) {
+        feed_export_free(export);
+        return;
+    }
+    export->is_done = true;
+    feed_queue(feed);
+    if (log->err) {
+        feed->last.kind = UPDATE_RETRY;
+    }
+    copy =
+        copy_find(feed->feeder->copies, feed->last.topic, feed->last.partition);
+    if (copy != NULL && log->err && log->err != ERR_BUSY) {
+        copy_warn(copy, "read the producers for", feed->feeder->follower,
+                  log->err);
+    }
+}
+
+/* Holds the feed's UPDATE_PRODUCERS back until the state is read. */
+static void feed_export(struct feed *feed, struct copy *copy)
+{
+    list_remove(&feed->due);
+    feed->export = MEM_NEW(struct feed_export);
+    feed->export->feed = feed;
+    feed->export->log = (struct log_export){.log = replica_log(copy->replica),
+                                            .offset = feed->last.offset,
+                                            .producers_max = FEED_PRODUCERS_MAX,
+                                            .done = feed_exported};
+    log_export_producers(&feed->export->log);
+}
+
 static void feed_begin(struct feed *feed, struct copy *copy,
                        const struct copy_request_report *report)
 {
@@ -136,6 +192,9 @@ static void feed_begin(struct feed *feed, struct copy *copy,
         isr_check_brokers(copy);
     } else {
         feed->last = refusal;
+        if (refusal.kind == UPDATE_PRODUCERS) {
+            feed_export(feed, copy);
+        }
     }
 }
 
@@ -239,6 +298,14 @@ static bool feed_update(struct feed *feed, struct arena *arena,
 
     if (follower == NULL || feed_read(feed, follower, &range)) {
         *out = feed->last;
+        if (out->kind == UPDATE_PRODUCERS) {
+            const struct log_export *state = &feed->export->log;
+            struct str kept =
+                arena_str(arena, str_sub(state->bytes, state->count));
+
+            out->records.ptr = (const uint8_t *)kept.ptr;
+            out->records.bytes = (int32_t)kept.len;
+        }
         feed_end(feed);
         feed_free(feed);
         return true;

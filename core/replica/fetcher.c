@@ -97,6 +97,8 @@ void fetcher_leave(struct copy *copy)
     list_remove(&copy->due);
     copy->fetcher = NULL;
     copy->is_repairing = false;
+    mem_free(copy->producers);
+    copy->producers = NULL;
 }
 
 void fetcher_queue(struct copy *copy)

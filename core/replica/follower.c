@@ -1,7 +1,8 @@
 /* follower.c - carries out a leader's update on the follower's log.
  *
  * Records are written at once, and synced by the log's own group commit.
- * Shortening a log blocks for some syncs, so a loop cuts one log a turn. */
+ * Shortening a log or importing its producers blocks for some syncs, so a loop
+ * does that for one log a turn. */
 #include "replica/copy.h"
 
 #include "base/mem.h"
@@ -33,6 +34,23 @@ static enum err follower_cut(struct replica *replica, struct replica_step step)
     return err;
 }
 
+/* Lowers the start of an empty log. Errors: ERR_BUSY, as for a cut, and those
+ * of log_rewind(). */
+static enum err follower_rewind(struct replica *replica, int64_t offset)
+{
+    enum err err;
+
+    if (!list_is_empty(&replica->trims)) {
+        return ERR_BUSY;
+    }
+    err = log_rewind(replica->log, offset);
+    if (log_end_offset(replica->log) == offset) {
+        replica_watch_disk(replica);
+        replica_advance(replica);
+    }
+    return err;
+}
+
 static void follower_fail(struct copy *copy, enum err err)
 {
     if (err != ERR_BUSY) {
@@ -41,22 +59,27 @@ static void follower_fail(struct copy *copy, enum err err)
     fetcher_retry(copy);
 }
 
-void follower_cut_next(struct env_timer *timer)
+static void follower_import(struct copy *copy)
 {
-    struct copies *copies = container_of(timer, struct copies, cut);
-    struct list *node = list_pop(&copies->cutting);
-    char name[COPY_NAME_BYTES];
-    struct copy *copy;
-    int64_t old_end;
-    enum err err;
+    enum err err = log_import_producers(
+        copy->replica->log, str_sub(copy->producers, copy->producers_bytes));
 
-    if (node == NULL) {
+    mem_free(copy->producers);
+    copy->producers = NULL;
+    if (err) {
+        follower_fail(copy, err);
         return;
     }
-    env_timer_set(copies->env, timer, 1);
-    copy = container_of(node, struct copy, due);
-    old_end = log_end_offset(copy->replica->log);
-    err = follower_cut(copy->replica, copy->cut);
+    replica_want_retention(copy->replica); /* some ids may have expired */
+    fetcher_queue(copy);
+}
+
+static void follower_shorten(struct copy *copy)
+{
+    char name[COPY_NAME_BYTES];
+    int64_t old_end = log_end_offset(copy->replica->log);
+    enum err err = follower_cut(copy->replica, copy->cut);
+
     if (copy->is_repairing && !err) {
         copy->replica->core.is_damaged = false;
     }
@@ -72,6 +95,24 @@ void follower_cut_next(struct env_timer *timer)
           copy_name(copy, name), (long long)old_end, copy->replica->core.leader,
           (long long)log_end_offset(copy->replica->log));
     fetcher_retry(copy);
+}
+
+void follower_cut_next(struct env_timer *timer)
+{
+    struct copies *copies = container_of(timer, struct copies, cut);
+    struct list *node = list_pop(&copies->cutting);
+    struct copy *copy;
+
+    if (node == NULL) {
+        return;
+    }
+    env_timer_set(copies->env, timer, 1);
+    copy = container_of(node, struct copy, due);
+    if (copy->cut.kind == STEP_IMPORT) {
+        follower_import(copy);
+    } else {
+        follower_shorten(copy);
+    }
 }
 
 /* Only before the first session of a leader epoch: later, the leader may be
@@ -120,8 +161,7 @@ static enum err follower_append(struct replica *replica,
     if (end == log_start_offset(replica->log) &&
         !batch_parse(batches.ptr, batches.len, &first) &&
         first.base_offset >= 0 && first.base_offset < end) {
-        err = follower_cut(
-            replica, (struct replica_step){STEP_RESTART, first.base_offset});
+        err = follower_rewind(replica, first.base_offset);
     }
     replica_want_retention(replica);
     return err ? err : log_copy(replica->log, batches, update->epoch);
@@ -137,6 +177,11 @@ bool follower_take(struct copy *copy, const struct copy_reply_update *update)
     if (step.kind == STEP_RETRY) {
         fetcher_retry(copy);
     } else if (step.kind == STEP_TRUNCATE || step.kind == STEP_RESTART) {
+        follower_queue_cut(copy, step);
+    } else if (step.kind == STEP_IMPORT) {
+        mem_free(copy->producers);
+        copy->producers_bytes = (size_t)MAX(update->records.bytes, 0);
+        copy->producers = mem_dup(update->records.ptr, copy->producers_bytes);
         follower_queue_cut(copy, step);
     }
     if (step.kind != STEP_APPEND) {

@@ -16,6 +16,7 @@ follower_core_describe(struct replica_core *core,
         .start_offset = log->start,
         .durable_end = log->durable,
         .end_offset = log->end,
+        .lacks_producers = log->lacks_producers,
         .last_epoch =
             log->end > log->start ? epochs_of(log->epochs, log->end - 1) : -1};
 }
@@ -94,6 +95,10 @@ struct replica_step follower_core_take(struct replica_core *core,
     }
     if (update->kind == UPDATE_RESTART && update->offset >= 0) {
         return (struct replica_step){STEP_RESTART, update->offset};
+    }
+    if (update->kind == UPDATE_PRODUCERS && log->lacks_producers &&
+        update->offset == log->end) {
+        return (struct replica_step){STEP_IMPORT, update->offset};
     }
     return (struct replica_step){.kind = STEP_RETRY};
 }

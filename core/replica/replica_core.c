@@ -277,6 +277,11 @@ bool replica_core_accept(struct replica_core *core, int32_t from,
     follower->keeps_up = false;
     follower->has_session =
         replica_core_matches(follower, report, log, refusal);
+    if (follower->has_session && report->lacks_producers) {
+        follower->has_session = false;
+        refusal->kind = UPDATE_PRODUCERS;
+        refusal->offset = report->end_offset;
+    }
     if (follower->has_session) {
         follower->start = report->start_offset;
         follower->durable = MIN(report->durable_end, report->end_offset);

@@ -7,6 +7,9 @@
  * what is durable: synced, or with flush = "async" written. Messages may come
  * late or twice. After a loss the caller ends the session.
  *
+ * A follower that is empty above offset 0 first gets the leader's producer
+ * state for that offset, and begins again.
+ *
  * Invariants:
  * 1. The high watermark is at most the durable end of the leader, of all
  *    in-sync replicas (the ISR), and of all that were proposed for the ISR.
@@ -40,6 +43,7 @@ enum replica_update_kind {
     UPDATE_DIVERGED,  /* in the leader's log, epoch ends at offset */
     UPDATE_RESTART,   /* the logs do not overlap: start empty at offset */
     UPDATE_ELSEWHERE, /* another loop of the leader has the partition */
+    UPDATE_PRODUCERS, /* records holds the producer state as of offset */
 };
 
 enum replica_role { REPLICA_IDLE, REPLICA_LEADER, REPLICA_FOLLOWER };
@@ -50,6 +54,7 @@ struct replica_ends {
     int64_t durable;
     int64_t end;
     const struct epochs *epochs;
+    bool lacks_producers; /* see log_lacks_producers() */
 };
 
 /* An offset that a disk has yet to reach. */
@@ -143,7 +148,8 @@ bool replica_core_waits_for(const struct replica_follower *follower);
 /* The UPDATE_RETRY that ends the session of this report. */
 struct copy_reply_update
 replica_core_retry(const struct copy_request_report *report);
-/* Takes a REPORT_BEGIN. False: it is refused, and *refusal is to be sent. */
+/* Takes a REPORT_BEGIN. False: it is refused, and *refusal is to be sent. The
+ * caller adds the state to an UPDATE_PRODUCERS. */
 bool replica_core_accept(struct replica_core *core, int32_t from,
                          const struct copy_request_report *report,
                          const struct replica_ends *log,
@@ -206,6 +212,7 @@ struct replica_step {
         STEP_RETRY,
         STEP_TRUNCATE, /* at offset */
         STEP_RESTART,  /* empty, at offset */
+        STEP_IMPORT,   /* the producer state in the update */
     } kind;
     int64_t offset;
 };

@@ -15,7 +15,8 @@ struct replica_ends replica_ends(const struct replica *replica)
         .start = log_start_offset(replica->log),
         .durable = replica->flush_commit ? log_flushed_end(replica->log) : end,
         .end = end,
-        .epochs = log_epochs(replica->log)};
+        .epochs = log_epochs(replica->log),
+        .lacks_producers = log_lacks_producers(replica->log)};
 }
 
 /* Other loops see the high watermark before they see that it is settled, and

@@ -1,0 +1,176 @@
+/* log_handover.c - producer state for a copy that starts empty above offset 0.
+ *
+ * The leader exports its state as of that offset. It takes it from memory if
+ * memory still has a batch below the offset for every producer. Otherwise a
+ * disk thread loads the state of a segment's base and adds the batches behind
+ * it.
+ *
+ * The copy stores it as the state of its first segment, as a roll would have.
+ * Until that file exists the log lacks its producers, also after a crash. */
+#include "log/log_private.h"
+
+#include "base/mem.h"
+#include "base/must.h"
+#include "log/names.h"
+#include "log/producer_files_core.h"
+
+/* The address is the key of all exports: they take one disk thread at most. */
+static const char log_export_key;
+
+/* Loads the state that was stored at a segment's base; false: there is none. */
+static bool log_export_load(const struct log *log, int64_t base,
+                            struct producer_state *state)
+{
+    char path[NAMES_PATH_BYTES];
+    char *bytes = NULL;
+    size_t count = 0;
+    int64_t offset = -1;
+    bool is_loaded;
+
+    names_path(path, log->folder, base, NAMES_DEEP);
+    is_loaded = !small_files_load_state(log->env->disk, path, &offset, &bytes,
+                                        &count, NULL) &&
+                offset == base &&
+                !producer_files_decode_deep(state, str_sub(bytes, count));
+    mem_free(bytes);
+    return is_loaded;
+}
+
+/* Without any stored state, it adds the batches to the state from memory. */
+static enum err log_export_replay(const struct log_export *export,
+                                  struct producer_state *state)
+{
+    const struct view_list *list = export->list;
+    uint32_t at = view_list_floor(list, export->offset);
+    struct log_notes notes = {.log = export->log,
+                              .producers = &state->producers,
+                              .end = export->offset,
+                              .wall_ms = export->wall_ms};
+    enum err err = ERR_NONE;
+
+    while (!log_export_load(export->log, list->segments[at]->base, state) &&
+           at > 0) {
+        at--;
+    }
+    for (; !err && at < list->count && list->segments[at]->base < notes.end;
+         at++) {
+        int64_t high =
+            at + 1 < list->count ? list->segments[at + 1]->base : export->end;
+
+        err = log_replay_segment(&notes, list->segments[at], high, NULL);
+    }
+    return err;
+}
+
+/* On a disk thread. */
+static void log_export_run(struct work *work)
+{
+    struct log_export *export = container_of(work, struct log_export, work);
+    struct producer_state state;
+
+    producer_state_init(&state, INT64_MAX);
+    state.limit = export->producers_max;
+    export->err = producer_files_decode_deep(
+        &state, str_sub(export->bytes, export->count));
+    if (!export->err && export->list != NULL) {
+        export->err = log_export_replay(export, &state);
+    }
+    mem_free(export->bytes);
+    export->bytes =
+        producer_files_encode_deep(&state, export->offset, &export->count);
+    producer_state_fini(&state);
+}
+
+static void log_export_done(struct work *work)
+{
+    struct log_export *export = container_of(work, struct log_export, work);
+    struct log *log = export->log;
+
+    if (export->list != NULL) {
+        /* The stored state of a deleted segment may have been missed. */
+        if (log->state != LOG_OPEN || log->broken ||
+            log->segments[0]->base != export->list->segments[0]->base) {
+            export->err = ERR_BUSY;
+        }
+        view_list_unref(export->list);
+    }
+    log_unpin(log);
+    export->done(export);
+}
+
+void log_export_producers(struct log_export *export)
+{
+    struct log *log = export->log;
+    char *kafka = NULL;
+    size_t kafka_bytes = 0;
+
+    must(log->state == LOG_OPEN && export->offset <= log->end_offset);
+    log->producers->save(log->producers, export->offset, &kafka, &kafka_bytes,
+                         &export->bytes, &export->count);
+    mem_free(kafka);
+    export->list = log_remembers_producers(log, export->offset)
+                       ? NULL
+                       : view_take(&log->view);
+    export->end = log->end_offset;
+    export->wall_ms = env_wall_ms(log->env);
+    export->work = (struct work){.run = log_export_run,
+                                 .done = log_export_done,
+                                 .key = (uint64_t)(uintptr_t)&log_export_key};
+    log_pin(log);
+    env_work(log->env, &export->work);
+}
+
+bool log_remembers_producers(struct log *log, int64_t offset)
+{
+    return log->producers == NULL || log->producers->remembers == NULL ||
+           log->producers->remembers(log->producers, offset);
+}
+
+bool log_lacks_producers(const struct log *log)
+{
+    return log->has_no_state && log->segment_count > 0 &&
+           log->end_offset == log->segments[0]->base;
+}
+
+/* Stores the producers as of the log's end; durable on return. */
+static enum err log_import_store(struct log *log)
+{
+    struct point_file *file = log_state_file(log, NULL, log->end_offset, true);
+    enum err err = point_file_save(log->env->disk, file, NULL);
+
+    point_files_free(file);
+    return err ? err : disk_sync_folder(log->env->disk, log->folder, NULL);
+}
+
+enum err log_import_producers(struct log *log, struct str bytes)
+{
+    enum err err;
+
+    must(log->state == LOG_OPEN && log_lacks_producers(log));
+    err = log->producers->load(log->producers, STR_NULL, bytes,
+                               env_wall_ms(log->env));
+    if (err) {
+        return err;
+    }
+    log->has_no_state = false;
+    err = log_import_store(log);
+    if (err) {
+        log->has_no_state = true;
+        log->producers->reset(log->producers);
+    }
+    return err;
+}
+
+enum err log_rewind(struct log *log, int64_t offset)
+{
+    struct point_file *state = log_state_file(log, NULL, offset, true);
+    enum err err;
+
+    must(log_start_offset(log) == log->end_offset && offset < log->end_offset);
+    err = log_restart_at(log, offset, NULL);
+    if (!err && state != NULL && log_lacks_producers(log)) {
+        err = log_import_producers(log, str_sub(state->bytes, state->count));
+    }
+    point_files_free(state);
+    return err;
+}

@@ -1,0 +1,129 @@
+"""A copy that starts empty after records were deleted knows their producers,
+so they go on when it leads."""
+import calls
+import confluent_kafka
+import letters
+import pytest
+import records
+from ask import new_producer
+from lanes import TOPIC
+from sifting import write_plugins
+from test_partitioners import reassign
+
+BY_KEY = """
+topics = { orders = { partitions = 2, partitioner = "by-number" } }
+"""
+BY_NUMBER = "return function(key) return tonumber(key) end\n"
+
+
+class Client:
+    """One idempotent confluent-kafka producer that writes to partition 0."""
+
+    def __init__(self, cluster):
+        self.errors = []
+        self.producer = confluent_kafka.Producer({
+            "bootstrap.servers": cluster.bootstrap,
+            "enable.idempotence": True, "linger.ms": 1000,
+            "topic.metadata.refresh.interval.ms": 500,
+            "error_cb": self.note_fatal})
+        self.producer.list_topics(TOPIC, timeout=60)
+
+    def note_fatal(self, error):
+        if error.fatal():
+            self.errors.append(error)
+
+    def send(self, *keys_and_values):
+        """Sends one batch, and waits until it is acknowledged."""
+        reports = []
+        for key, value in keys_and_values:
+            self.producer.produce(
+                TOPIC, value, key, partition=0,
+                on_delivery=lambda error, _: reports.append(error))
+        self.producer.flush(60)
+        assert (reports, self.errors) == ([None] * len(keys_and_values), [])
+
+
+def trim(cluster, topic, index, before=-1):
+    """Deletes records, by default all; gives the partition's new start."""
+    return cluster.at_leader(topic, index, lambda c: c.call(
+        "DeleteRecords", 2, TimeoutMs=15000, Topics=[{
+            "Name": topic, "Partitions": [
+                {"PartitionIndex": index, "Offset": before}]}]
+    )["Topics"][0]["Partitions"][0])["LowWatermark"]
+
+
+def values(cluster, topic, index, offset):
+    return [value for _, value in cluster.read(topic, index, offset)]
+
+
+def replace_disks(cluster):
+    for node in cluster:
+        node.lose_disk()
+        cluster.start(node).wait_in_sync(copies=3)
+
+
+def start_by_key(new_cluster):
+    cluster = new_cluster(3, BY_KEY)
+    (cluster.plugins / "by-number.lua").write_text(BY_NUMBER)
+    cluster.start().wait_in_sync(TOPIC, copies=3)
+    return cluster
+
+
+def test_a_split_batch_is_deleted_and_its_partitions_move(new_cluster):
+    cluster = start_by_key(new_cluster)
+    reassign(cluster, [1], [1])
+    client = Client(cluster)
+    client.send((b"0", b"a"), (b"1", b"b"))
+    assert [trim(cluster, TOPIC, index) for index in (0, 1)] == [1, 1]
+    reassign(cluster, [2], [3])
+    cluster[2].kill()
+    cluster.start()
+    client.send((b"0", b"c"), (b"1", b"d"))
+    assert [values(cluster, TOPIC, index, 1) for index in (0, 1)] == [
+        [b"c"], [b"d"]]
+
+
+@pytest.mark.slow
+def test_a_batch_with_dead_letters_is_deleted_and_moves(new_cluster):
+    cluster = new_cluster(3, letters.CONFIG % (1, ""))
+    write_plugins(cluster.plugins, sift=letters.script(stamp=""))
+    cluster.start().wait_in_sync(TOPIC, copies=3)
+    reassign(cluster, [1])
+    client = Client(cluster)
+    client.send((None, b"s-0-"), (None, b"s-1-"))  # kept, and a dead letter
+    assert trim(cluster, TOPIC, 0) == 1
+    reassign(cluster, [2])
+    client.send((None, b"s-4-"))
+    assert values(cluster, TOPIC, 0, 1) == [b"s-4-"]
+    assert values(cluster, letters.DLQ, 0, 0) == [b"s-1-"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("keys", [(b"1",), (b"0", b"1")])
+def test_all_disks_are_replaced_in_turn(new_cluster, keys):
+    cluster = start_by_key(new_cluster)
+    client = Client(cluster)
+    client.send(*((key, b"old") for key in keys))
+    starts = [trim(cluster, TOPIC, index) for index in (0, 1)]
+    replace_disks(cluster)
+    client.send((b"0", b"c"), (b"1", b"d"))
+    assert [values(cluster, TOPIC, index, starts[index])
+            for index in (0, 1)] == [[b"c"], [b"d"]]
+
+
+def test_retries_are_recognised_when_the_start_is_inside_a_batch(cluster):
+    cluster.create(TOPIC)
+    reassign(cluster, [1])
+    with cluster[1].connect() as connection:
+        producers = [new_producer(connection) for _ in range(2)]
+    batches = [records.batch([b"a", b"b"], producer=(*producer, 0))
+               for producer in producers]
+
+    def offsets():
+        return [cluster.at_leader(TOPIC, 0, lambda c, data=data: calls.produce(
+            c, TOPIC, data))["BaseOffset"] for data in batches]
+
+    assert offsets() == [0, 2]
+    assert trim(cluster, TOPIC, 0, before=3) == 3
+    reassign(cluster, [2])
+    assert offsets() == [0, 2]
