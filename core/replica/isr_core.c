@@ -23,6 +23,20 @@ static bool isr_core_age(struct replica_goal *goal, int64_t elapsed_ms)
     return goal->offset > 0;
 }
 
+/* Gives whether the leader waits for the follower's first session. */
+static bool isr_core_age_unmatched(const struct replica_core *core,
+                                   struct replica_follower *follower,
+                                   int64_t elapsed_ms)
+{
+    bool waits =
+        core->must_reconcile && follower->is_in_sync && !follower->has_matched;
+
+    if (waits) {
+        follower->unmatched_ms += elapsed_ms;
+    }
+    return waits;
+}
+
 bool isr_core_tick(struct replica_core *core, int64_t elapsed_ms)
 {
     bool is_busy;
@@ -41,8 +55,9 @@ bool isr_core_tick(struct replica_core *core, int64_t elapsed_ms)
     for (int32_t i = 0; i < core->followers_count; i++) {
         struct replica_follower *follower = &core->followers[i];
         bool is_behind = isr_core_age(&follower->goal, elapsed_ms);
+        bool is_awaited = isr_core_age_unmatched(core, follower, elapsed_ms);
 
-        is_busy = is_busy || follower->is_proposed ||
+        is_busy = is_busy || is_awaited || follower->is_proposed ||
                   (follower->is_in_sync ? is_behind : follower->has_session);
     }
     return is_busy || core->pause_ms > 0 || core->fault_ms >= 0;
@@ -104,7 +119,8 @@ static bool isr_core_includes(const struct replica_core *core,
                follower->durable >= core->high_watermark &&
                follower->durable >= core->epoch_start;
     }
-    if (follower->goal.waited_ms <= lags * core->lag_ms) {
+    if (MAX(follower->goal.waited_ms, follower->unmatched_ms) <=
+        lags * core->lag_ms) {
         return true;
     }
     plan->spare--;

@@ -23,6 +23,8 @@ static struct replica *replica_new(const struct replica_options *options)
     replica->topic_id = options->topic_id;
     replica->partition = options->partition;
     atomic_init(&replica->leader_epoch, -1);
+    atomic_init(&replica->reconciled_epoch, -1);
+    replica->reconcile.deliver = replica_deliver_reconcile;
     replica->flush_commit = options->config.flush_commit;
     replica->retention_check_ms = options->retention_check_ms;
     replica->wall = options->wall;

@@ -77,6 +77,17 @@ bool replica_leads(const struct replica *replica);
  * partition has too few in-sync replicas. */
 bool replica_is_settled(const struct replica *replica);
 
+/* Any loop, within a turn. Whether it leads in this epoch, and every replica
+ * that could succeed it has cut the records that it lacks. Then no such record
+ * can return with a later leader. This takes one round trip to the followers,
+ * and needs enough in-sync replicas.
+ *
+ * If it gives false, ask again later: followers that do not answer now leave
+ * the ISR after the lag, even if the partition is idle. */
+bool replica_reconcile(struct replica *replica, int32_t leader_epoch);
+/* Owner loop. Whether its ISR is large enough for acks=all. */
+bool replica_has_enough(const struct replica *replica);
+
 /* Owner loop. It has other copies, and became writable within the last second:
  * a producer's earlier batches may just have been refused. */
 bool replica_is_wary(const struct replica *replica);

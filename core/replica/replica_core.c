@@ -53,6 +53,8 @@ replica_core_carry_over(const struct replica_core *core, int32_t node,
         follower.is_proposed = false;
     }
     follower.is_in_sync = is_in_sync;
+    follower.is_in_elr =
+        broker_ids_have(partition->elr, partition->elr_count, node);
     return follower;
 }
 
@@ -98,10 +100,13 @@ static void replica_core_change_role(struct replica_core *core,
     core->goal = (struct replica_goal){0};
     core->fault_ms = -1;
     core->is_faulty = false;
+    core->is_reconciled = false;
+    core->must_reconcile = false;
     core->session = (struct replica_session){0};
     for (int32_t i = 0; i < core->followers_count; i++) {
         core->followers[i].has_session = false;
         core->followers[i].goal.waited_ms = 0;
+        core->followers[i].unmatched_ms = 0;
     }
 }
 
@@ -191,6 +196,18 @@ static int64_t replica_core_safe_end(struct replica_core *core,
     return replica_core_has_enough(core) ? safe : 0;
 }
 
+/* While the ISR is too small, replicas outside it may be elected too. Later
+ * members of the ISR join through a session. */
+static bool replica_core_all_have_matched(const struct replica_core *core)
+{
+    for (int32_t i = 0; i < core->followers_count; i++) {
+        if (core->followers[i].is_in_sync && !core->followers[i].has_matched) {
+            return false;
+        }
+    }
+    return core->role == REPLICA_LEADER && replica_core_has_enough(core);
+}
+
 void replica_core_advance(struct replica_core *core,
                           const struct replica_ends *log)
 {
@@ -201,6 +218,8 @@ void replica_core_advance(struct replica_core *core,
     safe = MAX(safe, core->high_watermark);
     safe = MAX(safe, log->start);
     core->high_watermark = MIN(safe, log->end);
+    core->is_reconciled =
+        core->is_reconciled || replica_core_all_have_matched(core);
 }
 
 bool replica_core_is_settled(const struct replica_core *core)
@@ -219,14 +238,18 @@ static bool replica_core_predates(const struct copy_request_report *report,
 }
 
 /* Whether the follower's log is a prefix of the leader's. If it is not, the
- * refusal says how to shorten it. */
+ * refusal says how to shorten it. A follower that may be elected has all
+ * committed records, so it is only cut: a restart would lose its producers. */
 static bool replica_core_matches(const struct replica_follower *follower,
                                  const struct copy_request_report *report,
                                  const struct replica_ends *log,
                                  struct copy_reply_update *refusal)
 {
+    bool may_lead =
+        follower->is_in_sync || follower->is_in_elr || follower->is_proposed;
+
     if (report->end_offset < log->start || report->start_offset > log->end ||
-        (!follower->is_in_sync && replica_core_predates(report, log))) {
+        (!may_lead && replica_core_predates(report, log))) {
         refusal->kind = UPDATE_RESTART;
         refusal->offset = log->start;
         return false;
@@ -283,6 +306,8 @@ bool replica_core_accept(struct replica_core *core, int32_t from,
         refusal->offset = report->end_offset;
     }
     if (follower->has_session) {
+        follower->has_matched = true;
+        follower->unmatched_ms = 0;
         follower->start = report->start_offset;
         follower->durable = MIN(report->durable_end, report->end_offset);
         follower->sent_end = report->end_offset;

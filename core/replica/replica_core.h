@@ -18,6 +18,8 @@
  * 3. The high watermark stands still while the ISR is too small. So replicas
  *    that leave it then have all committed records (KIP-966).
  * 4. A follower joins only with all that any leader may have committed.
+ * 5. Once a leader is *reconciled*, the log of every replica that could succeed
+ *    it is a prefix of its own, for the rest of its epoch.
  *
  * Time passes only in isr_core_tick(), so a leader that was paused does not
  * blame its followers. Pure. Source: KIP-101, KIP-279, KIP-497, KIP-903. */
@@ -68,9 +70,12 @@ struct replica_follower {
     int32_t node;
     bool is_eligible; /* broker_epoch is that of a live broker */
     bool is_in_sync;
+    bool is_in_elr; /* it is not in sync, but may be elected (KIP-966) */
     bool is_proposed;
     bool keeps_up; /* it reached its last goal quickly */
     bool has_session;
+    bool has_matched;     /* it had a session in this leader epoch */
+    int64_t unmatched_ms; /* so long it has kept the leader from reconciling */
     int64_t broker_epoch;
     int64_t session;
     int64_t start;
@@ -111,6 +116,10 @@ struct replica_core {
     bool is_faulty;
     bool is_damaged;  /* the caller sets it: a leader resigns when it can */
     int64_t pause_ms; /* until the next proposal */
+    bool is_reconciled;
+    /* The caller sets it: in this epoch, followers that do not match the leader
+     * within the lag leave the ISR, even if the partition is idle. */
+    bool must_reconcile;
     struct replica_session session;
 };
 

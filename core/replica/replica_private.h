@@ -53,6 +53,9 @@ struct replica {
     _Atomic int32_t leader_epoch;
     _Atomic bool leads;
     _Atomic bool is_settled;
+    _Atomic int32_t reconciled_epoch; /* -1: it is not a reconciled leader */
+    _Atomic bool is_reconcile_sent;   /* and has not arrived */
+    struct mail reconcile;
     int64_t writable_at_ms; /* when it last began to take acks=all */
     int64_t damaged_offset; /* as found at open; -1: none */
     struct watch committed; /* the high watermark */
@@ -94,6 +97,7 @@ void replica_watch_disk(struct replica *replica);
 /* partition: NULL gives it no role. */
 void replica_take_role(struct replica *replica,
                        const struct topic_partition *partition);
+void replica_deliver_reconcile(struct mail *mail);
 /* Ends the guest and answers or wakes everybody that waits. */
 void replica_dismiss(struct replica *replica);
 struct replica_ends replica_ends(const struct replica *replica);

@@ -25,12 +25,16 @@ static void replica_publish(struct replica *replica)
 {
     const struct replica_core *core = &replica->core;
     bool is_settled = replica_core_is_settled(core);
+    int32_t reconciled_epoch = core->is_reconciled ? core->leader_epoch : -1;
     bool is_news = core->high_watermark > log_visible_end(replica->log);
 
     log_set_visible_end(replica->log, core->high_watermark);
     if (is_settled != replica_is_settled(replica)) {
         atomic_store(&replica->is_settled, is_settled);
         is_news = true;
+    }
+    if (reconciled_epoch != atomic_load(&replica->reconciled_epoch)) {
+        atomic_store(&replica->reconciled_epoch, reconciled_epoch);
     }
     if (core->role == REPLICA_LEADER && !replica_leads(replica)) {
         atomic_store(&replica->leads, true);
@@ -170,6 +174,31 @@ bool replica_leads(const struct replica *replica)
 bool replica_is_settled(const struct replica *replica)
 {
     return atomic_load(&replica->is_settled);
+}
+
+void replica_deliver_reconcile(struct mail *mail)
+{
+    struct replica *replica = container_of(mail, struct replica, reconcile);
+
+    atomic_store(&replica->is_reconcile_sent, false);
+    replica->core.must_reconcile = true;
+    replica_advance(replica);
+}
+
+bool replica_reconcile(struct replica *replica, int32_t leader_epoch)
+{
+    if (atomic_load(&replica->reconciled_epoch) == leader_epoch) {
+        return true;
+    }
+    if (!atomic_exchange(&replica->is_reconcile_sent, true)) {
+        mail_send(replica->loop, &replica->reconcile);
+    }
+    return false;
+}
+
+bool replica_has_enough(const struct replica *replica)
+{
+    return replica_core_has_enough(&replica->core);
 }
 
 int32_t replica_leader_epoch(const struct replica *replica)

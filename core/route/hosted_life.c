@@ -5,6 +5,8 @@
  *    clients that do not come through the lane.
  * 2. It waits until its log and its journal are committed. Otherwise it could
  *    act on entries that the next leader does not have.
+ *    It also waits until followers have cut both to this leader's. Otherwise a
+ *    whole batch could return with the next leader after its retry was split.
  * 3. It learns both, and takes the batches that have waited.
  *
  * It ends when the replica closes or its leader epoch does. All clients get an
@@ -174,6 +176,28 @@ static bool hosted_sync_log(struct hosted *hosted)
     return replica_high_watermark(hosted->replica) >= hosted->log_end;
 }
 
+/* Whether the followers have cut both log and journal to this leader's. */
+static bool hosted_reconcile(struct hosted *hosted)
+{
+    const struct delivery_target *own = &hosted->own;
+    struct replica *journal = replicas_find(route_replicas(hosted->route),
+                                            hosted->lanes_id, own->partition);
+    bool has_log = replica_reconcile(hosted->replica, own->leader_epoch);
+    bool has_journal =
+        journal != NULL && replica_reconcile(journal, own->leader_epoch);
+
+    if (!has_log && !replica_has_enough(hosted->replica)) {
+        hosted_refuse_waiting(hosted, ERR_NOT_ENOUGH_REPLICAS);
+    } else if (journal == NULL) {
+        hosted_retry_later(hosted,
+                           "the journal of its partitioner is not open; "
+                           "tidemark log check tells whether it is damaged");
+    } else if (!has_log || !has_journal) {
+        hosted_retry_later(hosted, "an in-sync replica has not answered");
+    }
+    return has_log && has_journal;
+}
+
 void hosted_load_maybe(struct hosted *hosted)
 {
     struct journal_options options = {.route = hosted->route,
@@ -184,6 +208,9 @@ void hosted_load_maybe(struct hosted *hosted)
                                       .arg = hosted};
 
     if (hosted->state != HOSTED_NEW || list_is_empty(&hosted->waiting)) {
+        return;
+    }
+    if (!hosted_reconcile(hosted)) {
         return;
     }
     if (!hosted_sync_log(hosted)) {

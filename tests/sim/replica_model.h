@@ -28,6 +28,9 @@ enum bug {
     BUG_LEADER_EPOCH,
     BUG_PROPOSAL,
     BUG_MIN_INSYNC,
+    BUG_PRODUCERS,
+    BUG_SETTLED,
+    BUG_ELIGIBLE,
     BUG_COUNT,
 };
 
@@ -50,6 +53,7 @@ struct node {
     int64_t start;
     int64_t flushed;
     int64_t end;
+    bool lacks_producers; /* of the records below its first start */
     int64_t stored_watermark;
     int64_t checked_end; /* compared with the committed records */
     struct replica_core core;
@@ -82,6 +86,7 @@ static struct world {
     enum bug bug;
     bool is_loud;
     bool is_async;
+    bool has_lane; /* its leaders must reconcile */
     char failure[200];
     struct simclock clock;
     struct arena arena;
@@ -135,11 +140,12 @@ static struct replica_ends log_ends(const struct node *node)
     bool counts_all = w.is_async || (w.bug == BUG_UNFLUSHED &&
                                      node->core.role == REPLICA_FOLLOWER);
 
-    return (struct replica_ends){.start = node->start,
-                                 .durable =
-                                     counts_all ? node->end : node->flushed,
-                                 .end = node->end,
-                                 .epochs = &node->epochs};
+    return (struct replica_ends){
+        .start = node->start,
+        .durable = counts_all ? node->end : node->flushed,
+        .end = node->end,
+        .epochs = &node->epochs,
+        .lacks_producers = node->lacks_producers && w.bug != BUG_PRODUCERS};
 }
 
 static void log_add(struct node *node, struct entry entry)
@@ -161,6 +167,7 @@ static void log_empty_at(struct node *node, int64_t offset)
 {
     log_cut(node, 0);
     node->start = node->flushed = node->end = offset;
+    node->lacks_producers = offset > 0;
 }
 
 static void log_start_at(struct node *node, int64_t offset)

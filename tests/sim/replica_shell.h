@@ -111,6 +111,7 @@ static void node_advance(struct node *node, bool is_tick)
     if (w.bug == BUG_MIN_INSYNC) {
         core->min_insync = 1;
     }
+    core->must_reconcile = w.has_lane;
     isr_core_check_brokers(core, node->known->brokers);
     replica_core_advance(core, &ends);
     if (w.bug == BUG_WATERMARK && core->role == REPLICA_LEADER) {
@@ -169,6 +170,8 @@ static void node_take_update(const struct message *message)
     } else if (step.kind == STEP_RESTART) {
         say("node %d starts empty at %lld", node->id, (long long)step.offset);
         log_empty_at(node, step.offset);
+    } else if (step.kind == STEP_IMPORT) {
+        node->lacks_producers = now_ms() < node->full_ms;
     }
     node_advance(node, false);
 }

@@ -15,7 +15,9 @@
  * 1. an offset below any high watermark has the same record for ever;
  * 2. every replica that could be elected has all those records on disk;
  * 3. the settled leader's high watermark is the highest there ever was;
- * 4. without faults, all replicas get in sync and equal, and need no ticks.
+ * 4. without faults, all replicas get in sync and equal, and need no ticks;
+ * 5. every replica that could be elected knows the producers below its start;
+ * 6. none has a record that its reconciled leader lacks.
  *
  * A run that begins with seed 1 also fails unless it finds each planted bug. */
 #include "sim/replica_shell.h"
@@ -31,6 +33,9 @@ static const char *const bug_names[BUG_COUNT] = {
     [BUG_LEADER_EPOCH] = "leader-epoch", /* nor which epoch it follows */
     [BUG_PROPOSAL] = "proposal",         /* proposed members do not count */
     [BUG_MIN_INSYNC] = "min-insync",     /* too small an ISR commits */
+    [BUG_PRODUCERS] = "producers", /* an empty copy does not ask for them */
+    [BUG_SETTLED] = "settled",     /* a settled leader counts as reconciled */
+    [BUG_ELIGIBLE] = "eligible",   /* so does one that is alone in its ISR */
 };
 
 static bool has_lost_records(const struct node *node)
@@ -153,6 +158,29 @@ static void strike(int32_t kinds)
     }
 }
 
+static bool is_reconciled(const struct replica_core *core)
+{
+    return core->is_reconciled ||
+           (w.bug == BUG_SETTLED && replica_core_is_settled(core)) ||
+           (w.bug == BUG_ELIGIBLE && core->isr_count == 1);
+}
+
+static void check_tail(const struct node *node)
+{
+    const struct topic_partition *p = &w.last->partition;
+    const struct node *leader = &w.nodes[MAX(p->leader, 0)];
+
+    if (leader->id != p->leader || leader->core.role != REPLICA_LEADER ||
+        leader->core.leader_epoch != p->leader_epoch ||
+        !is_reconciled(&leader->core)) {
+        return;
+    }
+    for (int64_t i = w.committed_end; i < node->end; i++) {
+        expect(i < leader->end && node->log[i].value == leader->log[i].value,
+               node, "could lead, with a record that its leader lacks");
+    }
+}
+
 static void check_candidate(struct node *node)
 {
     const struct topic_partition *p = &w.last->partition;
@@ -163,6 +191,9 @@ static void check_candidate(struct node *node)
         node_check_records(node, w.committed_end);
         expect(w.is_async || node->flushed >= w.committed_end, node,
                "could lead, but has not synced a committed record");
+        expect(!node->lacks_producers, node,
+               "could lead, but lacks the producers of deleted records");
+        check_tail(node);
     }
 }
 
@@ -206,6 +237,8 @@ static void check_calm(void)
                    w.committed[MAX(node->end, (int64_t)1) - 1].value ==
                        w.last_value,
                node, "has not committed the last record");
+        expect(node->id != p->leader || node->core.is_reconciled, node,
+               "never reconciles");
         expect(!isr_core_tick(&node->core, 0), node, "ticks for ever");
     }
 }
@@ -218,6 +251,7 @@ static void world_open(void)
     simclock_init(&w.clock, w.seed);
     w.count = 3 + below(NODES_MAX - 2);
     w.is_async = below(4) == 0;
+    w.has_lane = w.seed % 2 == 0;
     w.mishaps = below(3) * below(30);
     copies = 3 + below(w.count - 2);
     w.first = w.last = ARENA_NEW(&w.arena, struct version);

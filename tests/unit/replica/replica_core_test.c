@@ -219,6 +219,43 @@ static void a_leader_with_a_bad_disk_resigns_if_others_do_better(void **state)
     assert_int_equal(proposal_after(0), 23);
 }
 
+static void a_leader_reconciles_when_all_followers_have_cut(void **state)
+{
+    start(1, 3);
+    core.high_watermark = 20;
+    assert_true(begin(2, 20, 5));
+    assert_false(begin(3, 25, 5));
+    assert_true(replica_core_is_settled(&core) && !core.is_reconciled);
+    assert_true(begin(3, 20, 5) && core.is_reconciled);
+    assign(1);
+    assert_true(core.is_reconciled);
+}
+
+static void a_leader_with_too_small_an_isr_does_not_reconcile(void **state)
+{
+    start(1, 1);
+    assert_true(begin(2, 20, 5) && !core.is_reconciled);
+    assign(2);
+    assert_true(core.is_reconciled);
+}
+
+static void a_silent_follower_of_an_idle_log_leaves_on_demand(void **state)
+{
+    start(1, 3);
+    core.high_watermark = 20;
+    core.followers[1].durable = 20;
+    assert_true(begin(2, 20, 5));
+    assert_int_equal(proposal_after(10 * (int64_t)LAG_MS), 0);
+    assert_false(isr_core_tick(&core, 0));
+    core.must_reconcile = true;
+    assert_int_equal(proposal_after(LAG_MS), 0);
+    assert_int_equal(proposal_after(1), 12);
+    assert_false(core.is_reconciled);
+    assign(2);
+    assert_true(core.is_reconciled);
+    assert_false(isr_core_tick(&core, 1));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -231,6 +268,9 @@ int main(void)
         cmocka_unit_test(a_proposed_follower_counts_until_the_next_state),
         cmocka_unit_test(a_follower_that_is_always_a_step_behind_joins),
         cmocka_unit_test(a_leader_with_a_bad_disk_resigns_if_others_do_better),
+        cmocka_unit_test(a_leader_reconciles_when_all_followers_have_cut),
+        cmocka_unit_test(a_leader_with_too_small_an_isr_does_not_reconcile),
+        cmocka_unit_test(a_silent_follower_of_an_idle_log_leaves_on_demand),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
