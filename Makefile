@@ -171,8 +171,10 @@ house: $(ARCHIVES) ## what the pure objects may refer to
 $(foreach p,$(PARTS),$(eval $(p): $(filter $(OUT)/$(p)/%,$(PROGRAMS) $(SHIMS))))
 $(PARTS):
 	@OUT=$(OUT) SAN=$(SAN) HELPERS=$(OUT)/$@ tests/$@/run
-chaos: $(BIN) $(SHIMS) ## random faults in a cluster under load; HOURS=0.1 SEED=N
-	@OUT=$(OUT) HOURS=$(or $(HOURS),0.1) tests/cluster/run -n0 -s chaos.py
+chaos: $(BIN) $(SHIMS) ## random faults in a cluster under load; HOURS=0.1 SEED=N PROGRAM=FILE
+	@tests/it/setup chaos && OUT=$(OUT) HOURS=$(or $(HOURS),0.1) \
+	    TIDEMARK=$(abspath $(or $(PROGRAM),$(BIN))) \
+	    KEEP=$(abspath $(or $(KEEP),build/chaos)) tests/cluster/run -n0 -s chaos.py
 .PHONY: bench bench-programs
 bench: ## figures beside Apache Kafka; T="CASE ...": these, SHORT=1: a quick look
 	+@scripts/deps build bench && scripts/build all && tests/bench/run $(T)

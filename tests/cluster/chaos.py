@@ -1,93 +1,261 @@
-"""`make chaos`: random faults, one or two at a time, under the full workload.
+"""`make chaos`: overlapping random faults under real producers; see README.md.
 
-SEED chooses the faults; the timing of real processes does not repeat."""
-import itertools
+SEED chooses the cluster, the faults and the records; the timing of real
+processes does not repeat."""
+import contextlib
+import copy
+import math
 import os
+import pathlib
 import random
+import re
 import time
 
 import pytest
 
+import calls
+import chaos_check
+import chaos_report
+import chaos_topics
 import network
-from cluster import Cluster
-from workload import Workload
+import records
+from chaos_check import Stored
+from chaos_faults import Faults
+from chaos_load import Witness, start_producers
+from chaos_topics import ALL_PARTITIONS, topic_of
+from cluster import Cluster, until
 
-ROUNDS = 12  # on one cluster, before everything is checked
-
-
-def kill(cluster, node):
-    node.kill()
-
-
-def stop(cluster, node):
-    node.stop()
-
-
-def pause(cluster, node):
-    node.pause()
+ROUND_S = 30  # of faults, before the cluster recovers and is checked
+CLUSTER_S = 600  # the longest life of a cluster
+PATIENCE_S = 180  # for a recovery, however slow the machine is
+GROWTH_KIB = 16 << 10  # of a broker's memory after the first round
 
 
-def isolate(cluster, node):
-    cluster.network.isolate(node)
+def memory_kib(node):
+    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
+    return int(re.search(r"RssAnon:\s*(\d+)", status)[1])
 
 
-def cut_one_link(cluster, node):
-    cluster.network.cut(node, cluster[node.id % 3 + 1])
+class Run:
+    """The life of one cluster."""
+
+    def __init__(self, cluster, seed):
+        self.cluster, self.seed = cluster, seed
+        self.began = time.monotonic()
+        self.chance = random.Random(seed)
+        self.producers = []
+        self.witness = Witness(cluster)
+        self.faults = Faults(cluster, self.chance, self.witness)
+        self.memory = []  # of broker 1, after each round
+
+    def close(self):
+        for producer in self.producers:
+            producer.ended.set()
+            producer.client.kill()
+        self.witness.close()
+
+    def say(self, text):
+        print(f"{time.strftime('%T')} SEED={self.seed} "
+              f"{time.monotonic() - self.began:4.0f} s: {text}", flush=True)
+
+    def watch(self):
+        for node in self.faults.unharmed():
+            assert node.alive(), (f"broker {node.id} has ended with status "
+                                  f"{node.process.returncode}:\n{node.told()}")
+        for producer in self.producers:
+            producer.check_alive()
+        assert not self.witness.error, self.witness.error
+
+    def wait(self, what, ready, seconds=PATIENCE_S):
+        def look():
+            self.watch()
+            return ready() or time.sleep(0.3)
+        return until(what, look, seconds)
+
+    def start(self):
+        chaos_topics.write_plugins(self.cluster.plugins)
+        for node in self.cluster:
+            node.spawn()
+        self.wait_recovered()
+        self.producers += start_producers(self.cluster, self.chance)
+        self.say(f"{len(self.cluster.nodes)} brokers with "
+                 f"{self.cluster.settings['limits.loops']} loops; " +
+                 "; ".join(producer.about for producer in self.producers))
+        self.wait("the producers start", lambda: all(
+            producer.client.ready.is_set() for producer in self.producers))
+        self.check()
+
+    def is_in_sync(self, node):
+        answer = node.metadata()
+        found = {(t["Name"], p["PartitionIndex"]): p
+                 for t in answer["Topics"] for p in t["Partitions"]}
+        return (len(answer["Brokers"]) == len(self.cluster.nodes)
+                and found.keys() >= set(ALL_PARTITIONS) and all(
+                    p["LeaderId"] >= 0 and
+                    len(p["IsrNodes"]) == len(p["ReplicaNodes"]) == 3
+                    for p in found.values()))
+
+    def wait_recovered(self):
+        self.wait("all copies are in sync", lambda: all(
+            map(self.is_in_sync, self.cluster)))
+        if node := self.faults.new_disk:
+            self.wait(f"broker {node.id} votes again", lambda: node.cli(
+                "cluster", "join", node.id, status=None).returncode == 0)
+
+    def wait_reports(self, seconds):
+        """Until all records have a report, or none comes for so long."""
+        def waiting():
+            return sum(producer.waiting() for producer in self.producers)
+
+        with contextlib.suppress(TimeoutError):  # the checker names the records
+            while before := waiting():
+                self.wait("a report", lambda n=before: waiting() < n, seconds)
+
+    def offset(self, partition, which):
+        """The start (-2) or the end (-1) of a partition."""
+        topic, index = partition
+
+        def ask():
+            leader = self.cluster.partition(topic, index).get("LeaderId", -1)
+            if leader < 0:
+                return None
+            part = self.cluster[leader].call(
+                "ListOffsets", 5, ReplicaId=-1, Topics=[{
+                    "Name": topic, "Partitions": [{
+                        "PartitionIndex": index, "Timestamp": which}]}]
+                )["Topics"][0]["Partitions"][0]
+            return part["ErrorCode"] == 0 and part
+        return self.wait(f"an offset of {partition}", ask)["Offset"]
+
+    def wait_read(self):
+        """Until the reader is at the end. Counts the records that it missed."""
+        unread = {}
+        for partition in ALL_PARTITIONS:
+            end, seen = self.offset(partition, -1), self.witness.seen[partition]
+            expires = topic_of(partition).expires
+            self.wait(
+                f"the reader reaches offset {end} of {partition}",
+                lambda p=partition, end=end, expires=expires: (
+                    self.witness.positions[p] >= end or
+                    expires and self.offset(p, -2) >= end))
+            if expires:
+                unread[partition] = sum(o not in seen for o in range(end))
+        return unread
+
+    def sent(self):
+        return [r for producer in self.producers for r in producer.sent]
+
+    def fail_for(self, problems):
+        if problems:
+            pytest.fail(chaos_report.describe_problems(
+                problems, self.faults.history, self.cluster), pytrace=False)
+
+    def check(self):
+        """Returns how many records expired before the reader saw them."""
+        for producer in self.producers:
+            producer.probe_and_pause()
+        for seconds in (15, PATIENCE_S):  # only "stuck" needs the long wait
+            self.wait_reports(seconds)
+            sent = [copy.copy(record) if record.reported_at is None else record
+                    for record in self.sent()]  # later reports do not count
+            unread = self.wait_read()
+            problems = chaos_check.check(sent, self.witness.stored(), unread)
+            if {problem.kind for problem in problems} != {"stuck"}:
+                break
+        self.fail_for(problems)
+        return sum(unread.values())
+
+    def round(self, seconds):
+        for producer in self.producers:
+            producer.is_paused = False
+        self.faults.run(seconds, self.watch)
+        self.wait_recovered()
+        unread = self.check()
+        self.memory.append(memory_kib(self.cluster[1]))
+        self.say(f"{self.faults.counts.total()} faults, {len(self.sent())} "
+                 f"records ({unread} expired unread), broker 1 has "
+                 f"{self.memory[-1] / 1024:.1f} MiB")
+        assert self.memory[-1] - self.memory[0] < GROWTH_KIB, (
+            f"the memory of broker 1 grows, in KiB: {self.memory}")
+
+    def read_again(self, partition, offset):
+        topic, index = partition
+        kept = {}
+        while True:
+            part = self.cluster.at_leader(topic, index, lambda c, at=offset: (
+                calls.fetch(c, topic, at, partition=index)))
+            for batch in records.batches(part["Records"] or b""):
+                kept |= {r[0]: Stored(partition, *r) for r in batch.records()}
+                offset = batch.base + batch.last_delta + 1
+            if offset >= part["HighWatermark"]:
+                return kept
+
+    def are_copies_equal(self, partition):
+        ids = self.cluster.partition(*partition)["ReplicaNodes"]
+        return len({tuple(self.cluster[i].on_disk(*partition))
+                    for i in ids}) == 1
+
+    def finish(self):
+        """The records that the reader saw are still there, on all copies."""
+        for partition in ALL_PARTITIONS:
+            topic = topic_of(partition)
+            if not topic.expires:
+                start = self.faults.trimmed[partition]
+                self.fail_for(chaos_check.check_kept(
+                    self.witness.seen[partition], start,
+                    self.read_again(partition, start)))
+            if not topic.expires and not topic.is_trimmed:
+                self.wait(f"the copies of {partition} are equal",
+                          lambda p=partition: self.are_copies_equal(p))
+        for producer in self.producers:
+            producer.finish()
+            producer.client.finish(PATIENCE_S)
+        self.say("clean after " + ", ".join(
+            f"{count} x {name}" for name, count in
+            sorted(self.faults.counts.items())))
+
+    def keep(self):
+        """Saves the evidence beside the logs and data of the brokers."""
+        cluster = self.cluster
+        for node in cluster:
+            if node.paused:
+                node.resume()
+        status = cluster[1].cli("cluster", "status", status=None)
+        faults = chaos_report.describe_faults(self.faults.history)
+        for name, lines in {
+                "status.txt": [status.stdout, status.stderr],
+                "faults.txt": faults,
+                "sent.txt": map(chaos_report.describe_sent, self.sent()),
+                "read.txt": map(str, self.witness.stored())}.items():
+            (cluster.folder / name).write_text("\n".join(lines) + "\n")
+        for node in cluster:
+            node.kill()
+        print("The last faults:", *faults[-15:], status.stdout, sep="\n")
+        self.say(f"FAILED; logs and data are in {cluster.keep()}")
 
 
-def restart_at_once(cluster, node):
-    node.kill()
-    node.spawn()
-
-
-def restart_with_a_slow_disk(cluster, node):
-    node.kill()
-    node.spawn(FAULT_CALLS="sync", FAULT_HOW="slow", FAULT_MS=200,
-               FAULT_AT=20, FAULT_TIMES=50)
-
-
-def lose_disk(cluster, node):
-    node.lose_disk()
-
-
-FAULTS = (kill, stop, pause, isolate, cut_one_link, restart_at_once,
-          restart_with_a_slow_disk)
-
-
-def one_round(cluster, load, chance):
-    faults = ([lose_disk] if chance.random() < 0.1 else
-              chance.choices(FAULTS, k=chance.randint(1, 2)))
-    nodes = chance.sample(cluster.nodes, len(faults))
-    for fault, node in zip(faults, nodes, strict=True):
-        assert node.alive(), f"broker {node.id} ended: {node.told()}"
-        print(time.strftime("%X"), fault.__name__, node.id, flush=True)
-        fault(cluster, node)
-        time.sleep(chance.choice((0, 0.1, 1, 5)))
-    cluster.network.heal()
-    for node in cluster:
-        assert node.alive() or node in nodes, node.told()
-        if node.paused:
-            node.resume()
-    cluster.start().wait_in_sync()
-    load.wait_progress()
+def run_cluster(seed, end):
+    """Even seeds have three brokers, and odd seeds five."""
+    with Cluster(5 if seed % 2 else 3, chaos_topics.config(), network.cuttable,
+                 **{"limits.loops": 2 + seed // 2 % 2}) as cluster, \
+            contextlib.closing(Run(cluster, seed)) as run:
+        try:
+            run.start()
+            while True:
+                run.round(min(ROUND_S, max(10, end - time.monotonic() - 10)))
+                if time.monotonic() > end - 20:
+                    break
+            run.finish()
+        except (Exception, pytest.fail.Exception):
+            run.keep()
+            raise
 
 
 @pytest.mark.timeout(0)
 def test_chaos():
-    end = time.monotonic() + float(os.environ["HOURS"]) * 3600
-    for seed in itertools.count(
-            int(os.environ.get("SEED", random.randrange(10**6)))):
-        print(f"SEED={seed}", flush=True)
-        chance = random.Random(seed)
-        with Cluster(network=network.cuttable) as cluster:
-            try:
-                with Workload(cluster.start()) as load:
-                    for _ in range(ROUNDS):
-                        one_round(cluster, load, chance)
-                    print(load.check(), flush=True)
-            except Exception:
-                print(cluster.told())
-                cluster.keep()
-                raise
-        if time.monotonic() > end:
-            return
+    start, seconds = time.monotonic(), float(os.environ["HOURS"]) * 3600
+    seed = int(os.environ.get("SEED", random.randrange(10**6)))
+    count = max(2, math.ceil(seconds / CLUSTER_S))
+    for index in range(count):
+        if index == 0 or time.monotonic() < start + seconds:
+            run_cluster(seed + index, start + seconds * (index + 1) / count)

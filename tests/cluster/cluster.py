@@ -254,8 +254,11 @@ class Cluster:
         return "".join(f"--- broker {n.id}\n{n.told()}" for n in self)
 
     def keep(self):
-        if "KEEP" in os.environ:
-            with contextlib.suppress(shutil.Error):  # files come and go
-                shutil.copytree(self.folder, pathlib.Path(
-                    os.environ["KEEP"], self.folder.name), symlinks=True,
-                    dirs_exist_ok=True)
+        """Copies logs and data below $KEEP, and returns that copy."""
+        if "KEEP" not in os.environ:
+            return None
+        copy = pathlib.Path(os.environ["KEEP"], self.folder.name)
+        with contextlib.suppress(shutil.Error):  # files come and go
+            shutil.copytree(self.folder, copy, symlinks=True,
+                            dirs_exist_ok=True)
+        return copy

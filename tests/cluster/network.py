@@ -27,7 +27,7 @@ class Loopback:
     def __init__(self):
         self.nodes = []
         self.isolated = set()
-        self.cuts = set()  # frozensets of two brokers
+        self.cuts = set()  # (sender, receiver)
 
     def address(self):
         while True:
@@ -47,7 +47,14 @@ class Loopback:
 class Cuttable(Loopback):
     def cut(self, one, other):
         """Nothing passes between these two, and neither is told."""
-        self.cuts.add(frozenset((one, other)))
+        self.cut_one_way(one, other)
+        self.cut_one_way(other, one)
+
+    def cut_one_way(self, sender, receiver):
+        self.cuts.add((sender, receiver))
+
+    def mend(self, sender, receiver):
+        self.cuts.discard((sender, receiver))
 
     def isolate(self, node):
         self.isolated.add(node)
@@ -119,11 +126,11 @@ class Relay(Cuttable):
     def serve(self, near, node, behind):
         with near, contextlib.suppress(OSError):
             with self.searching:
-                link = frozenset((self.caller(near), node))
+                link = (self.caller(near), node)
             self.wait_open(link)
             with socket.create_connection(pair(behind)) as far:
                 back = threading.Thread(target=self.carry, daemon=True,
-                                        args=(far, near, link))
+                                        args=(far, near, link[::-1]))
                 back.start()
                 self.carry(near, far, link)
                 back.join()
@@ -198,12 +205,16 @@ class Namespaces(Cuttable):
         return Place(f"{host}:9092", f"{host}:9094",
                      {"listeners.1.allow_insecure": "true"}, enter)
 
-    def cut(self, one, other):
-        """Each sends to a hardware address that nobody has."""
-        super().cut(one, other)
-        for here, there in ((one, other), (other, one)):
-            ip(f"neighbour replace {self.net}.{there.id} dev eth0 "
-               "lladdr 02:00:00:00:00:02 nud permanent\n", here.place.enter)
+    def cut_one_way(self, sender, receiver):
+        """The sender uses a hardware address that nobody has."""
+        super().cut_one_way(sender, receiver)
+        ip(f"neighbour replace {self.net}.{receiver.id} dev eth0 "
+           "lladdr 02:00:00:00:00:02 nud permanent\n", sender.place.enter)
+
+    def mend(self, sender, receiver):
+        super().mend(sender, receiver)
+        ip(f"neighbour flush to {self.net}.{receiver.id} dev eth0 "
+           "nud permanent\n", sender.place.enter)
 
     def heal(self):
         super().heal()

@@ -3,101 +3,36 @@ everything that they were told."""
 import collections
 import contextlib
 import itertools
-import os
-import pathlib
 import random
-import subprocess
 import threading
 import time
 
 import confluent_kafka
 
-import clients
 from cluster import until
-from node import Closed, die_with_parent
+from node import Closed
+from writer_process import WriterProcess
 
 TOPIC = "load"
 PARTITIONS = 6
-HERE = pathlib.Path(__file__).resolve().parent / "writers"
-PYTHON = (clients.BUILD / "new/bin/python", HERE / "writer.py")
-WRITERS = {  # name: (idempotent, command)
-    "kafka-python-3": (True, (*PYTHON, "kafka-python")),
-    "confluent-kafka": (True, (*PYTHON, "idempotent")),
-    "confluent-plain": (False, (*PYTHON, "confluent")),
-    "java": (True, clients.java(HERE / "Writer.java")),
-    "kafkajs": (False, (clients.BUILD / "node/node", HERE / "writer.js")),
-}
-
-
-class Writer:
-    """A producer with its client's defaults. It writes "NAME N" with key N
-    every 20 ms until its input ends, and prints "ok N" or "failed N WHY"."""
-
-    def __init__(self, name, cluster):
-        self.name = name
-        self.idempotent, command = WRITERS[name]
-        self.acked, self.failed = [], []
-        self.gap = 0  # the longest time in which the oldest record waited
-        self.settled = 0  # all records below this number have their result
-        self.errors = cluster.folder / f"{name}.log"
-        with open(self.errors, "w") as errors:
-            self.process = subprocess.Popen(
-                [*command, ",".join(n.bootstrap for n in cluster.running()),
-                 TOPIC, name], text=True, stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE, stderr=errors,
-                env={**os.environ, "IT_BUILD": str(clients.BUILD)},
-                preexec_fn=die_with_parent)
-        self.thread = threading.Thread(target=self.listen, daemon=True)
-        self.thread.start()
-
-    def listen(self):
-        ahead, since = set(), None
-        for line in self.process.stdout:
-            result, number, *_ = line.split()
-            if result == "ok":
-                self.acked.append(int(number))
-            else:
-                self.failed.append(line)
-            ahead.add(int(number))
-            while self.settled in ahead:
-                ahead.remove(self.settled)
-                self.settled += 1
-                now = time.monotonic()
-                self.gap, since = max(self.gap, now - (since or now)), now
-
-    def has_passed(self, number):
-        assert self.process.poll() is None, self.errors.read_text()[-3000:]
-        return self.settled > number and max(self.acked, default=0) > number
-
-    def finish(self):
-        self.process.stdin.close()
-        assert self.process.wait(90) == 0, self.errors.read_text()[-3000:]
-        self.thread.join()
-
-    def check(self, logs):
-        mine = [[int(v.split()[1]) for _, v in log
-                 if v.split()[0].decode() == self.name] for log in logs]
-        stored = collections.Counter(itertools.chain(*mine))
-        lost = [n for n in self.acked if n not in stored]
-        assert not lost, f"{self.name} lost {lost}"
-        if self.idempotent:
-            twice = [n for n, count in stored.items() if count > 1]
-            assert not twice, f"{self.name} stored twice {twice}"
-            assert all(m == sorted(m) for m in mine), f"{self.name}: order"
+WRITERS = ("kafka-python-3", "confluent-kafka", "confluent-plain", "java",
+           "kafkajs")
+NOT_IDEMPOTENT = ("confluent-plain", "kafkajs")
 
 
 class Worker(threading.Thread):
     """Repeats step() until finish(), which raises the error of a step."""
+    INTERVAL = 0.1
 
-    def __init__(self):
-        super().__init__(daemon=True)
+    def __init__(self, name=None):
+        super().__init__(name=name, daemon=True)
         self.ended = threading.Event()
         self.error = None
         self.start()
 
     def run(self):
         try:
-            while not self.ended.wait(0.1):
+            while not self.ended.wait(self.INTERVAL):
                 self.step()
         except Exception as error:
             self.error = error
@@ -109,6 +44,61 @@ class Worker(threading.Thread):
             raise TimeoutError(f"{type(self).__name__} does not end")
         if self.error:
             raise self.error
+
+
+class Writer(Worker):
+    """A producer with its client's defaults. It writes "NAME N" with key N
+    every 20 ms."""
+    INTERVAL = 0.02
+
+    def __init__(self, name, cluster):
+        self.idempotent = name not in NOT_IDEMPOTENT
+        self.acked, self.failed = [], []
+        self.sent = 0
+        self.settled = 0  # all records below this number have their result
+        self.ahead = set()  # later records that have their result
+        self.gap = 0  # the longest time in which the oldest record waited
+        self.since = None
+        self.client = WriterProcess(cluster, name, name, self.on_report)
+        super().__init__(name)
+
+    def step(self):
+        is_busy = self.name == "kafkajs" and self.settled < self.sent
+        if self.client.ready.is_set() and not is_busy:
+            self.client.send(self.sent, TOPIC, -1, self.sent)
+            self.sent += 1
+
+    def on_report(self, number, error):
+        if error:
+            self.failed.append(f"failed {number} {error}")
+        else:
+            self.acked.append(number)
+        self.ahead.add(number)
+        while self.settled in self.ahead:
+            self.ahead.remove(self.settled)
+            self.settled += 1
+            now = time.monotonic()
+            self.gap = max(self.gap, now - (self.since or now))
+            self.since = now
+
+    def has_passed(self, number):
+        self.client.check_alive()
+        return self.settled > number and max(self.acked, default=0) > number
+
+    def finish(self):
+        super().finish()
+        self.client.finish()
+
+    def check(self, logs):
+        mine = [[int(v.split()[1]) for _, v in log
+                 if v.split()[0].decode() == self.name] for log in logs]
+        stored = collections.Counter(itertools.chain(*mine))
+        lost = [n for n in self.acked if n not in stored]
+        assert not lost, f"{self.name} lost {lost}"
+        if self.idempotent:
+            twice = [n for n, count in stored.items() if count > 1]
+            assert not twice, f"{self.name} stored twice {twice}"
+            assert all(m == sorted(m) for m in mine), f"{self.name}: order"
 
 
 class Reader(Worker):
@@ -205,8 +195,8 @@ class Workload:
 
     def __exit__(self, *_):
         for writer in self.writers:
-            writer.process.kill()
-            writer.process.wait()
+            writer.ended.set()
+            writer.client.kill()
         self.reader.ended.set()
         self.changer.ended.set()
 

@@ -1,22 +1,23 @@
-// writer.js BOOTSTRAP TOPIC NAME: see Writer in ../workload.py.
+// writer.js BOOTSTRAP NAME: see ../writer_process.py. It sends one record at a
+// time, and chooses the partition itself.
 'use strict'
 
 const path = require('node:path')
-const { setTimeout: sleep } = require('node:timers/promises')
+const readline = require('node:readline')
 const { Kafka, logLevel } = require(
   path.join(process.env.IT_BUILD, 'node', 'node_modules', 'kafkajs'))
 
-async function main (bootstrap, topic, name) {
+async function main (bootstrap, name) {
   const producer = new Kafka(
     { brokers: bootstrap.split(','), logLevel: logLevel.NOTHING }).producer()
-  process.stdin.resume()
   await producer.connect()
-  for (let number = 0; !process.stdin.readableEnded; number++) {
-    const messages = [{ key: `${number}`, value: `${name} ${number}` }]
+  console.log('ready')
+  for await (const line of readline.createInterface(process.stdin)) {
+    const [number, topic, , key] = line.split(' ')
+    const messages = [{ key, value: `${name} ${number}` }]
     await producer.send({ topic, messages }).then(
       () => console.log(`ok ${number}`),
       error => console.log(`failed ${number} ${JSON.stringify(error.message)}`))
-    await sleep(20)
   }
   await producer.disconnect()
 }

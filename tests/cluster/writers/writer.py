@@ -1,19 +1,21 @@
-"""writer.py CLIENT BOOTSTRAP TOPIC NAME: see Writer in ../workload.py."""
+"""writer.py CLIENT BOOTSTRAP NAME [TIMEOUT_MS]: see ../writer_process.py."""
 import functools
-import itertools
+import logging
 import os
-import select
 import sys
+import threading
 
-client, bootstrap, topic, name = sys.argv[1:]
+client, bootstrap, name, *timeout = sys.argv[1:]
+FOREVER_MS = 2**31 - 1
 
 
-def numbers():
-    """One every 20 ms, until standard input ends."""
-    for number in itertools.count():
-        if select.select([sys.stdin], [], [], 0.02)[0]:
-            return
-        yield number
+def records():
+    """(number, topic, partition, key, value) for each line of the input."""
+    os.write(1, b"ready\n")
+    for line in sys.stdin:
+        number, topic, partition, key = line.split()
+        yield (number, topic, int(partition), key.encode(),
+               f"{name} {number}".encode())
 
 
 def tell(number, error, _=None):
@@ -23,24 +25,50 @@ def tell(number, error, _=None):
 
 def kafka_python():
     import kafka
-    producer = kafka.KafkaProducer(bootstrap_servers=bootstrap.split(","))
-    for number in numbers():
-        sent = producer.send(topic, f"{name} {number}".encode(), b"%d" % number)
+    settings = {}
+    if timeout:
+        logging.basicConfig(format="%(asctime)s %(message)s")
+        settings = {"request_timeout_ms": int(timeout[0]),
+                    "delivery_timeout_ms": FOREVER_MS,
+                    "max_block_ms": FOREVER_MS}
+    producer = kafka.KafkaProducer(bootstrap_servers=bootstrap.split(","),
+                                   client_id=name, **settings)
+    for number, topic, partition, key, value in records():
+        sent = producer.send(topic, value, key,
+                             partition=None if partition < 0 else partition)
         sent.add_callback(tell, number, None)
         sent.add_errback(tell, number)
     producer.flush()
     producer.close()
 
 
+def exit_if_fatal(error):
+    if error.fatal():
+        print(error, file=sys.stderr, flush=True)
+        os._exit(1)
+
+
 def confluent(**settings):
     import confluent_kafka
-    producer = confluent_kafka.Producer(
-        {"bootstrap.servers": bootstrap, **settings})
-    for number in numbers():
-        producer.produce(topic, f"{name} {number}", str(number),
+    if timeout:
+        settings |= {"request.timeout.ms": timeout[0], "debug": "eos",
+                     "delivery.timeout.ms": FOREVER_MS}
+    producer = confluent_kafka.Producer({
+        "bootstrap.servers": bootstrap, "client.id": name,
+        "error_cb": exit_if_fatal, **settings})
+    ended = threading.Event()
+
+    def poll():
+        while not ended.is_set() or len(producer):
+            producer.poll(0.1)
+
+    polling = threading.Thread(target=poll, daemon=True)
+    polling.start()
+    for number, topic, partition, key, value in records():
+        producer.produce(topic, value, key, partition,
                          on_delivery=functools.partial(tell, number))
-        producer.poll(0)
-    producer.flush()
+    ended.set()
+    polling.join()
 
 
 {"kafka-python": kafka_python,

@@ -1,0 +1,252 @@
+"""The faults of `make chaos`, and when they begin and end.
+
+They stay within the promise of core/docs/operating.md: any number of brokers
+may crash, hang or be cut off, but only one disk is lost until all copies are in
+sync again, and no replica outside the ISR is made leader."""
+import collections
+import contextlib
+import subprocess
+import threading
+import time
+
+import chaos_topics
+from chaos_topics import ALL_PARTITIONS, LINEUPS, topic_of
+from node import Closed
+
+SECONDS = (0.1, 1, 2, 3, 4, 6)  # that a fault lasts
+INTERVALS = (0.1, 0.3, 0.5, 1, 1.5)  # between two faults
+Active = collections.namedtuple("Active", "until name nodes end")
+
+
+def by_topic(values):
+    """{topic: {index: value}} for {(topic, index): value}."""
+    topics = collections.defaultdict(dict)
+    for (topic, index), value in values.items():
+        topics[topic][index] = value
+    return topics
+
+
+def place(node, replicas):
+    """Sets the replicas of partitions, and lets each first replica lead if it
+    is in sync. Returns an error or nothing."""
+    topics = by_topic(replicas).items()
+    if error := node.call(
+            "AlterPartitionReassignments", 0, TimeoutMs=3000, Topics=[
+                {"Name": topic, "Partitions": [
+                    {"PartitionIndex": index, "Replicas": ids}
+                    for index, ids in partitions.items()]}
+                for topic, partitions in topics])["ErrorCode"]:
+        return f"error {error}"
+    results = node.call("ElectLeaders", 2, TimeoutMs=3000, TopicPartitions=[
+        {"Topic": topic, "Partitions": list(partitions)}
+        for topic, partitions in topics])["ReplicaElectionResults"]
+    return all(p["ErrorCode"] for t in results
+               for p in t["PartitionResult"]) and "no new leader yet"
+
+
+class Faults:
+    """Broker 1 is never restarted, so that its memory can be watched."""
+
+    def __init__(self, cluster, chance, witness):
+        self.cluster, self.chance, self.witness = cluster, chance, witness
+        self.history = []  # (time, text)
+        self.counts = collections.Counter()
+        self.active = []
+        self.requests = []  # threads
+        self.new_disk = None  # the broker that has lost its disk in this round
+        self.trimmed = collections.Counter()  # partition: the highest offset
+
+    def note(self, text):
+        self.history.append((time.time(), text))
+
+    def run(self, seconds, watch):
+        """Injects faults for so long, then ends them all. Calls watch()
+        between them."""
+        self.new_disk = None
+        end, due = time.monotonic() + seconds, 0
+        while (now := time.monotonic()) < end:
+            self.end_faults(now)
+            watch()
+            if now >= due:
+                self.inject()
+                due = now + self.chance.choice(INTERVALS)
+            time.sleep(0.05)
+        self.end_faults(float("inf"))
+        while self.requests:
+            self.requests.pop().join()
+        self.note("all faults have ended")
+
+    def inject(self):
+        changes = (self.move, self.elect, self.elect, self.trim,
+                   self.replace_serializers)
+        failures = (self.kill, self.kill, self.stop, self.pause, self.pause,
+                    self.pause, self.isolate, self.cut, self.cut_one_way,
+                    self.cut_one_way, self.lose_disk, self.slow_disk)
+        # Without a majority little happens, so that is the rarer case.
+        limit = len(self.cluster.nodes) // 2 + (self.chance.random() < 0.2)
+        if len(self.active) >= limit or self.chance.random() < 0.15:
+            self.chance.choice(changes)()
+        elif self.chance.random() < 0.03:
+            self.kill_all()
+        else:
+            self.chance.choice(failures)()
+
+    def begin(self, name, detail, nodes, end):
+        """`nodes` are the brokers that are down or paused until end()."""
+        self.counts[name] += 1
+        self.note(f"{name} {detail}")
+        self.active.append(Active(
+            time.monotonic() + self.chance.choice(SECONDS),
+            f"{name} {detail}", nodes, end))
+
+    def end_faults(self, now):
+        for fault in [f for f in self.active if f.until <= now]:
+            fault.end()
+            self.active.remove(fault)
+            self.note(f"end of: {fault.name}")
+
+    def unharmed(self):
+        return [node for node in self.cluster
+                if not any(node in fault.nodes for fault in self.active)]
+
+    def restartable(self):
+        return [node for node in self.unharmed() if node.id != 1]
+
+    def victims(self):
+        """One broker that may be restarted, or none."""
+        nodes = self.restartable()
+        return self.chance.sample(nodes, min(1, len(nodes)))
+
+    # Brokers
+
+    def crash(self, name, nodes, **how):
+        for node in nodes:
+            self.begin(name, node.id, [node], lambda n=node: n.spawn(**how))
+            node.kill()
+
+    def kill(self):
+        self.crash("kill", self.victims())
+
+    def kill_all(self):
+        self.crash("kill", self.restartable())
+
+    def slow_disk(self):
+        self.crash("kill and slow disk", self.victims(), FAULT_CALLS="sync",
+                   FAULT_HOW="slow", FAULT_MS=200, FAULT_AT=20, FAULT_TIMES=50)
+
+    def lose_disk(self):
+        for node in [] if self.new_disk else self.victims():
+            self.new_disk = node
+            self.crash("new disk", [node])
+            node.lose_disk()
+
+    def stop(self):
+        def restart(node):
+            # A broker that has only just started has no handler yet.
+            assert node.ended(120) in (0, -15), node.told()
+            node.spawn()
+
+        for node in self.victims():
+            self.begin("stop", node.id, [node], lambda n=node: restart(n))
+            node.process.terminate()
+
+    def pause(self):
+        if nodes := self.unharmed():
+            node = self.chance.choice(nodes)
+            self.begin("pause", node.id, [node], node.resume)
+            node.pause()
+
+    # Links
+
+    def cut_links(self, name, links):
+        def mend():
+            for link in links:
+                self.cluster.network.mend(*link)
+
+        self.begin(name, " ".join(f"{a.id}>{b.id}" for a, b in links), [], mend)
+        for link in links:
+            self.cluster.network.cut_one_way(*link)
+
+    def links_of_a_broker(self):
+        node, *others = self.chance.sample(self.cluster.nodes,
+                                           len(self.cluster.nodes))
+        return [(node, other) for other in others]
+
+    def isolate(self):
+        links = self.links_of_a_broker()
+        self.cut_links("isolate", links + [link[::-1] for link in links])
+
+    def cut(self):
+        link = self.links_of_a_broker()[0]
+        self.cut_links("cut", [link, link[::-1]])
+
+    def cut_one_way(self):
+        links, way = self.links_of_a_broker(), self.chance.choice((1, -1))
+        self.cut_links("one-way cut", [link[::way] for link in links[
+            :self.chance.choice((1, len(links)))]])
+
+    # An operator's requests. They may fail, since brokers are failing.
+
+    def request(self, name, detail, send):
+        """Calls send(broker) on a thread; it returns an error or nothing."""
+        def attempt():
+            error = "no answer"
+            with contextlib.suppress(OSError, Closed,
+                                     subprocess.TimeoutExpired):
+                error = send(node)
+            self.counts[name] += not error
+            self.note(f"{name} {detail}: {error or 'done'}")
+
+        self.requests = [t for t in self.requests if t.is_alive()]
+        if self.unharmed() and len(self.requests) < 4:
+            node = self.chance.choice(self.unharmed())
+            self.note(f"{name} {detail}: sent to {node.id}")
+            self.requests.append(threading.Thread(target=attempt, daemon=True))
+            self.requests[-1].start()
+
+    def move(self):
+        """On three brokers this only changes the order of the replicas."""
+        ids = [node.id for node in self.cluster]
+        wanted = {partition: self.chance.sample(ids, 3)
+                  for partition in self.chance.sample(ALL_PARTITIONS, 4)}
+        detail = ", ".join(f"{t}-{i} to {to}" for (t, i), to in wanted.items())
+        self.request("move", detail, lambda node: place(node, wanted))
+
+    def elect(self):
+        """The second replica of some topics' partitions becomes the first."""
+        topics = self.chance.sample(sorted({t for t, _ in ALL_PARTITIONS}), 5)
+        self.request("elect", " ".join(topics), lambda node: place(node, {
+            (t["Name"], p["PartitionIndex"]): ids[1:] + ids[:1]
+            for t in node.metadata(*topics)["Topics"] for p in t["Partitions"]
+            if len(ids := p["ReplicaNodes"]) == 3}))
+
+    def trim(self):
+        """Deletes only records that the reader has seen."""
+        offsets = {p: self.witness.positions[p] for p in ALL_PARTITIONS
+                   if topic_of(p).is_trimmed}
+        self.trimmed |= collections.Counter(offsets)
+
+        def delete(node):
+            answer = node.call("DeleteRecords", 2, TimeoutMs=3000, Topics=[
+                {"Name": topic, "Partitions": [
+                    {"PartitionIndex": index, "Offset": offset}
+                    for index, offset in partitions.items()]}
+                for topic, partitions in by_topic(offsets).items()])
+            return all(p["ErrorCode"] for t in answer["Topics"]
+                       for p in t["Partitions"]) and "it leads none"
+
+        self.request("trim", list(offsets.values()), delete)
+
+    def replace_serializers(self):
+        lineup = self.chance.randrange(len(LINEUPS))
+        name = f"config-{len(self.history)}.lua"
+
+        def apply(node):
+            path = node.folder / name
+            path.write_text(chaos_topics.config(LINEUPS[lineup]))
+            done = node.cli("apply", "--yes", "--config", path, "--data",
+                            node.data, status=None)
+            path.unlink()
+            return done.returncode and done.stderr.strip()[-200:]
+
+        self.request("replace serializers", lineup, apply)

@@ -1,0 +1,131 @@
+"""The producers and the reader of `make chaos`."""
+import collections
+import random
+import threading
+import time
+
+import confluent_kafka
+
+from chaos_check import Sent, Stored
+from chaos_topics import ALL_PARTITIONS, KEYS, PARTITIONS, TOPICS, topic_of
+from workload import Worker
+from writer_process import WriterProcess
+
+BUSY_LANES = 3  # of a producer; the others are idle, and their records expire
+WAITING_MAX = 60  # records of a producer and lane that have no report
+
+
+class Producer(Worker):
+    """Sends small bursts, so that several batches are in flight as soon as a
+    broker is slow to answer."""
+
+    def __init__(self, cluster, chance, client, name, lanes, timeout_ms):
+        self.chance = random.Random(chance.random())
+        self.lanes = lanes
+        self.busy = self.chance.choices(lanes, k=BUSY_LANES)
+        self.about = f"{name}: {client}, request timeout {timeout_ms} ms"
+        self.sent = []
+        self.sequences = collections.Counter()  # by lane
+        self.reports = collections.Counter()  # by lane
+        self.is_paused = True
+        self.sending = threading.Lock()
+        self.client = WriterProcess(cluster, client, name, self.on_report,
+                                    timeout_ms)
+        super().__init__(name)
+
+    def step(self):
+        if self.chance.random() < 0.05:
+            self.busy = [*self.busy[1:], self.chance.choice(self.lanes)]
+        if self.chance.random() < 0.25:
+            self.chance.shuffle(self.busy)
+        lane = self.busy[0]
+        with self.sending:
+            if (not self.is_paused and
+                    self.sequences[lane] - self.reports[lane] < WAITING_MAX):
+                stays = self.chance.random() < 0.3
+                for _ in range(self.chance.choice((1, 1, 2, 4))):
+                    self.send(lane, stays)
+
+    def send(self, lane, stays=False):
+        """A batch that stays can overtake one that waits for another home."""
+        number, key = len(self.sent), self.chance.randrange(KEYS)
+        if stays:
+            key += lane[1] - key % PARTITIONS
+        home, values = topic_of(lane).outcome(
+            lane[1], key, f"{self.name} {number}".encode())
+        self.sent.append(Sent(self.name, number, lane, key, home, values,
+                              self.sequences[lane], time.time()))
+        self.sequences[lane] += 1
+        self.client.send(number, *lane, key)
+
+    def on_report(self, number, error):
+        record = self.sent[number]
+        record.error, record.reported_at = error, time.time()
+        self.reports[record.lane] += 1
+
+    def probe_and_pause(self):
+        """Sends a last record to each lane, so that idle lanes are tested."""
+        with self.sending:
+            self.is_paused = True
+            for lane in self.lanes:
+                self.send(lane)
+
+    def waiting(self):
+        return len(self.sent) - sum(self.reports[lane] for lane in self.lanes)
+
+    def check_alive(self):
+        self.client.check_alive()
+        assert not self.error, self.error
+
+
+def start_producers(cluster, chance):
+    """After a rejection a client resends the unconfirmed batches of all its
+    partitions in a new epoch, which stores them twice with Kafka too. So the
+    producer that gets rejections has only one lane."""
+    lanes = [lane for topic in TOPICS.values() if not topic.rejects
+             for lane in topic.lanes()]
+    strict = [chance.choice(TOPICS["strict"].lanes())]
+    return [Producer(cluster, chance, *how) for how in (
+        ("confluent-kafka", "hasty", lanes, 500),
+        ("confluent-kafka", "confluent", lanes, chance.choice((2000, 30000))),
+        ("java", "java", lanes, chance.choice((2000, 10000))),
+        ("franz-go", "franz", lanes, chance.choice((1000, 10000))),
+        ("kafka-python-3", "python", lanes, chance.choice((2000, 10000))),
+        (chance.choice(("confluent-kafka", "java")), "rejected", strict, 2000))]
+
+
+class Witness(Worker):
+    """Reads all partitions all the time, so that it has seen the records that
+    retention and trims delete."""
+
+    def __init__(self, cluster):
+        self.seen = {partition: {} for partition in ALL_PARTITIONS}
+        self.positions = dict.fromkeys(ALL_PARTITIONS, 0)
+        self.consumer = confluent_kafka.Consumer({
+            "bootstrap.servers": cluster.bootstrap, "group.id": "unused",
+            "enable.auto.commit": False, "auto.offset.reset": "earliest",
+            "socket.timeout.ms": 5000, "reconnect.backoff.max.ms": 1000,
+            "fetch.min.bytes": 1 << 20, "fetch.wait.max.ms": 300,
+            "log_level": 0})
+        self.consumer.assign([confluent_kafka.TopicPartition(*partition, 0)
+                              for partition in ALL_PARTITIONS])
+        super().__init__()
+
+    def step(self):
+        for record in self.consumer.consume(10000, 0):
+            if not record.error():
+                partition = record.topic(), record.partition()
+                new = Stored(partition, record.offset(), record.key(),
+                             record.value())
+                old = self.seen[partition].setdefault(new.offset, new)
+                assert old == new, f"the reader got {old}, and later {new}"
+                self.positions[partition] = new.offset + 1
+
+    def stored(self):
+        return [copy for seen in self.seen.values()
+                for _, copy in sorted(seen.copy().items())]
+
+    def close(self):
+        self.ended.set()
+        self.join()
+        self.consumer.close()

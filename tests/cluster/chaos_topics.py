@@ -1,0 +1,95 @@
+"""The topics of `make chaos`, their plugins, and what these do to a record.
+
+The plugins decide by the key, which is a random number."""
+import dataclasses
+import shutil
+
+from chaos_check import DROPPED, REJECTED
+from clients import ROOT
+
+PARTITIONS = 3
+KEYS = 3 * 5 * 7 * 11
+PLUGINS = {
+    "by-key": "return function(key, all) return tonumber(key) % #all end",
+    "sift": """return { api = 1, on_produce = function(record)
+      if tonumber(record.key) % 5 == 0 then return tm.reject("bad") end
+      if tonumber(record.key) % 11 == 0 then return tm.drop("unwanted") end
+    end }""",
+    "strict": """return { api = 1, on_produce = function(record)
+      if tonumber(record.key) % 35 == 0 then return tm.reject("bad") end
+    end }""",
+    **{f"stamp-{stamp}": f"""return {{ api = 1, on_produce = function(record)
+      return record.value .. " {stamp}"
+    end }}""" for stamp in "ab"},
+}
+MOVE = 'partitioner = "by-key"'
+SIFT = '{ "sift", on_error = "dead_letter" }'
+# The serializers of the topic "changed". All give the same verdicts.
+LINEUPS = (f'{SIFT}, "stamp-a"', f'"stamp-b", {SIFT}',
+           f'{SIFT}, "stamp-a", "msgpack"', f'{SIFT}, "stamp-b", "msgpack"')
+RETENTION = ('config = { ["retention.ms"] = "6s", ["segment.ms"] = "2s", '
+             '["file.delete.delay.ms"] = "1s" }')
+
+
+@dataclasses.dataclass(frozen=True)
+class Topic:
+    name: str
+    moves: bool = False
+    sifts: bool = False
+    stamps: bool = False
+    rejects: bool = False
+    expires: bool = False
+    is_trimmed: bool = False
+
+    def declaration(self, lineup):
+        serializers = (lineup if self.stamps else SIFT if self.sifts else
+                       '"strict"' if self.rejects else None)
+        return f"topics.{self.name} = {{ " + ", ".join(filter(None, (
+            f"partitions = {PARTITIONS}", self.moves and MOVE,
+            serializers and f"serializers = {{ {serializers} }}",
+            self.expires and RETENTION))) + " }\n"
+
+    def lanes(self):
+        return [(self.name, index) for index in range(PARTITIONS)]
+
+    def partitions(self):
+        """Its own and those of its dead letters."""
+        return self.lanes() + [(f"{self.name}.dlq", index)
+                               for index in range(PARTITIONS) if self.sifts]
+
+    def outcome(self, index, key, value):
+        """Where a record for this partition belongs, and with which values."""
+        if self.rejects and key % 35 == 0:
+            return REJECTED, (value,)
+        if self.sifts and key % 5 == 0:
+            return (f"{self.name}.dlq", index), (value,)
+        values = (value + b" a", value + b" b") if self.stamps else (value,)
+        if self.sifts and key % 11 == 0:
+            return DROPPED, values
+        return (self.name, key % PARTITIONS if self.moves else index), values
+
+
+TOPICS = {topic.name: topic for topic in (
+    Topic("plain"),
+    Topic("moved", moves=True),
+    Topic("sifted", sifts=True),
+    Topic("changed", moves=True, sifts=True, stamps=True),
+    Topic("expiring", moves=True, expires=True),
+    Topic("trimmed", moves=True, sifts=True, is_trimmed=True),
+    Topic("strict", moves=True, rejects=True))}
+ALL_PARTITIONS = [p for topic in TOPICS.values() for p in topic.partitions()]
+
+
+def topic_of(partition):
+    return TOPICS[partition[0].removesuffix(".dlq")]
+
+
+def config(lineup=LINEUPS[0]):
+    return ('storage = { retention_check = "1s" }\ntopics = {}\n' +
+            "".join(topic.declaration(lineup) for topic in TOPICS.values()))
+
+
+def write_plugins(folder):
+    shutil.copy(ROOT / "plugins/msgpack.lua", folder)
+    for name, text in PLUGINS.items():
+        (folder / f"{name}.lua").write_text(text + "\n")
