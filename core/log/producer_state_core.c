@@ -606,3 +606,17 @@ producer_state_next(const struct producer_state *state,
                ? NULL
                : container_of(next, const struct producer_entry, node);
 }
+
+int64_t producer_state_complete_since_ms(const struct producer_state *state,
+                                         int64_t wall_ms)
+{
+    const struct producer_entry *oldest = producer_state_next(state, NULL);
+    int64_t since_ms = wall_ms - state->expiration_ms / 2;
+
+    /* One place may have gone to a refused producer, which is not stored. */
+    if (oldest != NULL && state->limit > 0 &&
+        state->count + 1 >= state->limit) {
+        since_ms = MAX(since_ms, oldest->seen_ms);
+    }
+    return since_ms;
+}

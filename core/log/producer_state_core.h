@@ -99,6 +99,11 @@ const struct producer_entry *
 producer_state_before(const struct producer_state *state,
                       const struct producer_entry *entry, int64_t offset);
 
+/* Producers that were last seen after this wall time are surely still known. It
+ * allows for clocks that differ by half the expiration. */
+int64_t producer_state_complete_since_ms(const struct producer_state *state,
+                                         int64_t wall_ms);
+
 /* Walks over all producers of which something is in the log: start with NULL;
  * NULL at the end. */
 const struct producer_entry *

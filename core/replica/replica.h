@@ -113,6 +113,19 @@ bool replica_is_full(const struct replica *replica);
 /* Owner loop. What the log knows of its producers. */
 const struct producer_state *replica_producers(const struct replica *replica);
 
+/* How far the committed batches of one producer go. */
+struct replica_sequence {
+    int16_t epoch; /* -1: the producer is unknown */
+    int32_t last_sequence;
+    int64_t since_ms; /* see producer_state_complete_since_ms() */
+};
+
+/* Owner loop. The producer's last batch, once it is on disk and committed.
+ * Errors: ERR_NOT_LEADER_OR_FOLLOWER, ERR_OFFSET_NOT_AVAILABLE (not yet). */
+MUST_USE enum err replica_last_sequence(struct replica *replica,
+                                        int64_t producer_id,
+                                        struct replica_sequence *out);
+
 /* One batch for the log. Caller's memory, in use until done. */
 struct replica_append {
     struct replica *replica;

@@ -8,6 +8,9 @@
 #include "wire/batch.h"
 #include "wire/parts.h"
 
+/* The kinds of calls on a PARTS link. */
+enum { DELIVERY_PART = 0, DELIVERY_PROBE = 1 };
+
 enum {
     DELIVERY_VERSION = 0,
     /* Bounds how long a batch is kept for a sender that is gone. */
@@ -50,9 +53,13 @@ static void delivery_run(struct call *call)
     if (replica_leader_epoch(append->replica) != delivery->to.leader_epoch) {
         append->err = ERR_NOT_LEADER_OR_FOLLOWER;
         call_return(call);
-        return;
+    } else if (str_is_null(delivery->batch)) {
+        append->err = replica_last_sequence(
+            append->replica, delivery->producer_id, &delivery->last);
+        call_return(call);
+    } else {
+        replica_append(append);
     }
-    replica_append(append);
 }
 
 static void delivery_returned(struct call *call)
@@ -113,33 +120,65 @@ int32_t delivery_choose_via(const struct route *route, int32_t leader)
     }
     /* The leader ignores this message, but it makes the mesh dial again. */
     (void)mesh_send_shard(mesh, leader, MESH_PARTS, delivery_shard(),
-                          DELIVERY_VERSION, STR_LIT(""));
+                          DELIVERY_PART, STR_LIT(""));
     return controller;
+}
+
+static enum err delivery_decode_reply(struct delivery *delivery)
+{
+    struct mesh_call *call = &delivery->remote;
+    struct remote_probe_reply reply;
+    struct reader reader;
+
+    reader_init(&reader, call->reply.ptr, call->reply.len);
+    remote_probe_reply_decode(&reader, &call->arena, DELIVERY_VERSION, &reply);
+    delivery->last =
+        (struct replica_sequence){.epoch = reply.epoch,
+                                  .last_sequence = reply.last_sequence,
+                                  .since_ms = reply.since_ms};
+    return reader_finish(&reader) ? ERR_CORRUPT_MESSAGE : ERR_NONE;
 }
 
 static void delivery_replied(struct mesh_call *call)
 {
+    struct delivery *delivery = container_of(call, struct delivery, remote);
     enum err err = call->err;
 
+    if (!err && call->kind == DELIVERY_PROBE) {
+        err = delivery_decode_reply(delivery);
+    }
     mesh_call_end(call);
-    delivery_finish(container_of(call, struct delivery, remote), err);
+    delivery_finish(delivery, err);
 }
 
 static void delivery_send(const struct route *route, struct delivery *delivery)
 {
     const struct delivery_target *to = &delivery->to;
+    bool is_probe = str_is_null(delivery->batch);
 
-    delivery->remote = (struct mesh_call){.to = to->via,
-                                          .purpose = MESH_PARTS,
-                                          .shard = delivery_shard(),
-                                          .kind = DELIVERY_VERSION,
-                                          .done = delivery_replied};
-    remote_part_encode(mesh_call_begin(&delivery->remote), DELIVERY_VERSION,
-                       &(struct remote_part){.topic_id = to->topic_id,
-                                             .partition = to->partition,
-                                             .leader_id = to->leader,
-                                             .leader_epoch = to->leader_epoch,
-                                             .batch = delivery->batch});
+    delivery->remote =
+        (struct mesh_call){.to = to->via,
+                           .purpose = MESH_PARTS,
+                           .shard = delivery_shard(),
+                           .kind = is_probe ? DELIVERY_PROBE : DELIVERY_PART,
+                           .done = delivery_replied};
+    if (is_probe) {
+        remote_probe_encode(
+            mesh_call_begin(&delivery->remote), DELIVERY_VERSION,
+            &(struct remote_probe){.topic_id = to->topic_id,
+                                   .partition = to->partition,
+                                   .leader_id = to->leader,
+                                   .leader_epoch = to->leader_epoch,
+                                   .producer_id = delivery->producer_id});
+    } else {
+        remote_part_encode(
+            mesh_call_begin(&delivery->remote), DELIVERY_VERSION,
+            &(struct remote_part){.topic_id = to->topic_id,
+                                  .partition = to->partition,
+                                  .leader_id = to->leader,
+                                  .leader_epoch = to->leader_epoch,
+                                  .batch = delivery->batch});
+    }
     mesh_call(route_mesh(route), &delivery->remote);
 }
 
@@ -176,49 +215,83 @@ static void delivery_reply(struct delivery *delivery)
 
     if (delivery->err) {
         mesh_refuse(request, delivery->err);
-    } else {
-        mesh_reply(request);
+        return;
     }
+    if (request->kind == DELIVERY_PROBE) {
+        remote_probe_reply_encode(
+            mesh_reply_begin(request), DELIVERY_VERSION,
+            &(struct remote_probe_reply){.epoch = delivery->last.epoch,
+                                         .last_sequence =
+                                             delivery->last.last_sequence,
+                                         .since_ms = delivery->last.since_ms});
+    }
+    mesh_reply(request);
+}
+
+/* False: the request is malformed. */
+static bool delivery_decode_part(struct reader *reader, struct arena *arena,
+                                 struct delivery *delivery)
+{
+    struct batch_header header;
+    struct remote_part part;
+
+    remote_part_decode(reader, arena, DELIVERY_VERSION, &part);
+    delivery->to = (struct delivery_target){.topic_id = part.topic_id,
+                                            .partition = part.partition,
+                                            .leader = part.leader_id,
+                                            .leader_epoch = part.leader_epoch};
+    delivery->batch = part.batch;
+    return !reader_finish(reader) &&
+           !batch_parse(part.batch.ptr, part.batch.len, &header) &&
+           (size_t)header.bytes == part.batch.len;
+}
+
+/* False: the request is malformed. */
+static bool delivery_decode_probe(struct reader *reader, struct arena *arena,
+                                  struct delivery *delivery)
+{
+    struct remote_probe probe;
+
+    remote_probe_decode(reader, arena, DELIVERY_VERSION, &probe);
+    delivery->to = (struct delivery_target){.topic_id = probe.topic_id,
+                                            .partition = probe.partition,
+                                            .leader = probe.leader_id,
+                                            .leader_epoch = probe.leader_epoch};
+    delivery->producer_id = probe.producer_id;
+    return !reader_finish(reader);
 }
 
 static enum err delivery_decode(struct mesh_request *request,
-                                struct remote_part *part)
+                                struct delivery *delivery)
 {
-    struct batch_header header;
     struct reader reader;
+    bool is_valid;
 
-    if (request->kind != DELIVERY_VERSION) {
+    reader_init(&reader, request->body.ptr, request->body.len);
+    if (request->kind == DELIVERY_PART) {
+        is_valid = delivery_decode_part(&reader, &request->arena, delivery);
+    } else if (request->kind == DELIVERY_PROBE) {
+        is_valid = delivery_decode_probe(&reader, &request->arena, delivery);
+    } else {
         return ERR_UNSUPPORTED_VERSION;
     }
-    reader_init(&reader, request->body.ptr, request->body.len);
-    remote_part_decode(&reader, &request->arena, DELIVERY_VERSION, part);
-    if (reader_finish(&reader) || part->partition < 0 || part->leader_id < 0 ||
-        batch_parse(part->batch.ptr, part->batch.len, &header) ||
-        (size_t)header.bytes != part->batch.len) {
-        return ERR_CORRUPT_MESSAGE;
-    }
-    return ERR_NONE;
+    return is_valid && delivery->to.partition >= 0 && delivery->to.leader >= 0
+               ? ERR_NONE
+               : ERR_CORRUPT_MESSAGE;
 }
 
 static void delivery_receive(void *route, struct mesh_request *request)
 {
-    struct delivery_received *received;
-    struct remote_part part;
-    enum err err = delivery_decode(request, &part);
+    struct delivery_received *received =
+        ARENA_NEW(&request->arena, struct delivery_received);
+    enum err err = delivery_decode(request, &received->delivery);
 
     if (err) {
         mesh_refuse(request, err);
         return;
     }
-    received = ARENA_NEW(&request->arena, struct delivery_received);
     received->request = request;
-    received->delivery.to =
-        (struct delivery_target){.topic_id = part.topic_id,
-                                 .partition = part.partition,
-                                 .leader = part.leader_id,
-                                 .leader_epoch = part.leader_epoch,
-                                 .via = part.leader_id};
-    received->delivery.batch = part.batch;
+    received->delivery.to.via = received->delivery.to.leader;
     received->delivery.done = delivery_reply;
     delivery_start(route, &received->delivery);
 }

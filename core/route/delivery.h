@@ -5,6 +5,9 @@
  * succeeds when the batch is below the partition's high watermark. Deliveries
  * from one loop to one partition arrive in order if they have the same `via`.
  *
+ * A delivery without a batch is a probe: it takes the same way, and asks for
+ * the last committed batch of a producer.
+ *
  * Any loop; callbacks run on the loop that started the delivery. */
 #ifndef ROUTE_DELIVERY_H
 #define ROUTE_DELIVERY_H
@@ -23,13 +26,16 @@ struct delivery_target {
 /* Caller's memory, in use until done. */
 struct delivery {
     struct delivery_target to;
-    struct str batch; /* borrowed; offsets are written into it */
+    struct str batch; /* borrowed; offsets are written into it. May be null */
+    int64_t producer_id; /* of a probe */
     /* The batch is in the log; done follows. May be NULL, and must be unless
      * the partition belongs to this loop. */
     void (*written)(struct delivery *delivery);
     void (*done)(struct delivery *delivery);
-    enum err err;        /* out: of replica_append() or mesh_call() */
-    int64_t base_offset; /* out, if the leader is this broker */
+    /* Out: of replica_append(), replica_last_sequence() or mesh_call(). */
+    enum err err;
+    int64_t base_offset;          /* out, if the leader is this broker */
+    struct replica_sequence last; /* out, of a probe */
 
     bool is_remote; /* private from here on */
     struct call call;

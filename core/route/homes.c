@@ -162,6 +162,29 @@ static void homes_delivered(struct delivery *delivery)
     part->done(part);
 }
 
+static void homes_probed(struct delivery *delivery)
+{
+    struct homes_part *part =
+        container_of(delivery, struct homes_part, delivery);
+    struct home *home = part->home;
+
+    list_remove(&part->node);
+    part->probe =
+        (struct lane_probe){.result = LANE_PROBE_ANSWERED,
+                            .epoch = delivery->last.epoch,
+                            .last_sequence = delivery->last.last_sequence,
+                            .since_ms = delivery->last.since_ms};
+    if (delivery->err == ERR_UNSUPPORTED_VERSION) {
+        part->probe.result = LANE_PROBE_UNSUPPORTED;
+    } else if (delivery->err) {
+        part->probe.result = LANE_PROBE_BUSY;
+        if (home != NULL) {
+            home_pause(home);
+        }
+    }
+    part->done(part);
+}
+
 static void homes_written(struct delivery *delivery)
 {
     struct homes_part *part =
@@ -187,24 +210,36 @@ static struct home *homes_find_or_add(struct homes *homes,
     return home;
 }
 
-static void home_deliver(struct home *home, struct str batch,
-                         struct homes_part *part)
+/* Makes `to` the target of the home's next delivery. False: the home is paused,
+ * because it has no leader or deliveries in flight take another way. */
+static bool home_aim(struct home *home, struct delivery_target to)
+{
+    to.via = delivery_choose_via(home->homes->options.route, to.leader);
+    if (!home->is_paused && list_is_empty(&home->flight)) {
+        home->to = to;
+    }
+    if (home->is_paused || to.leader < 0 || to.via != home->to.via ||
+        to.leader_epoch != home->to.leader_epoch) {
+        home_pause(home);
+        return false;
+    }
+    return true;
+}
+
+/* Whether the address names a deleted TOPIC.dlq, and the target its successor.
+ */
+static bool home_was_replaced(const struct home *home)
+{
+    return !uuid_is_zero(home->address.topic) &&
+           !uuid_eq(home->address.topic, home->to.topic_id);
+}
+
+static void home_deliver(struct home *home, struct homes_part *part)
 {
     const struct homes_options *options = &home->homes->options;
-    bool is_own = uuid_is_zero(home->address.topic) &&
-                  home->address.partition == options->lane.partition;
 
-    if (!uuid_is_zero(home->address.topic) &&
-        !uuid_eq(home->address.topic, home->to.topic_id)) {
-        /* The part's numbers belong to the deleted topic. */
-        cut_number((uint8_t *)(uintptr_t)batch.ptr,
-                   &(struct cut_producer){.id = -1});
-    }
     part->home = home;
-    part->delivery = (struct delivery){.to = home->to,
-                                       .batch = batch,
-                                       .written = is_own ? homes_written : NULL,
-                                       .done = homes_delivered};
+    part->delivery.to = home->to;
     list_push(&home->flight, &part->node);
     if (home->to.leader != options->lane.leader) {
         home_watch(home);
@@ -216,6 +251,8 @@ void homes_send(struct homes *homes, struct receipt_home address,
                 struct str batch, struct homes_part *part)
 {
     struct home *home = homes_find_or_add(homes, address);
+    bool is_own = uuid_is_zero(address.topic) &&
+                  address.partition == homes->options.lane.partition;
     struct delivery_target to;
 
     if (!home_locate(home, &to)) {
@@ -227,18 +264,40 @@ void homes_send(struct homes *homes, struct receipt_home address,
         part->done(part);
         return;
     }
-    to.via = delivery_choose_via(homes->options.route, to.leader);
-    if (!home->is_paused && list_is_empty(&home->flight)) {
-        home->to = to;
-    }
-    if (home->is_paused || to.leader < 0 || to.via != home->to.via ||
-        to.leader_epoch != home->to.leader_epoch) {
-        home_pause(home);
+    if (!home_aim(home, to)) {
         part->result = LANE_PART_BUSY;
         part->done(part);
         return;
     }
-    home_deliver(home, batch, part);
+    if (home_was_replaced(home)) {
+        /* The part's numbers belong to the deleted topic. */
+        cut_number((uint8_t *)(uintptr_t)batch.ptr,
+                   &(struct cut_producer){.id = -1});
+    }
+    part->delivery = (struct delivery){.batch = batch,
+                                       .written = is_own ? homes_written : NULL,
+                                       .done = homes_delivered};
+    home_deliver(home, part);
+}
+
+void homes_probe(struct homes *homes, struct receipt_home address,
+                 int64_t producer_id, struct homes_part *part)
+{
+    struct home *home = homes_find_or_add(homes, address);
+    struct delivery_target to;
+    bool exists = home_locate(home, &to);
+
+    if (exists && !home_aim(home, to)) {
+        part->probe.result = LANE_PROBE_BUSY;
+        part->done(part);
+    } else if (!exists || home_was_replaced(home)) {
+        part->probe.result = LANE_PROBE_DELETED;
+        part->done(part);
+    } else {
+        part->delivery =
+            (struct delivery){.producer_id = producer_id, .done = homes_probed};
+        home_deliver(home, part);
+    }
 }
 
 struct homes *homes_open(const struct homes_options *options)

@@ -26,12 +26,13 @@ struct homes_options {
     void *arg;
 };
 
-/* A part on its way. Caller's memory, in use until done. */
+/* A part or a probe on its way. Caller's memory, in use until done. */
 struct homes_part {
     /* Only for the lane's own partition: the part is in the log. */
     void (*written)(struct homes_part *part);
     void (*done)(struct homes_part *part);
-    enum lane_part_result result; /* out */
+    enum lane_part_result result; /* out, of a part */
+    struct lane_probe probe;      /* out, of a probe */
 
     struct delivery delivery; /* private from here on */
     struct home *home;
@@ -50,5 +51,9 @@ void homes_close(struct homes *homes);
 /* Calls part->done once, perhaps at once. batch: borrowed until then. */
 void homes_send(struct homes *homes, struct receipt_home address,
                 struct str batch, struct homes_part *part);
+/* Asks the home for the producer's last committed part. Calls part->done once,
+ * perhaps at once. */
+void homes_probe(struct homes *homes, struct receipt_home address,
+                 int64_t producer_id, struct homes_part *part);
 
 #endif

@@ -283,25 +283,87 @@ static void hosted_part_waits(struct homes_part *part)
     }
 }
 
+/* The producer id of the client's parts at this home. */
+static int64_t hosted_part_id(const struct hosted *hosted,
+                              struct receipt_home home, int64_t id)
+{
+    return id >= 0 && !uuid_is_zero(home.topic)
+               ? letter_producer_id(hosted->own.topic_id, id)
+               : id;
+}
+
 static void hosted_send(struct job *job, const struct lane_effect *effect)
 {
     struct hosted *hosted = job->hosted;
     const struct receipt_part *part = &effect->parts[effect->index];
     struct job_send *send = &job->sends[effect->index];
-    int64_t id = effect->producer_id;
+    int64_t id = hosted_part_id(hosted, part->home, effect->producer_id);
 
     must(!str_is_null(send->batch));
-    if (id >= 0 && !uuid_is_zero(part->home.topic)) {
-        id = letter_producer_id(hosted->own.topic_id, id);
-    }
     cut_number((uint8_t *)(uintptr_t)send->batch.ptr,
-               &(struct cut_producer){.id = id,
-                                      .epoch = part->epoch,
-                                      .sequence = part->sequence});
+               &(struct cut_producer){
+                   .id = id, .epoch = part->epoch, .sequence = part->sequence});
     job->in_flight++;
     send->part.written = hosted_part_waits;
     send->part.done = hosted_part_done;
     homes_send(hosted->homes, part->home, send->batch, &send->part);
+}
+
+/* --- probes --- */
+
+struct hosted_probe {
+    struct job_result result;
+    struct homes_part part;
+    struct hosted *hosted; /* NULL: the lane has ended */
+    struct list node;
+    struct receipt_home home;
+    int64_t producer_id;
+};
+
+static void hosted_probed(struct hosted *hosted, struct job_result *result)
+{
+    struct hosted_probe *probe =
+        container_of(result, struct hosted_probe, result);
+
+    lane_probed(hosted->lane, probe->producer_id, probe->home,
+                &probe->part.probe, &hosted->effects);
+    mem_free(probe);
+}
+
+static void hosted_probe_done(struct homes_part *part)
+{
+    struct hosted_probe *probe = container_of(part, struct hosted_probe, part);
+
+    if (probe->hosted == NULL) {
+        mem_free(probe);
+        return;
+    }
+    list_remove(&probe->node);
+    hosted_report(probe->hosted, &probe->result, hosted_probed);
+}
+
+static void hosted_probe(struct hosted *hosted,
+                         const struct lane_effect *effect)
+{
+    struct hosted_probe *probe = MEM_NEW(struct hosted_probe);
+
+    probe->hosted = hosted;
+    probe->home = effect->home;
+    probe->producer_id = effect->producer_id;
+    probe->part.done = hosted_probe_done;
+    list_push(&hosted->probes, &probe->node);
+    homes_probe(hosted->homes, probe->home,
+                hosted_part_id(hosted, probe->home, probe->producer_id),
+                &probe->part);
+}
+
+void hosted_abandon_probes(struct hosted *hosted)
+{
+    struct list *node;
+
+    while ((node = list_pop(&hosted->probes)) != NULL) {
+        container_of(node, struct hosted_probe, node)->hosted = NULL;
+    }
 }
 
 /* --- the journal --- */
@@ -410,6 +472,7 @@ static void hosted_perform_job(struct job *job,
         hosted_release(job);
         break;
     case LANE_JOURNAL:
+    case LANE_PROBE:
     case LANE_TRIM:
         unreachable();
     }
@@ -420,6 +483,8 @@ static void hosted_perform(struct hosted *hosted,
 {
     if (effect->kind == LANE_JOURNAL) {
         hosted_journal(hosted, effect);
+    } else if (effect->kind == LANE_PROBE) {
+        hosted_probe(hosted, effect);
     } else if (effect->kind == LANE_TRIM) {
         journal_trim(hosted->journal, effect->offset);
     } else {

@@ -44,6 +44,7 @@ static void hosted_unload(struct hosted *hosted, enum err err)
     if (hosted->lane != NULL) {
         lane_abandon(hosted->lane, err, &hosted->effects);
         hosted_perform_all(hosted);
+        hosted_abandon_probes(hosted);
         homes_close(hosted->homes);
         lane_close(hosted->lane);
         hosted->lane = NULL;
@@ -263,6 +264,7 @@ struct hosted *hosted_get(struct route_append *append)
     list_init(&hosted->results);
     list_init(&hosted->forget.node);
     list_init(&hosted->jobs);
+    list_init(&hosted->probes);
     list_init(&hosted->waiting);
     replica_take_guest(append->replica, &hosted->guest);
     return hosted;

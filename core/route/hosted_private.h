@@ -33,6 +33,7 @@ struct hosted {
     struct lane_effects effects;
     struct list results;
     struct list jobs;    /* that the lane knows */
+    struct list probes;  /* on their way to a home */
     struct list waiting; /* for the journal, the plugin or room */
     uint64_t entry_next; /* of the journal, that the lane will hear of */
     uint64_t entry_last; /* that it has asked for */
@@ -84,6 +85,8 @@ void hosted_perform_all(struct hosted *hosted);
 void hosted_answer(struct job *job, enum err err, bool moved, int64_t offset);
 /* The client's bytes are not in use any more: an answer that waited leaves. */
 void hosted_unbusy(struct job *job);
+/* The lane ends: the results of its probes will be dropped. */
+void hosted_abandon_probes(struct hosted *hosted);
 /* As homes_options.ready has it. */
 void hosted_home_ready(void *arg, struct receipt_home home);
 /* As journal_options.wrote has it. */

@@ -20,6 +20,7 @@ static void lane_check_parts(const struct lane *lane,
 {
     int32_t counts[LANE_PART_DONE + 1] = {0};
     int32_t missing = 0;
+    int32_t presumed = 0;
 
     for (int32_t i = 0; i < batch->parts_count; i++) {
         const struct lane_part *part = &batch->states[i];
@@ -31,11 +32,14 @@ static void lane_check_parts(const struct lane *lane,
         must(!part->is_missing || part->state == LANE_PART_IDLE);
         must((part->node.place != 0) == (part->state == LANE_PART_QUEUED));
         must(batch->phase == LANE_KNOWN || part->state <= LANE_PART_HELD);
+        must(part->presumed == LANE_PRESUMED_NOT ||
+             (part->state == LANE_PART_IDLE && !part->is_missing));
         counts[part->state]++;
+        presumed += part->presumed != LANE_PRESUMED_NOT ? 1 : 0;
         missing += part->is_missing ? 1 : 0;
         sums->own_parts += is_moving && lane_part_is_own(lane, part) ? 1 : 0;
     }
-    must(batch->missing == missing);
+    must(batch->missing == missing && batch->presumed == presumed);
     must(batch->done == counts[LANE_PART_DONE]);
     must(batch->there == counts[LANE_PART_THERE]);
     must(batch->moving == counts[LANE_PART_HELD] + counts[LANE_PART_QUEUED] +

@@ -103,13 +103,30 @@ static void lane_client_drop(struct lane_client *client,
     lane_batch_free(batch);
 }
 
+/* Whether a request of a later batch still depends on this one. */
+static bool lane_client_holds_up(const struct lane_client *client,
+                                 const struct lane_batch *batch)
+{
+    for (struct list *node = batch->node.next;
+         !lane_batch_is_settled(batch) && node != &client->batches &&
+         lane_batch_of(node)->epoch == batch->epoch;
+         node = node->next) {
+        if (!list_is_empty(&lane_batch_of(node)->waiting)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void lane_client_trim(struct lane_client *client)
 {
     while (!list_is_empty(&client->batches)) {
         struct lane_batch *first = lane_batch_of(client->batches.next);
 
-        if (first->source != NULL || (client->batches_count <= LANE_DEPTH &&
-                                      first->epoch == client->epoch)) {
+        if (first->source != NULL ||
+            (client->batches_count <= LANE_DEPTH &&
+             first->epoch == client->epoch) ||
+            lane_client_holds_up(client, first)) {
             break;
         }
         lane_client_drop(client, first);
@@ -209,8 +226,29 @@ void lane_client_take_back(struct lane *lane, struct lane_batch *batch,
     lane_client_cancel(lane, batch, err, out);
 }
 
-/* Rule 2: nothing may reach the disk that a crash could leave there without
- * what came before it. */
+/* Invariant 5. A new batch also waits for the probes of inherited batches: if
+ * one lacks a part, the client may send the new batch again in a new epoch. */
+static bool lane_client_has_room(const struct lane_client *client)
+{
+    int32_t depth = 0;
+
+    for (struct list *node = client->batches.prev;
+         node != &client->batches &&
+         lane_batch_of(node)->epoch == client->epoch;
+         node = node->prev) {
+        const struct lane_batch *batch = lane_batch_of(node);
+
+        depth++;
+        if (!lane_batch_is_settled(batch) &&
+            (depth >= LANE_DEPTH ||
+             (batch->is_inherited && batch->source == NULL))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Invariant 2: a crash must not keep a batch and lose an earlier one. */
 static bool lane_client_has_turn(const struct lane_client *client,
                                  const struct lane_batch *batch)
 {
@@ -221,8 +259,9 @@ static bool lane_client_has_turn(const struct lane_client *client,
            client->cutting == 0 && client->wholes_writing == 0;
 }
 
-void lane_client_advance(struct lane *lane, struct lane_client *client,
-                         struct lane_effects *out)
+/* Writes the batches whose turn it is. */
+static void lane_client_advance(struct lane *lane, struct lane_client *client,
+                                struct lane_effects *out)
 {
     while (!list_is_empty(&client->arriving)) {
         struct lane_batch *batch = lane_batch_of(client->arriving.next);
@@ -235,7 +274,8 @@ void lane_client_advance(struct lane *lane, struct lane_client *client,
                                   out);
             break;
         }
-        if (!lane_client_has_turn(client, batch)) {
+        if (!lane_client_has_turn(client, batch) ||
+            !lane_client_has_room(client)) {
             break;
         }
         list_remove(&batch->node);
@@ -252,6 +292,15 @@ void lane_client_advance(struct lane *lane, struct lane_client *client,
             lane_effect(out, LANE_WRITE, batch->source);
         }
     }
+}
+
+void lane_client_follow(struct lane *lane, struct lane_client *client,
+                        struct lane_effects *out)
+{
+    lane_answer_client(lane, client, out);
+    lane_client_trim(client);
+    lane_probe_client(lane, client, out);
+    lane_client_advance(lane, client, out);
 }
 
 /* The place of the home among the streams, or where it belongs. */

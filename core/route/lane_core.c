@@ -1,4 +1,4 @@
-/* lane_core.c - requests of a lane: what each one is, and its answer. */
+/* lane_core.c - requests of a lane: which is new, and which is a retry. */
 #include "route/lane_private.h"
 
 #include "base/mem.h"
@@ -84,95 +84,6 @@ bool lane_is_full(const struct lane *lane)
     return lane->bytes >= lane->options.bytes_max;
 }
 
-static void lane_release(struct lane *lane, struct lane_request *request,
-                         struct lane_effects *out)
-{
-    lane->bytes -= request->bytes;
-    list_remove(&request->node);
-    lane_effect(out, LANE_RELEASE, request);
-}
-
-/* The request waits no more. Its bytes may still be in use. */
-static void lane_unwait(struct lane *lane, struct lane_request *request,
-                        struct lane_effects *out)
-{
-    struct lane_batch *batch = request->batch;
-
-    request->is_answered = true;
-    list_remove(&request->waiting);
-    if (batch == NULL || batch->source != request) {
-        lane_release(lane, request, out);
-    }
-}
-
-static void lane_answer(struct lane *lane, struct lane_request *request,
-                        enum err err, struct lane_effects *out)
-{
-    struct lane_effect *effect = lane_effect(out, LANE_ANSWER, request);
-    struct lane_batch *batch = request->batch;
-
-    effect->err = err;
-    if (err == ERR_NONE) {
-        effect->moved = batch->is_split;
-        effect->offset = batch->offset;
-        effect->append_time_ms = batch->append_time_ms;
-        batch->is_promised = true;
-    }
-    lane_unwait(lane, request, out);
-}
-
-void lane_answer_all(struct lane *lane, struct lane_batch *batch, enum err err,
-                     struct lane_effects *out)
-{
-    while (!list_is_empty(&batch->waiting)) {
-        lane_answer(
-            lane,
-            container_of(batch->waiting.next, struct lane_request, waiting),
-            err, out);
-    }
-}
-
-void lane_answer_written(struct lane *lane, struct lane_batch *batch,
-                         struct lane_effects *out)
-{
-    list_each_safe(node, &batch->waiting)
-    {
-        struct lane_request *request =
-            container_of(node, struct lane_request, waiting);
-
-        if (request->answer_written) {
-            lane_answer(lane, request, ERR_NONE, out);
-        }
-    }
-}
-
-void lane_set_source(struct lane *lane, struct lane_batch *batch,
-                     struct lane_request *request)
-{
-    struct lane_client *client = batch->client;
-
-    (void)lane;
-    must(batch->source == NULL);
-    batch->source = request;
-    if (client != NULL && client->live++ == 0) {
-        list_remove(&client->idle);
-    }
-}
-
-void lane_release_source(struct lane *lane, struct lane_batch *batch,
-                         struct lane_effects *out)
-{
-    struct lane_request *source = batch->source;
-    struct lane_client *client = batch->client;
-
-    must(source != NULL && source->is_answered);
-    batch->source = NULL;
-    lane_release(lane, source, out);
-    if (client != NULL && --client->live == 0) {
-        list_push(&lane->idle, &client->idle);
-    }
-}
-
 static void lane_wait(struct lane_batch *batch, struct lane_request *request)
 {
     request->batch = batch;
@@ -215,7 +126,7 @@ static void lane_begin_batch(struct lane *lane, struct lane_client *client,
         client->next_sequence =
             batch_sequence_add(request->base_sequence, request->count);
     }
-    lane_set_source(lane, batch, request);
+    lane_set_source(batch, request);
     lane_wait(batch, request);
     lane_ask(lane, batch, out);
 }
@@ -245,19 +156,20 @@ static struct lane_batch *lane_find_batch(const struct lane_client *client,
 static void lane_join(struct lane *lane, struct lane_batch *batch,
                       struct lane_request *request, struct lane_effects *out)
 {
+    bool lacks_parts = batch->is_split && batch->phase == LANE_KNOWN &&
+                       !batch->is_stored && !batch->is_cutting;
+
+    batch->was_repeated = true;
+    batch->has_failed = false;
     lane_wait(batch, request);
-    if (batch->is_stored) {
-        lane_answer_all(lane, batch, ERR_NONE, out);
-    } else if (batch->phase != LANE_KNOWN || batch->is_cutting) {
+    if (batch->source != NULL) {
+        if (lacks_parts) { /* parts that were given up still have their bytes */
+            lane_parts_go(lane, batch, out);
+        }
         return;
-    } else if (!batch->is_split) {
-        lane_answer_written(lane, batch, out);
-    } else if (batch->source != NULL) {
-        /* Parts that were given up have their bytes still. */
-        lane_parts_go(lane, batch, out);
-        lane_parts_follow(lane, batch, out);
-    } else {
-        lane_set_source(lane, batch, request);
+    }
+    lane_set_source(batch, request);
+    if (lacks_parts) {
         batch->is_cutting = true;
         batch->client->cutting++;
         lane_parts_count_holes(batch);
@@ -286,6 +198,7 @@ static enum err lane_check_sequence(struct lane *lane,
                                     struct lane_effects *out)
 {
     *batch = NULL;
+    lane_probe_again(lane, client, request);
     if (request->producer_epoch < client->epoch) {
         return ERR_INVALID_PRODUCER_EPOCH;
     }
@@ -348,6 +261,7 @@ void lane_arrive(struct lane *lane, struct lane_request *request,
     } else {
         lane_begin_batch(lane, client, request, out);
     }
+    lane_client_follow(lane, client, out);
 }
 
 /* Forgets a batch that has no more to do with the lane. */
@@ -369,6 +283,7 @@ static void lane_fail_retry(struct lane *lane, struct lane_batch *batch,
             lane_part_miss(lane, &batch->states[i]);
         }
     }
+    batch->has_failed = true;
     lane_answer_all(lane, batch, batch->err, out);
 }
 
@@ -391,7 +306,7 @@ static void lane_place_retry(struct lane *lane, struct lane_batch *batch,
         lane_parts_go(lane, batch, out);
     }
     lane_parts_count_holes(batch);
-    lane_parts_follow(lane, batch, out);
+    lane_batch_follow(lane, batch, out);
 }
 
 static void lane_place_plain(struct lane *lane, struct lane_batch *batch,
@@ -405,7 +320,7 @@ static void lane_place_plain(struct lane *lane, struct lane_batch *batch,
     } else {
         batch->phase = LANE_KNOWN;
         lane_parts_go(lane, batch, out);
-        lane_parts_follow(lane, batch, out);
+        lane_batch_follow(lane, batch, out);
     }
 }
 
@@ -433,7 +348,7 @@ static void lane_place(struct lane *lane, struct lane_batch *batch,
         lane_place_rejected(lane, batch, out);
     } else {
         batch->phase = LANE_READY;
-        lane_client_advance(lane, batch->client, out);
+        lane_client_follow(lane, batch->client, out);
     }
 }
 
@@ -466,9 +381,8 @@ void lane_decided(struct lane *lane, struct lane_request *request,
 }
 
 /* The batch is in the log, as an offset tells. */
-static void lane_written(struct lane *lane, struct lane_batch *batch,
-                         const struct lane_wrote *wrote,
-                         struct lane_effects *out)
+static void lane_written(struct lane_batch *batch,
+                         const struct lane_wrote *wrote)
 {
     batch->phase = LANE_KNOWN;
     batch->offset = wrote->offset;
@@ -476,7 +390,6 @@ static void lane_written(struct lane *lane, struct lane_batch *batch,
     if (batch->client != NULL) {
         batch->client->wholes_writing--;
     }
-    lane_answer_written(lane, batch, out);
 }
 
 void lane_wrote(struct lane *lane, struct lane_request *request,
@@ -492,24 +405,18 @@ void lane_wrote(struct lane *lane, struct lane_request *request,
             lane_end_plain(lane, batch, wrote->err, out);
         } else {
             lane_client_take_back(lane, batch, wrote->err, out);
+            lane_client_follow(lane, client, out);
         }
         return;
     }
     if (batch->phase == LANE_WRITING) {
-        lane_written(lane, batch, wrote, out);
+        lane_written(batch, wrote);
     }
-    if (wrote->is_stored && client == NULL) {
-        lane_end_plain(lane, batch, ERR_NONE, out);
-    } else if (wrote->is_stored) {
-        batch->is_stored = true;
+    batch->is_stored = wrote->is_stored;
+    if (wrote->is_stored && client != NULL) {
         client->wholes_unstored--;
-        lane_answer_all(lane, batch, ERR_NONE, out);
-        lane_release_source(lane, batch, out);
-        lane_client_trim(client);
     }
-    if (client != NULL) {
-        lane_client_advance(lane, client, out);
-    }
+    lane_batch_follow(lane, batch, out);
 }
 
 void lane_leave(struct lane *lane, struct lane_request *request,
@@ -521,9 +428,9 @@ void lane_leave(struct lane *lane, struct lane_request *request,
         return;
     }
     lane_unwait(lane, request, out);
-    if (batch->phase == LANE_KNOWN && batch->is_split && !batch->is_cutting) {
+    if (batch->phase == LANE_KNOWN && !batch->is_cutting) {
         lane_parts_leave(lane, batch);
-        lane_parts_follow(lane, batch, out);
+        lane_batch_follow(lane, batch, out);
     }
 }
 

@@ -24,6 +24,10 @@
  * say now. A client without a producer id has no receipts: its parts are sent
  * as soon as the plugin has decided.
  *
+ * **Answers in order.** A batch succeeds only when the client's earlier batches
+ * of its epoch are stored too. While one of them lacks a part that only a retry
+ * can bring, a stored batch gets REQUEST_TIMED_OUT.
+ *
  * **Requests.** Each gets exactly one LANE_ANSWER, unless lane_leave() came
  * before, and exactly one LANE_RELEASE after all else. Until then its memory,
  * its bytes and the parts that were cut from them must stay.
@@ -43,7 +47,8 @@
  * **Recovery**, at start or with a new leader: wait until the high watermarks
  * of the lane's log and of its journal are at their ends. Then lane_open(),
  * lane_seed_journal() for each record of the journal in order, lane_seed_log()
- * for each producer that the log knows, lane_seeded(). No home is asked.
+ * for each producer that the log knows, lane_seeded(). When a client returns,
+ * LANE_PROBE asks the homes which of its parts they have.
  *
  * Invariants; lane_check() asserts them as far as memory tells:
  *   1. the batches of a client are in the order of their sequences;
@@ -55,7 +60,9 @@
  *   4. a batch whose receipt is on disk gets no error but REQUEST_TIMED_OUT (or
  *      INVALID_PRODUCER_EPOCH when the client has a newer epoch): after any
  *      other the client could send its records again as new ones. The
- *      exception is LANE_FAILED, where no retry could succeed.
+ *      exception is LANE_FAILED, where no retry could succeed;
+ *   5. a batch is written when the client's fifth batch before it is settled.
+ *      So a lane that remembers five batches knows all that may lack a part.
  *
  * Pure. The lane's owner loop. Source: KIP-98, KIP-360. */
 #ifndef ROUTE_LANE_CORE_H
@@ -120,6 +127,9 @@ enum lane_effect_kind {
     LANE_JOURNAL,
     /* Send parts[index] of the request to its home; then lane_sent(). */
     LANE_SEND,
+    /* Ask `home` for the last committed part of producer_id; then
+     * lane_probed(). */
+    LANE_PROBE,
     /* Answer the request. */
     LANE_ANSWER,
     /* The lane has forgotten the request. */
@@ -131,7 +141,7 @@ enum lane_effect_kind {
 /* Which members count, the kind says. */
 struct lane_effect {
     enum lane_effect_kind kind;
-    struct lane_request *request; /* all but JOURNAL and TRIM */
+    struct lane_request *request; /* all but JOURNAL, PROBE and TRIM */
     /* ANSWER: an error; or moved, where the client learns no offset; or the
      * batch's offset in the lane's log. */
     enum err err;
@@ -145,9 +155,10 @@ struct lane_effect {
     const struct receipt_part *parts;
     int32_t parts_count;
     int32_t index;
-    int64_t producer_id;
-    uint64_t write;   /* JOURNAL: counts up by one */
-    struct str value; /* JOURNAL; CUT: the memo of the decision */
+    int64_t producer_id;      /* SEND, PROBE */
+    struct receipt_home home; /* PROBE */
+    uint64_t write;           /* JOURNAL: counts up by one */
+    struct str value;         /* JOURNAL; CUT: the memo of the decision */
 };
 
 /* What is to be done, in order. Zero is a valid empty list. What effects point
@@ -200,6 +211,21 @@ enum lane_part_result {
     LANE_PART_DELETED, /* the home does not exist any more: counts as stored */
 };
 
+enum lane_probe_result {
+    LANE_PROBE_ANSWERED,
+    LANE_PROBE_BUSY, /* as LANE_PART_BUSY, or the last part is not committed */
+    LANE_PROBE_UNSUPPORTED, /* the home's broker is too old to answer */
+    LANE_PROBE_DELETED,
+};
+
+/* What a home knows of the parts of one client. */
+struct lane_probe {
+    enum lane_probe_result result;
+    int16_t epoch; /* of the last part; -1: the home does not know the id */
+    int32_t last_sequence;
+    int64_t since_ms; /* it may have forgotten parts up to this wall time */
+};
+
 /* options: copied. */
 struct lane *lane_open(const struct lane_options *options);
 /* Frees the lane. Requests that it still has are forgotten. */
@@ -238,6 +264,10 @@ void lane_journaled(struct lane *lane, uint64_t write, enum err err,
 /* The result of LANE_SEND. */
 void lane_sent(struct lane *lane, struct lane_request *request, int32_t index,
                enum lane_part_result result, struct lane_effects *out);
+/* The result of LANE_PROBE, with that effect's producer_id and home. */
+void lane_probed(struct lane *lane, int64_t producer_id,
+                 struct receipt_home home, const struct lane_probe *probe,
+                 struct lane_effects *out);
 /* A home that was busy can be tried again: it has room or a leader, or a pause
  * is over. */
 void lane_home_ready(struct lane *lane, struct receipt_home home,

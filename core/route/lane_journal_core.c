@@ -212,7 +212,6 @@ static void lane_journal_done(struct lane *lane,
         write->batch->phase = LANE_KNOWN;
         client->receipts_writing--;
         lane_parts_go(lane, write->batch, out);
-        lane_parts_settle(lane, write->batch, out);
     } else if (client != NULL) {
         lane_stream_restarted(lane, client, &write->restart, true, out);
     }
@@ -249,8 +248,7 @@ static void lane_journal_end(struct lane *lane,
         write->is_note ? NULL : lane_client_find(lane, write->client_id);
 
     if (client != NULL) {
-        lane_client_trim(client);
-        lane_client_advance(lane, client, out);
+        lane_client_follow(lane, client, out);
     }
     list_remove(&write->node);
     mem_free(write);

@@ -68,8 +68,7 @@ bool lane_part_is_own(const struct lane *lane, const struct lane_part *part)
            uuid_is_zero(home.topic);
 }
 
-static struct lane_home *lane_home_put(struct lane *lane,
-                                       struct receipt_home home)
+struct lane_home *lane_home_put(struct lane *lane, struct receipt_home home)
 {
     struct str key = str_sub(&home, sizeof(home));
     struct lane_home *found = map_find(&lane->homes, key);
@@ -104,6 +103,10 @@ static void lane_part_move(struct lane *lane, struct lane_part *part,
         part->is_missing = false;
         batch->missing--;
     }
+    if (part->presumed != LANE_PRESUMED_NOT) {
+        part->presumed = LANE_PRESUMED_NOT;
+        batch->presumed--;
+    }
     batch->moving += moved;
     if (batch->client != NULL && lane_part_is_own(lane, part)) {
         batch->client->own_parts += moved;
@@ -115,6 +118,17 @@ static void lane_part_move(struct lane *lane, struct lane_part *part,
     part->state = state;
 }
 
+/* With all its parts stored, the batch is never cut again. */
+static void lane_parts_finish_maybe(struct lane_batch *batch)
+{
+    if (batch->done == batch->parts_count) {
+        batch->is_stored = true;
+        mem_free(batch->runs);
+        batch->runs = NULL;
+        lane_batch_set_memo(batch, STR_NULL);
+    }
+}
+
 void lane_part_finish(struct lane *lane, struct lane_part *part)
 {
     struct receipt_part *numbers = lane_part_numbers(part);
@@ -122,6 +136,17 @@ void lane_part_finish(struct lane *lane, struct lane_part *part)
     lane_part_move(lane, part, LANE_PART_DONE);
     numbers->is_stored = true;
     numbers->runs_count = 0;
+    lane_parts_count_holes(part->batch);
+    lane_parts_finish_maybe(part->batch);
+}
+
+void lane_part_presume(struct lane *lane, struct lane_part *part,
+                       enum lane_presumed presumed)
+{
+    lane_part_move(lane, part, LANE_PART_IDLE);
+    part->presumed = presumed;
+    part->batch->presumed += presumed != LANE_PRESUMED_NOT ? 1 : 0;
+    lane_parts_count_holes(part->batch);
 }
 
 void lane_part_miss(struct lane *lane, struct lane_part *part)
@@ -177,6 +202,7 @@ void lane_home_ready(struct lane *lane, struct receipt_home home,
 
     found->is_busy = false;
     lane_home_flush(lane, found, out);
+    lane_probe_resume(lane, found, out);
 }
 
 /* Whether a restart of its numbers is on its way to the journal. */
@@ -244,6 +270,7 @@ void lane_parts_go(struct lane *lane, struct lane_batch *batch,
         }
     }
     lane_parts_count_holes(batch);
+    lane_parts_finish_maybe(batch); /* all records may have been dropped */
 }
 
 void lane_parts_number(struct lane *lane, struct lane_batch *batch)
@@ -276,41 +303,8 @@ void lane_parts_unnumber(struct lane *lane, struct lane_batch *batch)
     }
 }
 
-void lane_parts_settle(struct lane *lane, struct lane_batch *batch,
-                       struct lane_effects *out)
-{
-    if (batch->done == batch->parts_count) {
-        batch->is_stored = true;
-        mem_free(batch->runs);
-        batch->runs = NULL;
-        lane_batch_set_memo(batch, STR_NULL);
-        lane_answer_all(lane, batch, ERR_NONE, out);
-    } else if (batch->there + batch->done == batch->parts_count) {
-        lane_answer_written(lane, batch, out);
-    }
-    if (batch->source != NULL && batch->moving + batch->there == 0 &&
-        !batch->is_cutting) {
-        lane_release_source(lane, batch, out);
-    }
-}
-
-void lane_parts_follow(struct lane *lane, struct lane_batch *batch,
-                       struct lane_effects *out)
-{
-    struct lane_client *client = batch->client;
-
-    lane_parts_settle(lane, batch, out);
-    if (client != NULL) {
-        lane_client_trim(client);
-        lane_client_advance(lane, client, out);
-    } else if (batch->source == NULL) {
-        lane_batch_free(batch);
-    }
-}
-
-/* The part of the batch for the same home with numbers of the same epoch. */
-static struct lane_part *lane_part_beside(struct lane_batch *batch,
-                                          const struct receipt_part *other)
+struct lane_part *lane_part_beside(const struct lane_batch *batch,
+                                   const struct receipt_part *other)
 {
     for (int32_t i = 0; i < batch->parts_count; i++) {
         if (batch->parts[i].epoch == other->epoch &&
@@ -350,9 +344,8 @@ static enum lane_earlier lane_part_earlier(const struct lane *lane,
         if (other->state != LANE_PART_IDLE) {
             return LANE_EARLIER_MOVING;
         }
-        /* Nobody tries again for so long: the client has had its answer. */
-        if (lane->now_ms - batch->append_time_ms <
-            lane->options.expiration_ms) {
+        if (other->presumed != LANE_PRESUMED_FORGOTTEN &&
+            !lane_batch_is_expired(lane, batch)) {
             earlier = LANE_EARLIER_OPEN;
         }
     }
@@ -437,7 +430,6 @@ void lane_stream_restarted(struct lane *lane, struct lane_client *client,
             lane_part_miss(lane, part);
             lane_answer_all(lane, batch, ERR_REQUEST_TIMED_OUT, out);
         }
-        lane_parts_settle(lane, batch, out);
     }
 }
 
@@ -513,5 +505,5 @@ void lane_sent(struct lane *lane, struct lane_request *request, int32_t index,
         lane_part_refused(lane, part, out);
         break;
     }
-    lane_parts_follow(lane, batch, out);
+    lane_batch_follow(lane, batch, out);
 }

@@ -1,8 +1,10 @@
 /* lane_private.h - the state of a lane, as its files share it.
  *
  *   lane_core.c          requests: they arrive, are decided about, leave
+ *   lane_answer_core.c   when a request is answered and released
  *   lane_client_core.c   clients: whose turn it is, and what is taken back
  *   lane_part_core.c     parts on the way to their homes
+ *   lane_probe_core.c    asks homes about the parts of an earlier leader
  *   lane_journal_core.c  writes of the journal; notes
  *   lane_seed_core.c     recovery
  *   lane_effects_core.c  the list of effects
@@ -34,11 +36,19 @@ enum lane_part_state {
     LANE_PART_DONE,
 };
 
+/* Why an IDLE part counts as stored, until the client repeats its batch. */
+enum lane_presumed {
+    LANE_PRESUMED_NOT,
+    LANE_PRESUMED_UNASKED,   /* the home's broker is too old to answer */
+    LANE_PRESUMED_FORGOTTEN, /* the home has forgotten the client, or is gone */
+};
+
 struct lane_part {
     struct heap_node node; /* in its home's queue while QUEUED */
     struct lane_batch *batch;
     int32_t index;
     enum lane_part_state state;
+    enum lane_presumed presumed;
     bool is_missing;    /* IDLE, and the home does not have it for certain */
     int64_t order;      /* of sending */
     int16_t sent_epoch; /* the numbers of the last SEND */
@@ -56,6 +66,9 @@ struct lane_batch {
     bool is_split;
     bool is_stored;     /* whole, or all of its parts */
     bool is_promised;   /* a client was told that it is, when it was written */
+    bool is_inherited;  /* an earlier leader wrote its receipt */
+    bool was_repeated;  /* this lane has seen a retry */
+    bool has_failed;    /* its last retry ended with LANE_FAILED */
     bool is_cutting;    /* for a retry */
     bool is_decided;    /* stands in lane->asked behind one that is not */
     bool is_taken_back; /* waits in lane->asked to be forgotten */
@@ -71,6 +84,7 @@ struct lane_batch {
     int32_t parts_count;
     int32_t missing;          /* parts that are */
     int32_t holes;            /* of these, as counted in client->holes */
+    int32_t presumed;         /* parts that are */
     int32_t moving;           /* parts that are HELD, QUEUED or SENT */
     int32_t there;            /* parts that are */
     int32_t done;             /* parts that are */
@@ -79,10 +93,17 @@ struct lane_batch {
     size_t memo_bytes;
 };
 
+enum lane_probe_state {
+    LANE_PROBE_NONE,
+    LANE_PROBE_UNDER_WAY,
+    LANE_PROBE_OUTDATED, /* under way, but older than the last request */
+};
+
 /* How parts are numbered for a home. */
 struct lane_stream {
     struct receipt_stream now;
     bool is_restarting; /* that is on its way to the journal */
+    enum lane_probe_state probe;
 };
 
 /* Whether a client may go on behind its last batch, which was rejected. */
@@ -106,7 +127,7 @@ struct lane_client {
     struct list batches;  /* those that came further, before them in order */
     int32_t batches_count;
     int32_t live;    /* batches that have a source */
-    int32_t cutting; /* batches that are; these five make rule 2 */
+    int32_t cutting; /* batches that are; these five make invariant 2 */
     int32_t receipts_writing;
     int32_t wholes_unstored;
     int32_t wholes_writing;
@@ -124,6 +145,7 @@ struct lane_home {
     struct receipt_home home;
     struct heap queue; /* of parts, by order */
     bool is_busy;
+    bool owes_probes; /* a request waits until the home can be asked */
 };
 
 /* On its way to the journal: a receipt, a restart or an entry of a note. */
@@ -186,25 +208,47 @@ static inline bool lane_epoch_is_after(int16_t a, int16_t b)
     return a != b && ((a - b) & INT16_MAX) < (1 << 14);
 }
 
+/* No client retries for so long, and homes have forgotten the batch's parts. */
+static inline bool lane_batch_is_expired(const struct lane *lane,
+                                         const struct lane_batch *batch)
+{
+    return lane->now_ms - batch->append_time_ms >= lane->options.expiration_ms;
+}
+
 /* From its place in client->arriving, client->batches or lane->plain. */
 static inline struct lane_batch *lane_batch_of(struct list *node)
 {
     return container_of(node, struct lane_batch, node);
 }
 
-/* lane_core.c */
-/* Answers all that wait for the batch. */
+/* lane_answer_core.c */
+/* Answers one request. */
+void lane_answer(struct lane *lane, struct lane_request *request, enum err err,
+                 struct lane_effects *out);
+/* Answers all requests that wait for the batch. */
 void lane_answer_all(struct lane *lane, struct lane_batch *batch, enum err err,
                      struct lane_effects *out);
-/* The same for those that want no more than that all is written. */
-void lane_answer_written(struct lane *lane, struct lane_batch *batch,
-                         struct lane_effects *out);
+/* Answers and releases the client's requests whose turn it is. */
+void lane_answer_client(struct lane *lane, struct lane_client *client,
+                        struct lane_effects *out);
+/* After a change of the batch: lane_client_follow(), or the same for a batch
+ * without a producer id. The batch may be gone. */
+void lane_batch_follow(struct lane *lane, struct lane_batch *batch,
+                       struct lane_effects *out);
+/* Whether later batches may succeed: the batch is stored, counts as stored, or
+ * its client was told that it has failed. */
+bool lane_batch_is_settled(const struct lane_batch *batch);
+/* The request waits no more. Its bytes may still be in use. */
+void lane_unwait(struct lane *lane, struct lane_request *request,
+                 struct lane_effects *out);
+/* Forgets the request. */
+void lane_release(struct lane *lane, struct lane_request *request,
+                  struct lane_effects *out);
 /* Nobody uses the bytes of the batch any more. */
 void lane_release_source(struct lane *lane, struct lane_batch *batch,
                          struct lane_effects *out);
 /* The request's bytes are the batch's. */
-void lane_set_source(struct lane *lane, struct lane_batch *batch,
-                     struct lane_request *request);
+void lane_set_source(struct lane_batch *batch, struct lane_request *request);
 
 /* lane_client_core.c */
 struct lane_client *lane_client_find(const struct lane *lane, int64_t id);
@@ -217,9 +261,10 @@ void lane_client_expire(struct lane *lane);
 /* The client has a newer epoch: its sequences begin at 0. */
 void lane_client_begin(struct lane *lane, struct lane_client *client,
                        int16_t epoch, struct lane_effects *out);
-/* Writes what has its turn. */
-void lane_client_advance(struct lane *lane, struct lane_client *client,
-                         struct lane_effects *out);
+/* After any change of the client: answers requests, forgets old batches, asks
+ * homes, and writes the batches whose turn it is. Batches may be gone. */
+void lane_client_follow(struct lane *lane, struct lane_client *client,
+                        struct lane_effects *out);
 /* The batch gives its place back; so do those behind it. */
 void lane_client_take_back(struct lane *lane, struct lane_batch *batch,
                            enum err err, struct lane_effects *out);
@@ -251,18 +296,21 @@ void lane_parts_go(struct lane *lane, struct lane_batch *batch,
 /* Somebody does not wait any more: gives up parts that wait for a busy home, if
  * nobody else does. */
 void lane_parts_leave(struct lane *lane, struct lane_batch *batch);
-/* Answers and releases what can be, after parts have moved. */
-void lane_parts_settle(struct lane *lane, struct lane_batch *batch,
-                       struct lane_effects *out);
-/* The same, and then gives others their turn. The batch may be gone. */
-void lane_parts_follow(struct lane *lane, struct lane_batch *batch,
-                       struct lane_effects *out);
 /* Brings client->holes up to date, after the batch has changed. */
 void lane_parts_count_holes(struct lane_batch *batch);
 /* The part is at its home, on disk. */
 void lane_part_finish(struct lane *lane, struct lane_part *part);
 /* The home does not have the part, and nobody sends it. */
 void lane_part_miss(struct lane *lane, struct lane_part *part);
+/* Sets what is presumed of an IDLE part. With LANE_PRESUMED_NOT it is unknown
+ * whether the home has it. */
+void lane_part_presume(struct lane *lane, struct lane_part *part,
+                       enum lane_presumed presumed);
+/* The batch's part with the home and the epoch of `other`; NULL: none. */
+struct lane_part *lane_part_beside(const struct lane_batch *batch,
+                                   const struct receipt_part *other);
+/* Finds the home, or adds it. */
+struct lane_home *lane_home_put(struct lane *lane, struct receipt_home home);
 /* Whether it is a part for the lane itself. */
 bool lane_part_is_own(const struct lane *lane, const struct lane_part *part);
 /* Numbers parts as the restart says. */
@@ -272,6 +320,18 @@ void lane_stream_restart(struct lane *lane, struct lane_client *client,
 void lane_stream_restarted(struct lane *lane, struct lane_client *client,
                            const struct receipt_restart *restart, bool is_ok,
                            struct lane_effects *out);
+
+/* lane_probe_core.c */
+/* The request has arrived. Inherited parts before it that were missing become
+ * unknown again. */
+void lane_probe_again(struct lane *lane, struct lane_client *client,
+                      const struct lane_request *request);
+/* Asks about the unknown parts that hold up a request of the client. */
+void lane_probe_client(struct lane *lane, struct lane_client *client,
+                       struct lane_effects *out);
+/* The home is not busy any more: sends the probes that waited for it. */
+void lane_probe_resume(struct lane *lane, struct lane_home *home,
+                       struct lane_effects *out);
 
 /* lane_journal_core.c */
 void lane_journal_receipt(struct lane *lane, struct lane_batch *batch,

@@ -58,6 +58,7 @@ static void lane_seed_receipt(struct lane *lane, const struct receipt *receipt)
     lane_client_drop_from(client, receipt->base_sequence);
     batch = lane_seed_batch(client, receipt->base_sequence, receipt->count);
     batch->is_split = true;
+    batch->is_inherited = true;
     batch->offset = -1;
     batch->generation = receipt->generation;
     batch->append_time_ms = receipt->append_time_ms;
@@ -100,7 +101,8 @@ static void lane_seed_note(struct lane *lane, const struct receipt_note *note)
         for (int32_t k = 0; k < in->streams_count; k++) {
             lane_stream_put(client, in->streams[k].home)->now = in->streams[k];
         }
-        /* A client that took a new epoch has no streams; homes remember them. */
+        /* A client that took a new epoch has no streams; homes remember them.
+         */
         client->has_parts =
             in->streams_count > 0 ||
             lane_epoch_is_after(in->part_epoch, note->first_epoch);
@@ -159,8 +161,6 @@ static void lane_seed_own_parts(struct lane *lane, struct lane_client *client,
                 lane_part_finish(lane, part);
             }
         }
-        batch->is_stored =
-            batch->is_stored || batch->done == batch->parts_count;
     }
 }
 
@@ -212,35 +212,33 @@ void lane_seed_log(struct lane *lane, const struct producer_entry *entry)
     }
 }
 
-/* Parts for the lane itself that its log does not have are missing, unless the
- * log has forgotten them: a whole batch is written behind them only, and old
- * ones are not sent again. */
-static void lane_seed_holes(struct lane *lane, struct lane_client *client)
+/* Finds the parts that need no probe. Numbers restart only behind stored parts,
+ * and a whole batch is written only behind the parts for the lane itself. */
+static void lane_seed_parts(struct lane *lane, struct lane_client *client)
 {
     bool is_behind = false;
 
     for (struct list *node = client->batches.prev; node != &client->batches;
          node = node->prev) {
         struct lane_batch *batch = lane_batch_of(node);
+        bool is_expired = lane_batch_is_expired(lane, batch);
 
-        is_behind =
-            is_behind || !batch->is_split ||
-            lane->now_ms - batch->append_time_ms >= lane->options.expiration_ms;
+        is_behind = is_behind || !batch->is_split || is_expired;
         for (int32_t i = 0; i < batch->parts_count; i++) {
             struct lane_part *part = &batch->states[i];
+            const struct receipt_part *numbers = &batch->parts[i];
 
-            if (part->state != LANE_PART_IDLE ||
-                !lane_part_is_own(lane, part)) {
+            if (part->state != LANE_PART_IDLE) {
                 continue;
             }
-            if (is_behind) {
+            if ((is_behind && lane_part_is_own(lane, part)) ||
+                lane_stream_find(client, numbers->home)->now.epoch !=
+                    numbers->epoch) {
                 lane_part_finish(lane, part);
-            } else {
-                lane_part_miss(lane, part);
+            } else if (is_expired) {
+                lane_part_presume(lane, part, LANE_PRESUMED_FORGOTTEN);
             }
         }
-        batch->is_stored =
-            batch->is_stored || batch->done == batch->parts_count;
     }
 }
 
@@ -268,7 +266,7 @@ void lane_seeded(struct lane *lane, int64_t now_ms)
             container_of(list_pop(&lane->idle), struct lane_client, idle);
 
         lane_client_trim(client);
-        lane_seed_holes(lane, client);
+        lane_seed_parts(lane, client);
         clients[at] = client;
     }
     qsort((void *)clients, count, sizeof(*clients), lane_seed_order);

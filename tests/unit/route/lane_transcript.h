@@ -13,6 +13,8 @@
  *   written r at=10    stored r at=10    failed r     a whole batch
  *   journaled N        unjournaled N                  a write of the journal
  *   sent r I stored    part I; also: written refused busy deleted
+ *   probed 1 id=7 [epoch=0] last=4        a home's last committed part; or:
+ *   probed 1 id=7 unknown [since=MS]      also: busy unsupported deleted
  *   ready 1                   a home that was busy
  *   leave r    tick    abandon
  *   after MS                  time passes
@@ -207,6 +209,12 @@ static void transcript_effect(struct transcript *t,
         }
         transcript_say(t, "\n");
         break;
+    case LANE_PROBE:
+        transcript_say(t, "    probe ");
+        transcript_home(t, effect->home);
+        transcript_say(t, " for %d\n",
+                       (int)lane_id_client(effect->producer_id));
+        break;
     case LANE_ANSWER:
         transcript_say(t, "    %s: ", name);
         if (effect->err != ERR_NONE) {
@@ -286,6 +294,26 @@ static void transcript_sent(struct transcript *t, const char *line)
     }
     lane_sent(t->lane, transcript_request(t, line), index,
               (enum lane_part_result)result, &t->effects);
+}
+
+static void transcript_probed(struct transcript *t, const char *line)
+{
+    struct lane_probe probe = {
+        .epoch = (int16_t)transcript_number(line, "epoch",
+                                            strstr(line, " last=") ? 0 : -1),
+        .last_sequence = (int32_t)transcript_number(line, "last", 0),
+        .since_ms = transcript_number(line, "since", 0)};
+    char word[32];
+
+    probe.result = strstr(line, " busy")          ? LANE_PROBE_BUSY
+                   : strstr(line, " unsupported") ? LANE_PROBE_UNSUPPORTED
+                   : strstr(line, " deleted")     ? LANE_PROBE_DELETED
+                                                  : LANE_PROBE_ANSWERED;
+    transcript_word(line, 1, word);
+    lane_probed(
+        t->lane, lane_id_of(0, transcript_number(line, "id", 0)),
+        (struct receipt_home){.partition = (int32_t)strtol(word, NULL, 10)},
+        &probe, &t->effects);
 }
 
 static void transcript_journaled(struct transcript *t, const char *line,
@@ -393,6 +421,8 @@ static void transcript_event(struct transcript *t, const char *line)
         transcript_journaled(t, line, false);
     } else if (strcmp(verb, "sent") == 0) {
         transcript_sent(t, line);
+    } else if (strcmp(verb, "probed") == 0) {
+        transcript_probed(t, line);
     } else if (strcmp(verb, "ready") == 0) {
         lane_home_ready(t->lane, (struct receipt_home){.partition = atoi(word)},
                         &t->effects);

@@ -1,0 +1,85 @@
+"""librdkafka takes the success of a batch as proof of all earlier ones. So a
+batch must not succeed while an earlier one lacks a part."""
+import time
+
+import confluent_kafka
+import pytest
+
+from cluster import until
+from test_partitioners import reassign, write_plugin
+
+TOPIC = "orders"
+CONFIG = 'topics = { orders = { partitions = 3, partitioner = "placed" } }'
+BY_KEY = "return function(key) return tonumber(key) end\n"
+
+
+class Sender:
+    """confluent-kafka. Sends each record to lane 0 in a batch of its own."""
+
+    def __init__(self, cluster):
+        self.reports = {}
+        self.errors = []
+        self.producer = confluent_kafka.Producer({
+            "bootstrap.servers": cluster.bootstrap, "enable.idempotence": True,
+            "batch.num.messages": 1, "request.timeout.ms": 1000,
+            "error_cb": self.errors.append, "log_level": 0})
+
+    def send(self, value, home):
+        self.producer.produce(
+            TOPIC, value, key=str(home), partition=0,
+            on_delivery=lambda error, _: self.reports.update({value: error}))
+
+    def poll(self, seconds):
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            self.producer.poll(0.05)
+
+    def finish(self):
+        assert self.producer.flush(60) == 0
+        assert not [error for error in self.errors if error.fatal()]
+        assert set(self.reports.values()) == {None}
+
+
+def stored(cluster, index):
+    return [value for _, value in cluster.read(TOPIC, index)]
+
+
+@pytest.mark.parametrize("new_leader", (False, True))
+def test_no_batch_succeeds_behind_one_whose_home_is_down(new_cluster,
+                                                         new_leader):
+    cluster = write_plugin(new_cluster(3, CONFIG), BY_KEY).start()
+    lane = cluster.controller()
+    home, spare = cluster.others(lane)
+    reassign(cluster, [lane.id], [home.id], [lane.id])
+    sender = Sender(cluster)
+    sender.send(b"first", 1)
+    sender.finish()
+    home.stop()
+    sender.send(b"A", 1)
+    sender.send(b"B", 0)
+    until("B is stored", lambda: stored(cluster, 0) == [b"B"])
+    if new_leader:
+        reassign(cluster, [spare.id])
+    sender.poll(3)  # requests time out, and are repeated
+    assert list(sender.reports) == [b"first"]
+    cluster.start(home)
+    sender.send(b"C", 1)
+    sender.finish()
+    assert stored(cluster, 0) == [b"B"]
+    assert stored(cluster, 1) == [b"first", b"A", b"C"]
+
+
+def test_a_new_leader_asks_the_homes_for_acknowledged_batches(new_cluster):
+    """No client repeats them, and the next batch must not wait for ever."""
+    cluster = write_plugin(new_cluster(3, CONFIG), BY_KEY).start()
+    reassign(cluster, [1], [2], [3])
+    sender = Sender(cluster)
+    for leader in (2, 3, 1):
+        for home in (1, 2):
+            sender.send(b"%d-%d" % (leader, home), home)
+        sender.finish()
+        reassign(cluster, [leader])
+    sender.send(b"last", 0)
+    sender.finish()
+    assert [stored(cluster, home) for home in range(3)] == [
+        [b"last"], [b"2-1", b"3-1", b"1-1"], [b"2-2", b"3-2", b"1-2"]]
