@@ -166,13 +166,18 @@ def serving(folder, *sets, **how):
         process.communicate()
 
 
+# The records of the old folders have fixed dates, and must outlast any today.
+AGELESS = ("defaults.config.retention.ms=-1",
+           "defaults.config.segment.ms=36500d")
+
+
 def test_a_folder_of_the_first_schema_opens(tmp_path):
     """As a power failure left it: some commands are only in the quorum's log.
     Its min.insync.replicas=1 were the broker's own, and count as not set."""
     with tarfile.open(FOLDERS / "schema_1.tar.xz") as old:
         old.extractall(tmp_path, filter="data")
     for again in range(2):
-        with serving(tmp_path) as (process, address):
+        with serving(tmp_path, *AGELESS) as (process, address):
             with Connection(address) as raw:
                 assert sorted(topics(raw)) == [
                     "late", "said-nothing", "wants-two"]
@@ -199,7 +204,7 @@ def test_commands_of_the_first_schema_are_applied(tables, tmp_path):
     if tables == "lost":
         for file in tmp_path.glob("meta.db*"):
             file.unlink()
-    with serving(tmp_path) as (process, address):
+    with serving(tmp_path, *AGELESS) as (process, address):
         with Connection(address) as raw:
             assert {n: count for n, (_, count) in topics(raw).items()} == {
                 "gone": 1, "stays": 3}

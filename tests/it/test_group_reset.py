@@ -14,7 +14,7 @@ import calls
 import clients
 from clients import CONFLUENT, Member
 from records import batch
-from test_broker import FOLDERS, serving
+from test_broker import AGELESS, FOLDERS, serving
 from test_group_admin import delete_groups, leave, reads, settle
 from wire import Connection
 
@@ -227,7 +227,7 @@ def test_a_folder_of_the_fourth_schema_opens(tables, tmp_path):
         for file in tmp_path.glob("meta.db*"):
             file.unlink()
     groups = Groups(tmp_path)
-    with serving(tmp_path) as (process, address):
+    with serving(tmp_path, *AGELESS) as (process, address):
         with Connection(address) as raw:
             assert calls.committed(raw, "billing") == {
                 ("orders", 0): 2, ("orders", 1): 0}
@@ -236,7 +236,7 @@ def test_a_folder_of_the_fourth_schema_opens(tables, tmp_path):
         groups.run("reset", "billing", "--to", "first", "--yes")
         process.terminate()
         assert process.wait(20) == 0
-    with serving(tmp_path) as (process, address):
+    with serving(tmp_path, *AGELESS) as (process, address):
         assert groups.change("undo", "billing") == {("billing", 0): (0, 2)}
         process.terminate()
         assert process.wait(20) == 0
