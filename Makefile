@@ -175,6 +175,12 @@ chaos: $(BIN) $(SHIMS) ## random faults in a cluster under load; HOURS=0.1 SEED=
 	@tests/it/setup chaos && OUT=$(OUT) HOURS=$(or $(HOURS),0.1) \
 	    TIDEMARK=$(abspath $(or $(PROGRAM),$(BIN))) \
 	    KEEP=$(abspath $(or $(KEEP),build/chaos)) tests/cluster/run -n0 -s chaos.py
+.PHONY: upgrade-test
+RELEASED := build/released/1f66085/build/tidemark
+build/released/%/build/tidemark:
+	+@tests/cluster/build-released $*
+upgrade-test: $(BIN) $(SHIMS) $(RELEASED) ## a rolling upgrade from the released version, under load
+	@OUT=$(OUT) RELEASED=$(abspath $(RELEASED)) tests/cluster/run -n0 upgrade.py
 .PHONY: bench bench-programs
 bench: ## figures beside Apache Kafka; T="CASE ...": these, SHORT=1: a quick look
 	+@scripts/deps build bench && scripts/build all && tests/bench/run $(T)

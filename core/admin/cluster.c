@@ -6,6 +6,7 @@
 
 #include "admin/ask.h"
 #include "base/trace.h"
+#include "cluster/features.h"
 #include "rpc/mesh.h"
 
 static void cluster_write_member(struct admin_call *call,
@@ -37,6 +38,40 @@ static void cluster_quorum(struct admin_call *call)
     for (int32_t i = 0; i < quorum.members_count; i++) {
         cluster_write_member(call, &quorum.members[i]);
     }
+    admin_done(call);
+}
+
+static void cluster_write_level(struct admin_call *call,
+                                const struct features_member *member)
+{
+    static const char *const holds[] = {[FEATURES_READY] = "ready",
+                                        [FEATURES_ABSENT] = "absent",
+                                        [FEATURES_OLD_PROGRAM] = "program",
+                                        [FEATURES_SETTING] = "setting"};
+    const struct controller *controller = call->options->controller;
+    enum features_hold hold = features_core_hold(
+        &member->claim, controller_state(controller)->schema_version,
+        env_now_ms(loop_env(controller_loop(controller))));
+
+    live_number(call, "{\"id\":", member->id);
+    if (hold != FEATURES_ABSENT) {
+        live_number(call, ",\"supported_level\":", member->claim.supported);
+        live_text(call, ",\"version\":", str_of(member->claim.version));
+    }
+    fprintf(call->out, ",\"hold\":\"%s\"}", holds[hold]);
+    admin_end_row(call);
+}
+
+static void cluster_levels(struct admin_call *call)
+{
+    struct features_member *members;
+    struct arena arena = {0};
+    int32_t count = features_list(call->options->controller, &arena, &members);
+
+    for (int32_t i = 0; i < count; i++) {
+        cluster_write_level(call, &members[i]);
+    }
+    arena_reset(&arena);
     admin_done(call);
 }
 
@@ -231,6 +266,10 @@ const struct admin_verb admin_cluster_verbs[] = {
     {"cluster.quorum",
      "Names this broker and the controller, then each member of the quorum.",
      cluster_quorum, ADMIN_HERE},
+    {"cluster.levels",
+     "Lists the feature level that each broker supports, and why it holds back "
+     "the next level.",
+     cluster_levels, ADMIN_HERE},
     {"cluster.reload", "Starts to read the config again, as SIGHUP does.",
      cluster_reload, ADMIN_HERE},
     {"cluster.leave",

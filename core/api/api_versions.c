@@ -6,8 +6,9 @@
  * listed is what dispatch.c serves, nothing else; Produce is listed from 0,
  * because librdkafka turns compression off without it, and 0-2 are closed.
  *
- * Source: KIP-35, KIP-511, KIP-584; protocol/api-versions 2. */
+ * Source: KIP-35, KIP-511, KIP-584. */
 #include "api/dispatch.h"
+#include "cluster/features_core.h"
 #include "wire/api_versions.h"
 
 #include <ctype.h>
@@ -49,6 +50,34 @@ static void api_versions_list(struct api_request *r, int16_t only_key,
                     .max_version = info->version_max};
         }
     }
+}
+
+/* Clients act only on features whose names they know. The level never falls,
+ * so it serves as the epoch too. */
+static void api_versions_add_level(struct api_request *r,
+                                   struct api_versions_response *response)
+{
+    const struct str name = STR_LIT("tidemark.level");
+    const struct image *image = controller_image(r->api->options.controller);
+    int16_t level = (int16_t)image->feature_level;
+
+    response->supported_features =
+        ARENA_NEW(r->arena, struct api_versions_response_supported_feature);
+    response->supported_features[0] =
+        (struct api_versions_response_supported_feature){
+            .name = name,
+            .min_version = FEATURES_FIRST_LEVEL,
+            .max_version = STATE_SCHEMA_VERSION};
+    response->supported_features_count = 1;
+    response->finalized_features =
+        ARENA_NEW(r->arena, struct api_versions_response_finalized_feature);
+    response->finalized_features[0] =
+        (struct api_versions_response_finalized_feature){
+            .name = name,
+            .min_version_level = level,
+            .max_version_level = level};
+    response->finalized_features_count = 1;
+    response->finalized_features_epoch = level;
 }
 
 /* "librdkafka", "confluent-kafka-python", "node-rdkafka" and others. Old
@@ -103,6 +132,7 @@ void handle_api_versions(struct api_request *r)
                                   body.client_software_version);
             }
             api_versions_list(r, -1, &response);
+            api_versions_add_level(r, &response);
         }
     }
     w = api_answer_begin(r, 256);

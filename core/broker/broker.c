@@ -351,6 +351,7 @@ static void broker_start(void *arg)
                                                : str_of(settings->node.rack),
         .topic_defaults = settings_topic_defaults(settings),
         .partitions_max = settings->limits.partitions,
+        .max_feature_level = settings->cluster.max_feature_level,
         .reserve_bytes = folder_reserve_bytes(server->folder),
         .clean_start = server->clean_start,
         .peers = &settings->cluster.mesh,

@@ -3,6 +3,7 @@
 #include "cli/print.h"
 #include "cli_ops/cluster_health.h"
 #include "cli_ops/cluster_job.h"
+#include "cli_ops/cluster_levels.h"
 
 enum { STATUS_PARTITIONS_SHOWN = 20, STATUS_BAR = 10 };
 
@@ -17,6 +18,7 @@ struct status {
     bool is_json;
     struct status_load *loads; /* in the order of the brokers */
     struct status_load most;
+    struct cluster_levels levels;
     size_t counts[CLUSTER_HEALTHS];
 };
 
@@ -59,18 +61,43 @@ static void status_print_head(const struct status *s)
     if (s->is_json) {
         printf("{\"kind\":\"cluster\",\"cluster_id\":\"%s\",\"controller\":%s,"
                "\"brokers\":%d,\"partitions\":%zu,\"offline\":%zu,"
-               "\"read_only\":%zu,\"under_replicated\":%zu,\"moving\":%zu}\n",
+               "\"read_only\":%zu,\"under_replicated\":%zu,\"moving\":%zu,"
+               "\"feature_level\":%d}\n",
                view->state.cluster_id,
                status_id(s, view->controller, "null").ptr, brokers,
                view->partitions_count, s->counts[CLUSTER_OFFLINE],
                s->counts[CLUSTER_UNDER_MIN_ISR],
-               s->counts[CLUSTER_UNDER_REPLICATED], s->counts[CLUSTER_MOVING]);
+               s->counts[CLUSTER_UNDER_REPLICATED], s->counts[CLUSTER_MOVING],
+               view->state.schema_version);
         return;
     }
-    printf("cluster %s: %d broker%s, %s partition%s\n\n",
+    printf("cluster %s: %d broker%s, %s partition%s, feature level %d\n\n",
            view->state.cluster_id, brokers, brokers == 1 ? "" : "s",
            print_number(s->arena, (int64_t)view->partitions_count).ptr,
-           view->partitions_count == 1 ? "" : "s");
+           view->partitions_count == 1 ? "" : "s", view->state.schema_version);
+}
+
+static void status_print_broker_json(const struct status *s,
+                                     const struct broker *broker,
+                                     struct status_load load,
+                                     struct str address)
+{
+    struct cluster_level level = cluster_levels_find(&s->levels, broker->id);
+
+    printf("{\"kind\":\"broker\",\"id\":%d,\"address\":", broker->id);
+    print_json_text(stdout, address);
+    printf(",\"state\":\"%s\",\"voter\":%s,\"copies\":%d,\"leaders\":%d,"
+           "\"supported_level\":%s,\"version\":",
+           cluster_health_of_broker(s->view, broker),
+           cluster_view_member(s->view, broker->id).is_voter ? "true" : "false",
+           load.copies, load.leaders,
+           status_id(s, level.supported, "null").ptr);
+    if (level.version.len > 0) {
+        print_json_text(stdout, level.version);
+    } else {
+        fputs("null", stdout);
+    }
+    fputs("}\n", stdout);
 }
 
 static void status_add_broker(const struct status *s,
@@ -79,6 +106,7 @@ static void status_add_broker(const struct status *s,
                               struct print_table *table)
 {
     bool is_voter = cluster_view_member(s->view, broker->id).is_voter;
+    struct cluster_level level = cluster_levels_find(&s->levels, broker->id);
     const char *role = is_voter ? "voter" : "-";
     struct str cells[] = {
         status_id(s, broker->id, ""),
@@ -96,25 +124,24 @@ static void status_add_broker(const struct status *s,
         arena_printf(
             s->arena, "%s %d",
             print_bar(s->arena, load.leaders, s->most.leaders, STATUS_BAR).ptr,
-            load.leaders)};
+            load.leaders),
+        status_id(s, level.supported, "-"),
+        level.version.len > 0 ? level.version : STR_LIT("-")};
 
     print_table_add(table, cells);
     if (s->is_json) {
-        printf("{\"kind\":\"broker\",\"id\":%d,\"address\":", broker->id);
-        print_json_text(stdout, cells[1]);
-        printf(",\"state\":\"%s\",\"voter\":%s,\"copies\":%d,\"leaders\":%d}\n",
-               cells[2].ptr, is_voter ? "true" : "false", load.copies,
-               load.leaders);
+        status_print_broker_json(s, broker, load, cells[1]);
     }
 }
 
 static void status_print_brokers(const struct status *s)
 {
     const struct brokers *brokers = s->view->state.brokers;
-    struct print_table table = {
-        .arena = s->arena,
-        .titles = {"BROKER", "ADDRESS", "STATE", "QUORUM", "COPIES", "LEADERS"},
-        .columns = 6};
+    struct print_table table = {.arena = s->arena,
+                                .titles = {"BROKER", "ADDRESS", "STATE",
+                                           "QUORUM", "COPIES", "LEADERS",
+                                           "LEVEL", "VERSION"},
+                                .columns = 8};
 
     for (int32_t i = 0; i < brokers->count; i++) {
         status_add_broker(s, &brokers->items[i], s->loads[i], &table);
@@ -217,8 +244,10 @@ static enum err status_run(struct cluster_job *job)
         return err;
     }
     status_count(&s);
+    s.levels = cluster_levels_read(s.view);
     status_print_head(&s);
     status_print_brokers(&s);
+    cluster_levels_print_holds(&s.levels, s.is_json);
     status_print_partitions(&s);
     status_print_problems(&s);
     if (job->view.controller < 0 ||

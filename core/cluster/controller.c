@@ -14,21 +14,26 @@ enum {
     ELECTION_MS = 600,             /* up to twice as long */
 };
 
-/* From now on the mesh refuses the nodes of other clusters. */
+/* From now on the mesh refuses the nodes of other clusters, and programs that
+ * are too old for this cluster. */
 static void controller_name_cluster(struct controller *controller)
 {
-    const char *id = meta_state(controller->meta)->cluster_id;
+    const struct state *state = meta_state(controller->meta);
 
-    if (id[0] != '\0') {
-        mesh_set_cluster_id(controller->mesh, id);
+    if (state->cluster_id[0] != '\0') {
+        mesh_set_cluster_id(controller->mesh, state->cluster_id);
     }
+    mesh_set_levels(controller->mesh,
+                    (struct mesh_levels){.cluster = state->schema_version,
+                                         .supported = STATE_SCHEMA_VERSION});
 }
 
 static void controller_on_command(void *arg, const struct state_result *result)
 {
     struct controller *controller = arg;
 
-    if (result->type == COMMAND_INIT_CLUSTER) {
+    if (result->type == COMMAND_INIT_CLUSTER ||
+        result->type == COMMAND_MIGRATE) {
         controller_name_cluster(controller);
     }
     if (result->brokers_changed && controller->liveness != NULL) {
@@ -333,6 +338,8 @@ static void controller_close_done(void *arg)
     forward_free(controller->forward);
     catch_up_free(controller->catch_up);
     liveness_free(controller->liveness);
+    map_fini(&controller->claims);
+    arena_reset(&controller->claims_arena);
     brokers_unref(controller->news.brokers);
     mem_free(controller->members);
     arena_reset(&controller->boot.opening);

@@ -47,9 +47,10 @@ struct controller_options {
     const struct broker_listener *listeners;
     int32_t listeners_count;
     struct topic_settings topic_defaults;
-    int64_t partitions_max; /* of all topics together */
-    uint64_t reserve_bytes; /* of the disk: what grows is refused below it */
-    uint64_t clean_start;   /* the run that ended cleanly; 0: none */
+    int64_t partitions_max;    /* of all topics together */
+    int32_t max_feature_level; /* it holds the cluster there; 0: no limit */
+    uint64_t reserve_bytes;    /* of the disk: what grows is refused below it */
+    uint64_t clean_start;      /* the run that ended cleanly; 0: none */
     /* The volume is full but for a little, and something wants to be written
      * that is needed, or that makes room: gives back what is held ready for it.
      * NULL: nothing is. */

@@ -2,7 +2,8 @@
  * broker.
  *
  * The controller adds whatever the cluster lacks, one command at a time: the
- * schema, the cluster's id, and itself as the coordinator of all groups.
+ * highest feature level that all brokers support, the cluster's id, and itself
+ * as the coordinator of all groups.
  *
  * Every broker registers anew in each run. When it has applied its own
  * registration, its state is recent enough to open the logs. Then it is ready.
@@ -10,6 +11,7 @@
  * On a single node that has all else, the registration is the first entry of
  * its term (controller_boot_opening()), so a start waits for only one write. */
 #include "cluster/controller_private.h"
+#include "cluster/features.h"
 #include "cluster/spread.h"
 
 /* How long the brokers of a new cluster wait for each other to register. */
@@ -84,8 +86,7 @@ static bool controller_boot_has_duties(const struct controller *controller)
 {
     const struct state *state = meta_state(controller->meta);
 
-    return state->schema_version < STATE_SCHEMA_VERSION ||
-           state->cluster_id[0] == '\0' ||
+    return features_may_rise(controller) || state->cluster_id[0] == '\0' ||
            controller_lacks_coordinators(controller);
 }
 
@@ -100,7 +101,7 @@ static void controller_boot_do_duty(struct controller *controller)
     *duty = (struct controller_change){.controller = controller,
                                        .term = controller_term(controller),
                                        .done = controller_boot_done};
-    if (state->schema_version < STATE_SCHEMA_VERSION) {
+    if (features_may_rise(controller)) {
         duty->command = (struct command){
             .type = COMMAND_MIGRATE,
             .migrate = {.schema_version = state->schema_version + 1,
@@ -212,7 +213,8 @@ static bool controller_boot_has_other_host(const struct controller *controller)
 }
 
 /* Whether all members have registered, so that the first topics are spread over
- * all of them, and this broker has heard from the controller. */
+ * all of them, and this broker has heard from the controller. A feature level
+ * that is about to rise is awaited too, so a new cluster serves at its own. */
 static bool controller_boot_has_gathered(const struct controller *controller)
 {
     struct controller_quorum quorum = controller_quorum(controller);
@@ -228,7 +230,7 @@ static bool controller_boot_has_gathered(const struct controller *controller)
             return false;
         }
     }
-    return controller->may_lead;
+    return controller->may_lead && !features_will_rise(controller);
 }
 
 static void controller_boot_finish(struct controller *controller)
@@ -292,7 +294,8 @@ struct str controller_boot_opening(struct controller *controller)
         return STR_NULL;
     }
     command = controller_boot_registration(controller, arena);
-    if (command_encode(&command, arena, &bytes) != ERR_NONE) {
+    if (command_encode(&command, meta_state(controller->meta)->schema_version,
+                       arena, &bytes) != ERR_NONE) {
         return STR_NULL; /* the boot says why */
     }
     return bytes;

@@ -129,6 +129,23 @@ enum err controller_change_expect(struct controller_change *change)
                : change->expect(change->expect_arg, state, &change->why);
 }
 
+/* A command above the cluster's level would stop every node that applies it. */
+static enum err controller_change_encode(struct controller_change *change,
+                                         int32_t level)
+{
+    int32_t needed = command_level(change->command.type);
+
+    if (level < needed) {
+        return why_set(&change->why, ERR_UNSUPPORTED_VERSION,
+                       "this change needs feature level %d, and the cluster is "
+                       "at %d: `tidemark cluster status` names the brokers "
+                       "that hold it back",
+                       needed, level);
+    }
+    return command_encode(&change->command, level, &change->arena,
+                          &change->item.bytes);
+}
+
 /* Makes the bytes of the command, or refuses. */
 static enum err controller_change_prepare(struct controller_change *change)
 {
@@ -149,8 +166,8 @@ static enum err controller_change_prepare(struct controller_change *change)
         err = change->prepare(change, meta_state(meta), &change->why);
     }
     if (err == ERR_NONE && !change->check_only) {
-        err = command_encode(&change->command, &change->arena,
-                             &change->item.bytes);
+        err =
+            controller_change_encode(change, meta_state(meta)->schema_version);
     }
     return change->item.bytes.len > CONTROLLER_COMMAND_BYTES ? ERR_TOO_LARGE
                                                              : err;

@@ -103,6 +103,10 @@ static void controller_news_applied(struct controller_watch *watch,
         container_of(watch, struct controller, news.watch);
     const struct brokers *now = controller_state(controller)->brokers;
 
+    if (result->type == COMMAND_MIGRATE && controller->opened) {
+        trace(TRACE_INFO, "the cluster's feature level is now %d",
+              controller_state(controller)->schema_version);
+    }
     if (!result->brokers_changed) {
         return;
     }

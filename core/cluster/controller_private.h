@@ -56,7 +56,9 @@ struct controller {
     struct forward *forward;
     struct catch_up *catch_up;
     struct liveness *liveness; /* NULL: a single node */
-    struct env_timer tick;     /* runs while its `fire` is set */
+    struct map claims; /* features.c: what other nodes announce, by id */
+    struct arena claims_arena;
+    struct env_timer tick; /* runs while its `fire` is set */
     struct quorum_machine machine;
     struct db_checkpoint db_checkpoint;
     struct quorum_checkpoint *quorum_checkpoint; /* the one under way */

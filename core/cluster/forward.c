@@ -165,7 +165,8 @@ static enum err forward_wrap(struct forward_ticket *ticket)
     ticket->number = command.envelope.ticket;
     map_put(&forward->by_number, forward_key(&ticket->number), ticket);
     arena_reset(&ticket->arena);
-    return command_encode(&command, &ticket->arena, &ticket->envelope);
+    return command_encode(&command, state->schema_version, &ticket->arena,
+                          &ticket->envelope);
 }
 
 static void forward_step(struct forward_ticket *ticket,

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "cluster/controller_private.h"
+#include "cluster/features.h"
 #include "cluster/liveness_core.h"
 
 struct liveness {
@@ -174,6 +175,7 @@ static void liveness_take(struct liveness *liveness, int32_t from,
     if (beat->echo_ms > env_now_ms(controller->env)) {
         return; /* it echoes a clock from before this machine's reboot */
     }
+    features_hear(controller, from, beat);
     if (broker != NULL && uuid_eq(broker->incarnation, beat->incarnation)) {
         liveness_core_hear(&node->peer, beat->echo_ms, beat->is_stuck);
     }
@@ -201,6 +203,9 @@ void liveness_link(struct liveness *liveness, int32_t node,
 {
     liveness_core_link(&liveness_find_or_add(liveness, node)->peer,
                        state == MESH_CLOSED);
+    if (state != MESH_UP) {
+        features_forget(liveness->controller, node);
+    }
     liveness_review(liveness);
 }
 
@@ -209,7 +214,11 @@ static void liveness_send(struct liveness *liveness,
 {
     struct controller *controller = liveness->controller;
     struct control_heartbeat_member members[QUORUM_MEMBERS_MAX];
+    struct features_claim own = features_own_claim(controller);
     struct control_heartbeat beat = {
+        .supported_level = own.supported,
+        .allowed_level = own.allowed,
+        .program_version = str_of(own.version),
         .incarnation = controller->incarnation,
         .sent_ms = env_now_ms(controller->env),
         .is_stuck = liveness->core.is_stuck,

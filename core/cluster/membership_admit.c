@@ -65,6 +65,10 @@ static enum forming_verdict admit_step(struct membership *m,
         !quorum_is_leader(m->quorum) || !quorum_members_are_agreed(m->quorum)) {
         return FORMING_ASK_AGAIN;
     }
+    /* Its link is older than the level; a new link would be refused. */
+    if (hello->supported_level < meta_state(m->options.meta)->schema_version) {
+        return FORMING_ASK_AGAIN;
+    }
     step = forming_admit(members, count, quorum_term(m->quorum), hello);
     if (step.id != 0) {
         membership_admit_change(m, step.kind, step.id, hello->address);

@@ -118,6 +118,7 @@ static void ask_call_all(struct membership *m, uint64_t leader)
         .has_data = quorum_last(m->quorum) > 0,
         .is_following = quorum_leader(m->quorum) != 0,
         .leader = (int64_t)leader,
+        .supported_level = STATE_SCHEMA_VERSION,
     };
 
     list_each(node, &m->contacts)

@@ -1,41 +1,68 @@
 /* command_core.c - the two numbers in front, and which body they mean. */
 #include "meta/command_core.h"
 
-static void command_write(struct writer *w, const struct command *command)
+/* The version in which a command is written at a feature level; -1: the type is
+ * unknown. */
+static int16_t command_version(int type, int32_t level)
 {
+    const int16_t versions[] = {-1,
+#define COMMAND_VERSION(number, TYPE, member, since, version, vital)           \
+    [number] = (version),
+                                COMMANDS(COMMAND_VERSION)
+#undef COMMAND_VERSION
+    };
+
+    (void)level; /* only some rows use it */
+    return (size_t)type < ARRAY_COUNT(versions) ? versions[type] : -1;
+}
+
+int32_t command_level(enum command_type type)
+{
+    static const int32_t levels[] = {
+#define COMMAND_LEVEL(number, TYPE, member, since, ...) [number] = (since),
+        COMMANDS(COMMAND_LEVEL)
+#undef COMMAND_LEVEL
+    };
+
+    return levels[type];
+}
+
+static void command_write(struct writer *w, int16_t version,
+                          const struct command *command)
+{
+    writer_i16(w, (int16_t)command->type);
+    writer_i16(w, version);
     switch (command->type) {
-#define COMMAND_WRITE(number, TYPE, member, newest, vital)                     \
+#define COMMAND_WRITE(number, TYPE, member, ...)                               \
     case COMMAND_##TYPE:                                                       \
-        writer_i16(w, COMMAND_##TYPE);                                         \
-        writer_i16(w, newest);                                                 \
-        command_##member##_encode(w, newest, &command->member);                \
+        command_##member##_encode(w, version, &command->member);               \
         break;
         COMMANDS(COMMAND_WRITE)
 #undef COMMAND_WRITE
     }
 }
 
-enum err command_encode(const struct command *command, struct arena *arena,
-                        struct str *out)
+enum err command_encode(const struct command *command, int32_t level,
+                        struct arena *arena, struct str *out)
 {
     struct writer w;
 
     writer_init(&w, arena, 256);
-    command_write(&w, command);
+    command_write(&w, command_version((int)command->type, level), command);
     *out = writer_output(&w);
     return w.failed ? ERR_TOO_LARGE : ERR_NONE;
 }
 
-/* False when nobody here knows this type in this version. */
+/* False if this program does not know this type in this version. */
 static bool command_read(struct reader *r, struct arena *arena, int16_t type,
                          int16_t version, struct command *out)
 {
+    if (version < 0 || version > command_version(type, INT32_MAX)) {
+        return false;
+    }
     switch (type) {
-#define COMMAND_READ(number, TYPE, member, newest, vital)                      \
+#define COMMAND_READ(number, TYPE, member, ...)                                \
     case COMMAND_##TYPE:                                                       \
-        if (version < 0 || version > newest) {                                 \
-            return false;                                                      \
-        }                                                                      \
         out->type = COMMAND_##TYPE;                                            \
         command_##member##_decode(r, arena, version, &out->member);            \
         return true;
@@ -78,7 +105,7 @@ enum err command_decode(struct str bytes, struct arena *arena,
 const char *command_name(enum command_type type)
 {
     switch (type) {
-#define COMMAND_NAME(number, TYPE, member, newest, vital)                      \
+#define COMMAND_NAME(number, TYPE, member, ...)                                \
     case COMMAND_##TYPE:                                                       \
         return #member;
         COMMANDS(COMMAND_NAME)
@@ -90,7 +117,8 @@ const char *command_name(enum command_type type)
 bool command_is_vital(enum command_type type)
 {
     static const bool is_vital[] = {
-#define COMMAND_VITAL(number, TYPE, member, newest, vital) [number] = (vital),
+#define COMMAND_VITAL(number, TYPE, member, since, version, vital)             \
+    [number] = (vital),
         COMMANDS(COMMAND_VITAL)
 #undef COMMAND_VITAL
     };

@@ -13,33 +13,35 @@
  *   number   stored, so it is never changed or reused
  *   TYPE     gives COMMAND_TYPE
  *   member   its body is struct command_member; state_member() applies it
- *   newest   the version that is written; a log may hold any from 0 up
+ *   since    the feature level that it needs
+ *   version  the version that is written; a log may hold any from 0 up. It may
+ *            depend on the cluster's `level`, as in: level >= 9 ? 4 : 3
  *   vital    see command_is_vital() */
 #define COMMANDS(COMMAND)                                                      \
-    COMMAND(1, MIGRATE, migrate, 0, true)                                      \
-    COMMAND(2, INIT_CLUSTER, init_cluster, 0, true)                            \
-    COMMAND(3, REGISTER_BROKER, register_broker, 3, true)                      \
-    COMMAND(4, CREATE_TOPIC, create_topic, 2, false)                           \
-    COMMAND(5, DELETE_TOPIC, delete_topic, 1, true)                            \
-    COMMAND(6, ALLOCATE_PRODUCER_IDS, allocate_producer_ids, 0, false)         \
-    COMMAND(7, SET_COORDINATORS, set_coordinators, 0, true)                    \
-    COMMAND(8, COMMIT_OFFSETS, commit_offsets, 1, false)                       \
-    COMMAND(9, DELETE_OFFSETS, delete_offsets, 1, true)                        \
-    COMMAND(10, SAVE_GROUP, save_group, 0, true)                               \
-    COMMAND(11, DELETE_GROUP, delete_group, 1, true)                           \
-    COMMAND(12, PUT_PLUGIN, put_plugin, 0, false)                              \
-    COMMAND(13, ATTACH_PLUGIN, attach_plugin, 0, false)                        \
-    COMMAND(14, NOTE_PLUGIN_ERRORS, note_plugin_errors, 0, false)              \
-    COMMAND(15, ALTER_TOPIC, alter_topic, 0, true)                             \
-    COMMAND(16, ADD_PARTITIONS, add_partitions, 0, false)                      \
-    COMMAND(17, CORRECT_GROUPS, correct_groups, 0, false)                      \
-    COMMAND(18, CHANGE_BROKER, change_broker, 0, true)                         \
-    COMMAND(19, ALTER_ISR, alter_isr, 0, true)                                 \
-    COMMAND(20, ELECT_LEADERS, elect_leaders, 0, true)                         \
-    COMMAND(21, REASSIGN, reassign, 0, true)                                   \
-    COMMAND(22, SHOW_DIGEST, show_digest, 0, true)                             \
-    COMMAND(23, ENVELOPE, envelope, 0, true)                                   \
-    COMMAND(24, SET_LINEUP, set_lineup, 0, false)
+    COMMAND(1, MIGRATE, migrate, 0, 0, true)                                   \
+    COMMAND(2, INIT_CLUSTER, init_cluster, 1, 0, true)                         \
+    COMMAND(3, REGISTER_BROKER, register_broker, 1, 3, true)                   \
+    COMMAND(4, CREATE_TOPIC, create_topic, 1, 2, false)                        \
+    COMMAND(5, DELETE_TOPIC, delete_topic, 1, 1, true)                         \
+    COMMAND(6, ALLOCATE_PRODUCER_IDS, allocate_producer_ids, 1, 0, false)      \
+    COMMAND(7, SET_COORDINATORS, set_coordinators, 1, 0, true)                 \
+    COMMAND(8, COMMIT_OFFSETS, commit_offsets, 1, 1, false)                    \
+    COMMAND(9, DELETE_OFFSETS, delete_offsets, 1, 1, true)                     \
+    COMMAND(10, SAVE_GROUP, save_group, 1, 0, true)                            \
+    COMMAND(11, DELETE_GROUP, delete_group, 1, 1, true)                        \
+    COMMAND(12, PUT_PLUGIN, put_plugin, 3, 0, false)                           \
+    COMMAND(13, ATTACH_PLUGIN, attach_plugin, 3, 0, false)                     \
+    COMMAND(14, NOTE_PLUGIN_ERRORS, note_plugin_errors, 3, 0, false)           \
+    COMMAND(15, ALTER_TOPIC, alter_topic, 3, 0, true)                          \
+    COMMAND(16, ADD_PARTITIONS, add_partitions, 3, 0, false)                   \
+    COMMAND(17, CORRECT_GROUPS, correct_groups, 5, 0, false)                   \
+    COMMAND(18, CHANGE_BROKER, change_broker, 6, 0, true)                      \
+    COMMAND(19, ALTER_ISR, alter_isr, 6, 0, true)                              \
+    COMMAND(20, ELECT_LEADERS, elect_leaders, 6, 0, true)                      \
+    COMMAND(21, REASSIGN, reassign, 6, 0, true)                                \
+    COMMAND(22, SHOW_DIGEST, show_digest, 6, 0, true)                          \
+    COMMAND(23, ENVELOPE, envelope, 6, 0, true)                                \
+    COMMAND(24, SET_LINEUP, set_lineup, 7, 0, false)
 
 enum command_type {
 #define COMMAND_NUMBER(number, TYPE, ...) COMMAND_##TYPE = (number),
@@ -69,15 +71,18 @@ struct command {
     };
 };
 
-/* The bytes to propose, in the arena, in the newest version.
+/* The bytes to propose, in the arena, in the version of this feature level.
  * Errors: ERR_TOO_LARGE (a text over 32,767 bytes, or all over INT32_MAX). */
-MUST_USE enum err command_encode(const struct command *command,
+MUST_USE enum err command_encode(const struct command *command, int32_t level,
                                  struct arena *arena, struct str *out);
 
 /* Texts and bytes of *out are slices of bytes, arrays lie in the arena.
  * Errors: ERR_UNSUPPORTED (an unknown type or version), ERR_MALFORMED. */
 MUST_USE enum err command_decode(struct str bytes, struct arena *arena,
                                  struct command *out, struct why *why);
+
+/* The feature level that a command needs. */
+int32_t command_level(enum command_type type);
 
 /* "create_topic"; for traces. */
 const char *command_name(enum command_type type);

@@ -367,21 +367,6 @@ static enum err state_dispatch(struct state_step *step, const struct command *c)
     unreachable();
 }
 
-/* The schema that a command needs at least: its tables. */
-static int32_t state_schema_of(enum command_type type)
-{
-    if (type >= COMMAND_SET_LINEUP) {
-        return STATE_SCHEMA_OF_LINEUPS;
-    }
-    if (type >= COMMAND_CHANGE_BROKER) {
-        return STATE_SCHEMA_OF_REPLICATION;
-    }
-    if (type == COMMAND_CORRECT_GROUPS) {
-        return STATE_SCHEMA_OF_CORRECTIONS;
-    }
-    return type >= COMMAND_PUT_PLUGIN ? STATE_SCHEMA_OF_PLUGINS : 1;
-}
-
 /* A command can be read and still be for a program that is newer than this
  * one; and none may come before the migrate that makes its tables. */
 static enum err state_admit(const struct state *state, const struct command *c,
@@ -396,10 +381,10 @@ static enum err state_admit(const struct state *state, const struct command *c,
                              (int)c->migrate.schema_version)
                    : ERR_NONE;
     }
-    return state->schema_version < state_schema_of(c->type)
+    return state->schema_version < command_level(c->type)
                ? why_set(why, ERR_UNSUPPORTED,
                          "the command \"%s\" comes before migrate %d",
-                         command_name(c->type), (int)state_schema_of(c->type))
+                         command_name(c->type), (int)command_level(c->type))
                : ERR_NONE;
 }
 

@@ -69,7 +69,7 @@ struct link_hub_options {
     struct str secret; /* borrowed for the call */
     bool always_tls;   /* also on loopback */
     int64_t tick_ms;   /* 0: LINK_TICK_MS */
-    /* Fills in node, cluster_id and address. */
+    /* Fills in node, cluster_id, address and the levels. */
     void (*identify)(void *arg, struct link_identity *self);
     /* Chooses the hub for a link that was accepted here. NULL: this hub. */
     struct link_hub *(*place)(void *arg, const struct link_identity *peer);

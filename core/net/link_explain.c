@@ -40,6 +40,10 @@ void link_explain(const struct link *link, struct why *why)
                 "node %d belongs to cluster %s, this node to cluster %s; only "
                 "a node with an empty data folder can join another cluster",
                 peer->node, peer->cluster_id, self->cluster_id);
+    } else if (link->fault == LINK_WRONG_VERSION && self->level > 0) {
+        why_set(why, ERR_CLOSED,
+                "%s (this node is at feature level %d and supports up to %d)",
+                explain_texts[link->fault], self->level, self->supported_level);
     } else if (link->fault == LINK_UNRESOLVED) {
         why_set(why, ERR_CLOSED, "could not resolve the name: %s",
                 gai_strerror(link->error));

@@ -6,7 +6,8 @@
 static const uint8_t handshake_magic[] = {'T', 'M', 'L', 'K'};
 
 enum {
-    HANDSHAKE_VERSION = 1,
+    HANDSHAKE_VERSION = 1, /* stands for all levels below the next one */
+    HANDSHAKE_FIRST_LEVEL = 8,
     GREETING_VERSION_AT = sizeof(handshake_magic),
     GREETING_NONCE_AT = GREETING_VERSION_AT + 1,
     GREETING_BYTES = GREETING_NONCE_AT + LINK_NONCE_BYTES,
@@ -19,8 +20,11 @@ enum {
 void link_handshake_greet(const struct link_handshake *handshake,
                           struct link_handshake_message *out)
 {
+    uint8_t level = handshake->self.level;
+
     memcpy(out->bytes, handshake_magic, sizeof(handshake_magic));
-    out->bytes[GREETING_VERSION_AT] = HANDSHAKE_VERSION;
+    out->bytes[GREETING_VERSION_AT] =
+        level < HANDSHAKE_FIRST_LEVEL ? HANDSHAKE_VERSION : level;
     memcpy(out->bytes + GREETING_NONCE_AT, handshake->nonce, LINK_NONCE_BYTES);
     out->count = GREETING_BYTES;
 }
@@ -77,6 +81,12 @@ static enum link_fault handshake_refuse(enum link_fault fault,
     return fault;
 }
 
+static bool handshake_supports(const struct link_handshake *h, uint8_t version)
+{
+    return version == HANDSHAKE_VERSION || (version >= HANDSHAKE_FIRST_LEVEL &&
+                                            version <= h->self.supported_level);
+}
+
 static enum link_fault
 handshake_take_greeting(struct link_handshake *h, struct str in,
                         struct link_handshake_message *out)
@@ -85,7 +95,7 @@ handshake_take_greeting(struct link_handshake *h, struct str in,
         memcmp(in.ptr, handshake_magic, sizeof(handshake_magic)) != 0) {
         return LINK_MALFORMED;
     }
-    if (in.ptr[GREETING_VERSION_AT] != HANDSHAKE_VERSION) {
+    if (!handshake_supports(h, (uint8_t)in.ptr[GREETING_VERSION_AT])) {
         return handshake_refuse(LINK_WRONG_VERSION, out);
     }
     if (h->lacks_tls) {
@@ -147,6 +157,11 @@ enum link_fault link_handshake_take(struct link_handshake *handshake,
     if (handshake->is_dialler && in.len == 1 && in.ptr[0] > LINK_OK &&
         in.ptr[0] <= LINK_NEEDS_TLS) {
         return (enum link_fault)in.ptr[0];
+    }
+    /* A dialler refuses the acceptor's greeting. */
+    if (handshake->is_greeted && in.len == 1 &&
+        in.ptr[0] == LINK_WRONG_VERSION) {
+        return LINK_WRONG_VERSION;
     }
     return handshake->is_greeted ? handshake_take_proof(handshake, in, out)
                                  : handshake_take_greeting(handshake, in, out);

@@ -5,6 +5,9 @@
  *   dialler  -> proof: its identity, HMAC(key, role, both nonces, identity)
  *   acceptor -> proof, or one byte: the fault for which it refuses
  *
+ * The version is the feature level of the sender's cluster, or 1 below level 8.
+ * A program that does not support that level refuses the link.
+ *
  * The nonces prevent replays and the role prevents reflection. The acceptor
  * shows nothing that depends on the secret before the dialler has proved it.
  * No clock and no socket: messages in, messages out. */
@@ -46,6 +49,9 @@ struct link_identity {
     uint8_t shard;
     char cluster_id[UUID_TEXT_BYTES]; /* "": none yet */
     char address[LINK_ADDRESS_BYTES]; /* where other nodes can dial it */
+    /* Feature levels, of this end only. */
+    uint8_t level; /* the cluster's */
+    uint8_t supported_level;
 };
 
 struct link_handshake {

@@ -44,6 +44,8 @@ static void mesh_identify(void *arg, struct link_identity *self)
     mesh_address(mesh, mesh->node_id, self->address);
     pthread_mutex_lock(&mesh->lock);
     memcpy(self->cluster_id, mesh->cluster_id, sizeof(self->cluster_id));
+    self->level = (uint8_t)mesh->levels.cluster;
+    self->supported_level = (uint8_t)mesh->levels.supported;
     pthread_mutex_unlock(&mesh->lock);
 }
 
@@ -146,6 +148,13 @@ void mesh_set_cluster_id(struct mesh *mesh, const char *cluster_id)
 {
     pthread_mutex_lock(&mesh->lock);
     str_copy(str_of(cluster_id), mesh->cluster_id, sizeof(mesh->cluster_id));
+    pthread_mutex_unlock(&mesh->lock);
+}
+
+void mesh_set_levels(struct mesh *mesh, struct mesh_levels levels)
+{
+    pthread_mutex_lock(&mesh->lock);
+    mesh->levels = levels;
     pthread_mutex_unlock(&mesh->lock);
 }
 

@@ -55,6 +55,12 @@ enum mesh_state {
     MESH_SILENT, /* nothing came for 3 s, although links ping twice a second */
 };
 
+/* Feature levels. */
+struct mesh_levels {
+    int32_t cluster;   /* as far as this node knows */
+    int32_t supported; /* the highest one of this program */
+};
+
 /* A call, as its handler sees it. It lives until the handler answers. */
 struct mesh_request {
     int32_t from;
@@ -100,6 +106,8 @@ void mesh_handle(struct mesh *mesh, enum mesh_purpose purpose,
 /* From now on, nodes of another cluster are refused. Nodes that have no cluster
  * id yet are accepted. Cheap if the id is the same again. */
 void mesh_set_cluster_id(struct mesh *mesh, const char *cluster_id);
+/* From now on, programs that do not support the cluster's level get no link. */
+void mesh_set_levels(struct mesh *mesh, struct mesh_levels levels);
 /* Adds a peer that the quorum's membership names; address NULL takes it away.
  * An address from mesh_configure() has priority. (A node in neither list can be
  * reached once it has dialled this node, at the address that it gave.) */

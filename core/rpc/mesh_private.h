@@ -65,6 +65,7 @@ struct mesh {
     pthread_mutex_t lock;
     bool is_configured;
     char cluster_id[UUID_TEXT_BYTES];
+    struct mesh_levels levels;
     struct list book;
     struct mesh_handler handlers[MESH_PURPOSES];
 

@@ -124,6 +124,7 @@ struct settings {
         /* The peers are sorted by id. None: this is a single node. */
         struct mesh_config mesh;
         int64_t replica_lag_ms; /* a follower that lags longer leaves the ISR */
+        int32_t max_feature_level; /* 0: no limit */
     } cluster;
 
     struct {

@@ -103,6 +103,11 @@ const struct setting settings_scalars[] = {
             100, HOUR, "replica.lag.time.max.ms", "30s",
             "A replica that has not caught up with its leader for this time is "
             "no longer in sync."),
+    SETTING("cluster.max_feature_level", INT, cluster.max_feature_level, "0", 0,
+            255, NULL, "7",
+            "The feature level does not rise above this number while this "
+            "broker is a member, so that brokers can go back to the previous "
+            "version; 0: no limit. It never lowers the level."),
 
     TOPIC_CONFIG("storage.segment", "segment.bytes", "256MiB",
                  "Size at which a log file ends and the next one begins."),

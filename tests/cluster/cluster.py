@@ -12,7 +12,7 @@ import time
 import calls
 import records
 from network import Loopback
-from node import PROGRAM, Closed, Node
+from node import Closed, Node
 
 SECRET = "a secret that only these tests know"
 # Errors after which every client looks for the leader and tries again.
@@ -92,7 +92,7 @@ class Broker(Node):
     def cli(self, *args, status=0, data=None):
         """Runs `tidemark ARGS` beside this broker's config.lua."""
         done = subprocess.run(
-            [PROGRAM, *map(str, args)], cwd=self.folder, input=data or "",
+            [self.program, *map(str, args)], cwd=self.folder, input=data or "",
             capture_output=True, text=True, timeout=120,
             env={**os.environ, "CLUSTER_SECRET": SECRET})
         assert status in (None, done.returncode), done

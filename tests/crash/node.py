@@ -90,6 +90,7 @@ class Node:
         self.settings = {
             **settings, "node.data_dir": self.data,
             "listeners.1.bind": self.bootstrap}
+        self.program = PROGRAM  # of the next start
         self.process = None
         self.starts = 0
         self.log = self.folder / "out"
@@ -119,7 +120,7 @@ class Node:
             # Leaks are looked for by a tracer; a strace lets no other in.
             env["ASAN_OPTIONS"] = "detect_leaks=0"
         env = {k: str(v) for k, v in preloading(env).items()}
-        args = [*before, PROGRAM, "serve"]
+        args = [*before, self.program, "serve"]
         for name, value in self.settings.items():
             args += ["--set", f"{name}={value}"]
         with open(self.log, "ab") as out:

@@ -29,13 +29,13 @@ class Producing(threading.Thread):
     """A client that numbers its records and sends them to one partition, some
     every few milliseconds, until finish()."""
 
-    def __init__(self, client, bootstrap, lane):
+    def __init__(self, client, bootstrap, lane, topic=TOPIC):
         super().__init__(daemon=True)
         self.name = client.name.replace("-", "")
         self.lane, self.count = lane, 0
         self.placed_from = 0  # the first record whose home is certain
         self.process = client.start(
-            "produce", bootstrap, TOPIC, "idempotent=1", "linger_ms=5",
+            "produce", bootstrap, topic, "idempotent=1", "linger_ms=5",
             stdin=subprocess.PIPE, stderr=subprocess.PIPE)
         self.over = threading.Event()
         self.start()

@@ -21,10 +21,12 @@ static void same_again(struct str bytes)
     struct str again;
 
     if (command_decode(bytes, &arena, &command, NULL) == ERR_NONE) {
-        must(command_encode(&command, &arena, &once) == ERR_NONE);
+        must(command_encode(&command, STATE_SCHEMA_VERSION, &arena, &once) ==
+             ERR_NONE);
         must(once.len >= bytes.len);
         must(command_decode(once, &arena, &command, NULL) == ERR_NONE);
-        must(command_encode(&command, &arena, &again) == ERR_NONE);
+        must(command_encode(&command, STATE_SCHEMA_VERSION, &arena, &again) ==
+             ERR_NONE);
         must(str_eq(once, again));
     }
     arena_reset(&arena);
@@ -74,7 +76,8 @@ static void apply_command(struct state *state, struct rows *rows,
     struct arena arena = {0};
     struct str bytes;
 
-    must(command_encode(&command, &arena, &bytes) == ERR_NONE);
+    must(command_encode(&command, STATE_SCHEMA_VERSION, &arena, &bytes) ==
+         ERR_NONE);
     apply(state, rows, bytes);
     arena_reset(&arena);
 }

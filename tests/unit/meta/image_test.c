@@ -213,7 +213,9 @@ static void ten_thousand_topics_come_and_go(void **unused)
         }
         there[which] = !there[which];
         expected += there[which] ? 1 : -1;
-        assert_int_equal(command_encode(&c, &s.w.arena, &bytes), ERR_NONE);
+        assert_int_equal(
+            command_encode(&c, STATE_SCHEMA_VERSION, &s.w.arena, &bytes),
+            ERR_NONE);
         assert_int_equal(
             state_apply(&s.w.state,
                         &(struct state_entry){s.w.state.index + 1, 1, bytes},

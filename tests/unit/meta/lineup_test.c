@@ -40,7 +40,7 @@ static int begin(void **arg)
 
     topic_settings_init(&defaults);
     state_init(&w->state, &defaults);
-    for (int i = 1; i <= STATE_SCHEMA_VERSION; i++) {
+    for (int i = 1; i <= STATE_SCHEMA_OF_LINEUPS; i++) {
         say(w, arena_printf(&w->arena, "migrate %d", i).ptr);
     }
     say(w, "broker 1 - h:1");

@@ -44,7 +44,8 @@ static inline enum err world_do(struct world *w, struct command c)
 {
     struct str bytes;
 
-    must(command_encode(&c, &w->arena, &bytes) == ERR_NONE);
+    must(command_encode(&c, STATE_SCHEMA_VERSION, &w->arena, &bytes) ==
+         ERR_NONE);
     return world_apply(w, bytes);
 }
 

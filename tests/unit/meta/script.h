@@ -557,7 +557,7 @@ static inline struct str script_encode(const char *line, int64_t at_ms,
         c.delete_group.at_ms = at_ms;
         c.delete_group.by.principal = w.count > 3 ? w.words[3] : STR_NULL;
     }
-    must(command_encode(&c, arena, &bytes) == ERR_NONE);
+    must(command_encode(&c, STATE_SCHEMA_VERSION, arena, &bytes) == ERR_NONE);
     return bytes;
 }
 

@@ -921,7 +921,9 @@ static void ten_thousand_topics_and_a_hundred_thousand_offsets(void **unused)
                                           .source = STR_LIT("test")};
         memcpy(c.create_topic.topic_id.bytes, name,
                MIN(sizeof(c.create_topic.topic_id.bytes), strlen(name)));
-        assert_int_equal(command_encode(&c, &w.arena, &bytes), ERR_NONE);
+        assert_int_equal(
+            command_encode(&c, STATE_SCHEMA_VERSION, &w.arena, &bytes),
+            ERR_NONE);
         assert_int_equal(state_apply(&w.state,
                                      &(struct state_entry){index++, 1, bytes},
                                      &rows, &result, NULL),
@@ -954,7 +956,9 @@ static void ten_thousand_topics_and_a_hundred_thousand_offsets(void **unused)
                MIN(sizeof(topic.topic_id.bytes), strlen(name)));
         c.commit_offsets.commits = &commit;
         c.commit_offsets.commits_count = 1;
-        assert_int_equal(command_encode(&c, &w.arena, &bytes), ERR_NONE);
+        assert_int_equal(
+            command_encode(&c, STATE_SCHEMA_VERSION, &w.arena, &bytes),
+            ERR_NONE);
         assert_int_equal(state_apply(&w.state,
                                      &(struct state_entry){index++, 1, bytes},
                                      &rows, &result, NULL),

@@ -27,8 +27,9 @@ static void the_result_has_the_ticket_even_of_a_refused_command(void **unused)
     assert_int_equal(w.result.type, COMMAND_DELETE_TOPIC);
     assert_int_equal(w.result.ticket, 7);
     assert_true(uuid_eq(w.result.origin, world_id('O')));
-    assert_int_equal(command_encode(&c, &w.arena, &c.envelope.command),
-                     ERR_NONE);
+    assert_int_equal(
+        command_encode(&c, STATE_SCHEMA_VERSION, &w.arena, &c.envelope.command),
+        ERR_NONE);
     assert_int_equal(world_do(&w, c), ERR_MALFORMED);
     world_fini(&w);
 }

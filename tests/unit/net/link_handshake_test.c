@@ -86,6 +86,29 @@ static void both_ends_hear_of_another_version(void **state)
     assert_int_equal(deliver(&dialler), LINK_WRONG_VERSION);
 }
 
+static void a_level_that_one_end_does_not_support_is_refused(void **state)
+{
+    begin(2);
+    dialler.self.level = 9;
+    acceptor.self.supported_level = 8;
+    link_handshake_greet(&dialler, &message);
+    assert_int_equal(deliver(&acceptor), LINK_WRONG_VERSION);
+    assert_int_equal(deliver(&dialler), LINK_WRONG_VERSION);
+
+    begin(2);
+    acceptor.self.level = 8;
+    dialler.self.supported_level = 7;
+    assert_int_equal(deliver(&acceptor), LINK_OK);
+    assert_int_equal(deliver(&dialler), LINK_WRONG_VERSION);
+    assert_int_equal(deliver(&acceptor), LINK_WRONG_VERSION);
+
+    begin(2);
+    acceptor.self.level = 8;
+    dialler.self.supported_level = 8;
+    assert_int_equal(deliver(&acceptor), LINK_OK);
+    assert_int_equal(deliver(&dialler), LINK_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -94,6 +117,7 @@ int main(void)
         cmocka_unit_test(a_proof_of_another_connection_is_refused),
         cmocka_unit_test(an_echo_does_not_prove_the_secret),
         cmocka_unit_test(both_ends_hear_of_another_version),
+        cmocka_unit_test(a_level_that_one_end_does_not_support_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

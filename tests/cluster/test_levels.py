@@ -1,0 +1,83 @@
+"""Feature levels: when they rise, and how operators see them. upgrade.py has
+the tests with the released program."""
+import re
+import subprocess
+
+from clients import java
+from cluster import until
+from test_commands import status
+
+LIMIT = "cluster.max_feature_level"
+
+
+def level(node):
+    """The level that the broker tells its clients."""
+    feature, = (f for f in node.call(
+        "ApiVersions", 3, ClientSoftwareName="test",
+        ClientSoftwareVersion="1")["FinalizedFeatures"]
+        if f["Name"] == "tidemark.level")
+    return feature["MaxVersionLevel"]
+
+
+def stored_levels(nodes):
+    return {node.sql("pragma user_version")[0][0] for node in nodes}
+
+
+def wait_holds(node, wanted):
+    """Until the status gives exactly these reasons, by broker."""
+    until(f"the level is held by {wanted}", lambda: wanted == {
+        row["broker"]: row["reason"] for row in status(node)["level_hold"]})
+
+
+def test_a_new_cluster_serves_at_the_highest_level(cluster):
+    assert [level(node) for node in cluster] == [8, 8, 8]
+    version = cluster[1].cli("--version").stdout.split()[1]
+    until("the status shows each broker's level", lambda: [
+        (row["supported_level"], row["version"])
+        for row in status(cluster[2])["broker"]] == [(8, version)] * 3)
+    text = cluster[2].cli("cluster", "status").stdout
+    assert "3 brokers, 0 partitions, feature level 8\n" in text
+    assert re.search(r"LEADERS +LEVEL +VERSION\n", text)
+    assert "stays at" not in text
+
+
+def test_a_setting_or_a_broker_that_is_down_holds_the_level(new_cluster):
+    cluster = new_cluster()
+    one, two, three = cluster
+    three.settings[LIMIT] = 7
+    cluster.start()
+    wait_holds(one, {3: "setting"})
+    cluster.produce(cluster.create("t"), [b"a"])
+    assert status(one)["cluster"][0]["feature_level"] == 7
+    described = subprocess.run(
+        java("org.apache.kafka.tools.FeatureCommand", "--bootstrap-server",
+             one.bootstrap, "describe"),
+        text=True, capture_output=True, timeout=120, check=True).stdout
+    assert re.search(
+        r"Feature: tidemark.level\s+SupportedMinVersion: 7\s+"
+        r"SupportedMaxVersion: 8\s+FinalizedVersionLevel: 7\s", described)
+
+    # Broker 2 has announced level 8, but it may return with any program.
+    two.kill()
+    three.stop()
+    del three.settings[LIMIT]
+    cluster.start(three)
+    wait_holds(one, {2: "absent"})
+    assert ("The feature level stays at 7, because broker 2 is not running"
+            in one.cli("cluster", "status", status=None).stdout)
+    assert stored_levels(cluster.running()) == {7}
+
+    cluster.start(two)
+    until("the level rises", lambda: stored_levels(cluster) == {8})
+    assert "the cluster's feature level is now 8" in one.told()
+    assert cluster.read("t") == [(0, b"a")]
+
+
+def test_a_single_broker_rises_at_its_start_and_never_falls(new_cluster):
+    cluster = new_cluster(1)
+    cluster.configure(peers=[])
+    node = cluster[1]
+    for limit, wanted in ((7, 7), (0, 8), (7, 8)):
+        node.settings[LIMIT] = limit
+        assert level(node.start()) == wanted
+        node.stop()

@@ -1,0 +1,236 @@
+"""`make upgrade-test`: this program beside the released one, which is at
+feature level 7. RELEASED=FILE is that program."""
+import contextlib
+import os
+
+import clients
+import lanes
+import letters
+import pytest
+from node import PROGRAM
+from sifting import write_plugins
+from test_commands import rows, status
+from test_lanes_clients import Producing
+from test_levels import LIMIT, level, stored_levels, wait_holds
+from test_membership import commit_until_the_log_is_cut
+from test_partitioners import producing, write_plugin
+from workload import Workload
+
+from cluster import until
+
+RELEASED = os.environ["RELEASED"]
+SIFTED = "sifted"
+CONFIG = f"""topics = {{
+  {lanes.TOPIC} = {{ partitions = {lanes.PARTITIONS}, partitioner = "placed" }},
+  {SIFTED} = {{ partitions = 1,
+    serializers = {{ {{ "sift", on_error = "dead_letter" }} }} }},
+}}"""
+TOO_OLD = "the two versions of Tidemark cannot work together"
+
+
+def released(cluster):
+    """Gives all brokers the released program, and the plugins of CONFIG."""
+    for node in cluster:
+        node.program = RELEASED
+    write_plugins(cluster.plugins, sift=letters.script())
+    return write_plugin(cluster)
+
+
+def values(cluster, topic, index=0):
+    return [value for _, value in cluster.read(topic, index)]
+
+
+@contextlib.contextmanager
+def sifting(cluster):
+    """Like producing(), for the topic with dead letters."""
+    client = Producing(clients.CONFLUENT, cluster.bootstrap, 0, SIFTED)
+    dead = []
+
+    def wait_progress():
+        mark = client.count
+
+        def is_beyond_mark():
+            dead.extend(
+                v for _, v in cluster.read(f"{SIFTED}.dlq", 0, len(dead)))
+            return max(lanes.numbers(dead, client.name), default=0) > mark
+        until("new dead letters are stored", is_beyond_mark)
+
+    try:
+        yield wait_progress
+        client.finish()
+    finally:
+        client.over.set()
+        client.process.kill()
+        client.process.wait()
+    assert [lanes.numbers(values(cluster, topic), client.name) for topic in (
+        SIFTED, f"{SIFTED}.dlq")] == letters.wanted(client.count)
+
+
+class Rolling:
+    """Restarts brokers as an operator does, while clients make progress."""
+
+    def __init__(self, cluster, *waits):
+        self.cluster, self.waits = cluster, waits
+
+    def wait_progress(self):
+        for wait in self.waits:
+            wait()
+
+    def restart(self, node, program):
+        node.stop()
+        self.wait_progress()
+        node.program = program
+        self.cluster.start(node).wait_in_sync()
+        self.wait_progress()
+
+    def give_control_to(self, program):
+        """Restarts controllers until the controller runs this program."""
+        for _ in range(10):
+            controller = self.cluster.controller()
+            if controller.program == program:
+                self.wait_progress()
+                return
+            self.restart(controller, controller.program)
+        pytest.fail(f"{program} does not become the controller")
+
+
+@pytest.mark.timeout(900)
+def test_a_rolling_upgrade_with_a_step_back_loses_nothing(new_cluster):
+    cluster = released(new_cluster(3, CONFIG)).start()
+    one, two, three = cluster
+    for topic in (lanes.TOPIC, SIFTED, f"{SIFTED}.dlq"):
+        cluster.wait_in_sync(topic, copies=3)
+    with (Workload(cluster) as load, producing(cluster) as moved,
+          sifting(cluster) as sifted):
+        rolling = Rolling(cluster, load.wait_progress, moved, sifted)
+        rolling.restart(one, PROGRAM)
+        rolling.give_control_to(PROGRAM)
+        wait_holds(one, {2: "program", 3: "program"})
+        assert [b["supported_level"] for b in status(one)["broker"]] == [
+            8, 7, 7]
+        rolling.give_control_to(RELEASED)
+
+        rolling.restart(two, PROGRAM)
+        rolling.give_control_to(PROGRAM)
+        wait_holds(one, {3: "program"})
+        rolling.restart(two, RELEASED)
+        rolling.restart(three, PROGRAM)
+        rolling.give_control_to(PROGRAM)
+        # By now, each broker has announced level 8 at some time.
+        wait_holds(one, {2: "program"})
+        assert stored_levels(cluster) == {7}
+        for node in cluster:
+            assert rows(node, "sql", "select count(*) as n from brokers") == [
+                {"n": 3}]
+
+        rolling.restart(two, PROGRAM)
+        until("the level rises", lambda: stored_levels(cluster) == {8})
+        rolling.restart(cluster.controller(), PROGRAM)
+        print(load.check())
+        assert not load.failures()
+    assert [level(node) for node in cluster] == [8, 8, 8]
+    for node in cluster:
+        assert "differs" not in node.log.read_text()
+
+
+@pytest.mark.parametrize(("sender", "receiver"), [
+    (RELEASED, PROGRAM), (PROGRAM, RELEASED)], ids=["to new", "to released"])
+def test_a_snapshot_fills_a_broker_of_the_other_version(
+        new_cluster, sender, receiver):
+    cluster = new_cluster()
+    late = cluster[3]
+    for node in cluster:  # a small volume keeps few old entries
+        node.program = RELEASED if node is late else sender
+        node.spawn(FULL_FOLDER=node.disk, FULL_BYTES=200 << 20)
+    cluster.wait_brokers()
+    cluster.produce(cluster.create("t", 12), [b"a"])
+    cluster.wait_in_sync("t", copies=3)
+    late.lose_disk()
+    cluster.wait_brokers()
+    commit_until_the_log_is_cut(cluster, "t")
+    late.program = receiver
+    cluster.start().wait_in_sync("t", copies=3)
+    assert "snapshot" in late.told()
+    assert stored_levels(cluster) == {7}
+    query = "select * from offsets order by 1, 2, 3"
+    assert late.sql(query) == cluster[1].sql(query) != []
+
+
+def test_a_new_cluster_waits_for_its_released_founder(new_cluster):
+    cluster = new_cluster()
+    cluster[3].program = RELEASED
+    cluster.start()
+    wait_holds(cluster[1], {3: "program"})
+    cluster.produce(cluster.create("t"), [b"a"])
+    assert stored_levels(cluster) == {7}
+
+
+def test_a_broker_that_is_too_old_is_refused_and_harms_nobody(new_cluster):
+    cluster = new_cluster(4)
+    *members, late = cluster
+    cluster.configure(peers=members)
+    cluster.start(*members)
+    cluster.produce(cluster.create("t"), [b"a"])
+    cluster.configure()
+    late.program = RELEASED
+    late.spawn()
+    until("both sides log the refusal",
+          lambda: all(TOO_OLD in node.told() for node in cluster))
+    late.stop()
+    assert len(members[0].call("DescribeQuorum", 0, Topics=[{
+        "TopicName": "__cluster_metadata", "Partitions": [
+            {"PartitionIndex": 0}]}])["Topics"][0]["Partitions"][0][
+                "CurrentVoters"]) == 3
+
+    # A member cannot go back either, with its data or without.
+    back = members[2]
+    back.stop()
+    back.program = RELEASED
+    back.spawn()
+    assert back.ended(60) != 0
+    assert "has schema 8, this version knows 7" in back.told()
+    back.data.rename(back.disk / "kept")
+    back.log.write_text("")
+    back.spawn()
+    until("the refusal", lambda: TOO_OLD in back.told())
+    back.lose_disk()
+    (back.disk / "kept").rename(back.data)
+
+    back.program = late.program = PROGRAM
+    cluster.start().wait_in_sync()
+    assert cluster.read("t") == [(0, b"a")]
+
+
+def test_a_data_folder_of_the_released_program_opens(new_cluster):
+    cluster = released(new_cluster(1))
+    cluster.configure(CONFIG, peers=[])
+    node = cluster[1]
+    sent = [b"x-%d-" % number for number in range(16)]
+    partitions = [(SIFTED, 0), (f"{SIFTED}.dlq", 0),
+                  *((lanes.TOPIC, i) for i in range(lanes.PARTITIONS))]
+
+    def write_and_read():
+        """Every call after the first repeats the same idempotent batches."""
+        for topic in (lanes.TOPIC, SIFTED):
+            cluster.produce(topic, sent, producer=(producer, 0, 0))
+        return [cluster.read(*partition) for partition in partitions]
+
+    node.start()
+    producer = node.call("InitProducerId", 1, TransactionalId=None)[
+        "ProducerId"]
+    stored = write_and_read()
+    assert sum(map(len, stored)) == 16 + sum(map(len, letters.wanted(16)))
+    until("a commit", lambda: node.call("OffsetCommit", 7, GroupId="g", Topics=[
+        {"Name": SIFTED, "Partitions": [
+            {"PartitionIndex": 0, "CommittedOffset": 3}]}])["Topics"][0][
+                "Partitions"][0]["ErrorCode"] == 0)
+    for program, settings, wanted in (
+            (PROGRAM, {LIMIT: 7}, 7), (RELEASED, {}, 7), (PROGRAM, {}, 8)):
+        node.kill()
+        node.program = program
+        node.settings.pop(LIMIT, None)
+        node.settings |= settings
+        node.start()
+        assert stored_levels(cluster) == {wanted}
+        assert write_and_read() == stored
+        assert node.sql("select group_id, offset from offsets") == [("g", 3)]
