@@ -1,4 +1,4 @@
-/* breaker_core.c - when a plugin that keeps failing is left alone. */
+/* breaker_core.c - decides when a plugin is disabled, and for how long. */
 #include "attach/breaker_core.h"
 
 bool breaker_lets_through(struct breaker *breaker, int64_t now_ms)
@@ -13,43 +13,24 @@ bool breaker_lets_through(struct breaker *breaker, int64_t now_ms)
     return true;
 }
 
-/* Notes a timeout; whether it is one too many. */
-static bool breaker_count_timeout(struct breaker *breaker, int64_t now_ms)
+/* Notes a runaway; whether it is one too many. */
+static bool breaker_count_runaway(struct breaker *breaker, int64_t now_ms)
 {
     int64_t *oldest =
-        &breaker->timeouts_ms[breaker->timeouts++ % BREAKER_TIMEOUTS];
+        &breaker->runaways_ms[breaker->runaways++ % BREAKER_RUNAWAYS];
     int64_t first_ms;
 
     *oldest = now_ms;
-    first_ms = breaker->timeouts_ms[breaker->timeouts % BREAKER_TIMEOUTS];
-    return first_ms != 0 && now_ms - first_ms < BREAKER_TIMEOUTS_MS;
+    first_ms = breaker->runaways_ms[breaker->runaways % BREAKER_RUNAWAYS];
+    return first_ms != 0 && now_ms - first_ms < BREAKER_RUNAWAYS_MS;
 }
 
-/* Notes records; whether most of them failed. */
-static bool breaker_count_errors(struct breaker *breaker, uint32_t records,
-                                 uint32_t errors)
+bool breaker_saw(struct breaker *breaker, int64_t now_ms, bool ran_away)
 {
-    bool is_bad;
+    bool is_over = ran_away && breaker_count_runaway(breaker, now_ms);
 
-    breaker->records += records;
-    breaker->errors += errors;
-    if (breaker->records < BREAKER_RECORDS) {
-        return false;
-    }
-    is_bad = breaker->errors * 2 > breaker->records;
-    breaker->records = 0;
-    breaker->errors = 0;
-    return is_bad;
-}
-
-bool breaker_saw(struct breaker *breaker, int64_t now_ms, uint32_t records,
-                 uint32_t errors, bool timed_out)
-{
-    bool is_over = timed_out && breaker_count_timeout(breaker, now_ms);
-
-    is_over = breaker_count_errors(breaker, records, errors) || is_over;
     if (breaker->is_trying) {
-        is_over = timed_out || errors * 2 > records;
+        is_over = ran_away;
         breaker->is_trying = false;
         breaker->tripped_ms = 0;
     }

@@ -179,9 +179,9 @@ struct plugin *runner_enter(struct runner *runner, struct runner_call *call,
     if (!call->is_admitted) {
         return NULL;
     }
-    if (*state == NULL &&
-        plugin_open(runner->program, state, why) != ERR_NONE) {
-        *state = NULL;
+    if (*state == NULL) {
+        call->is_load_over_limit =
+            plugin_open(runner->program, state, why) == ERR_LIMIT;
     }
     return *state;
 }
@@ -244,11 +244,12 @@ void runner_leave(struct runner *runner, const struct runner_call *call)
         runner_tell(runner, call);
         runner_note(runner, call);
     }
-    if (breaker_saw(&runner->breaker, call->now_ms, (uint32_t)call->records,
-                    call->forgives_failures ? 0 : (uint32_t)call->failures,
-                    call->timed_out)) {
+    if (breaker_saw(&runner->breaker, call->now_ms,
+                    call->ran_away || call->is_load_over_limit)) {
         runner_add(runner, RUNNER_TRIPS, 1);
-        trace(TRACE_WARN, "%s: %s %s is disabled for %d s: it keeps failing",
+        trace(TRACE_WARN,
+              "%s: %s %s is disabled for %d s: it keeps running out of time or "
+              "memory",
               runner->subject.ptr,
               attachment_stage_name(runner->attachment.stage),
               runner->attachment.plugin.ptr, BREAKER_PAUSE_MS / 1000);

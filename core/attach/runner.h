@@ -54,12 +54,11 @@ struct runner_call {
     int32_t failures;                     /* errors; a verdict is not one */
     int32_t failed_record;                /* the first; -1: not a single one */
     bool timed_out;                       /* or ran out of memory */
-    /* Only timeouts trip the breaker, so bad records of one client cannot
-     * switch a validator off for all. */
-    bool forgives_failures;
+    bool ran_away; /* it counts for the breaker (struct plugin_overruns) */
     const char *message; /* of the first failure */
 
-    bool is_admitted; /* private */
+    bool is_admitted; /* private from here on */
+    bool is_load_over_limit;
 };
 
 /* Gives this thread's state of the plugin. NULL: the plugin is tripped or could

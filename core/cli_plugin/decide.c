@@ -114,9 +114,12 @@ static void decide_ask(struct decide *decide, struct plugin_batch *batch,
             decide->moved += home != item->decision.from;
         } else if (home == PLUGIN_FAILED) {
             item->decision.why =
-                i == batch->failed_record
-                    ? arena_str(&decide->arena, str_of(batch->why.text)).ptr
-                    : "";
+                arena_str(&decide->arena, batch->reasons[i]).ptr;
+        } else if (home != PLUGIN_KEEP) {
+            item->decision.fate =
+                home == PLUGIN_REJECTED ? CHAIN_REJECT : CHAIN_DEAD_LETTER;
+            item->decision.reason =
+                arena_str(&decide->arena, batch->reasons[i]).ptr;
         }
     }
 }
@@ -214,6 +217,7 @@ static enum err decide_lane(struct decide *decide, struct arena *arena,
     if (decide->is_serializer) {
         return decide_serialize(decide, arena, &batch, last, why);
     }
+    batch.store.arena = arena;
     batch.homes = arena_array(arena, (size_t)count, sizeof(*batch.homes));
     decide_ask(decide, &batch, last);
     return ERR_NONE;

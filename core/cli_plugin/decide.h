@@ -16,12 +16,11 @@ struct decision {
     struct str key;
     struct str value;
     int32_t from;    /* the partition that the client chose */
-    int32_t to;      /* the same, where the plugin keeps it or failed */
-    const char *why; /* the plugin failed; NULL: it did not; "": the batch had
-                        another failure before */
-    /* The rest is set for serializers. */
+    int32_t to;      /* the same, unless the plugin names another */
+    const char *why; /* the plugin failed; NULL: it did not */
     enum chain_fate fate;
-    const char *reason;  /* NULL: none */
+    const char *reason; /* NULL: none */
+    /* The rest is set for serializers. */
     struct str result;   /* the value that a consumer gets */
     size_t stored_bytes; /* of the value */
     bool is_changed;     /* result differs from value */
@@ -32,8 +31,7 @@ struct decide {
     bool is_serializer;    /* records are produced, then fetched */
     struct plugin_context context;
     int32_t partitions;
-    /* So many make a batch at most: 1 to DECIDE_RECORDS_MAX. Of a batch only
-     * the first failure has a text. */
+    /* So many make a batch at most: 1 to DECIDE_RECORDS_MAX. */
     int32_t records_max;
     /* Decisions, in the order of the records; valid until it returns. */
     void (*take)(void *arg, const struct decision *decision);

@@ -45,7 +45,8 @@ static void bench_take(void *arg, const struct decision *decision)
     }
     verdicts_add(&job->verdicts, decision);
     job->from[decision->from]++;
-    job->to[decision->to]++;
+    job->to[decision->to] +=
+        job->decide.is_serializer || decision->fate == CHAIN_KEEP;
     if (decision->why != NULL && job->first_error.text[0] == '\0') {
         why_set(&job->first_error, ERR_INVALID, "line %" PRId64 ": %s",
                 decision->line, decision->why);
@@ -142,6 +143,7 @@ static void bench_print_json(const struct bench_job *job, size_t memory)
            job->records, job->record_ns, memory, job->moved, job->failed);
     print_json_text(stdout, job->failed == 0 ? STR_NULL
                                              : str_of(job->first_error.text));
+    verdicts_print_refused_json(&job->verdicts);
     fputs(",\"partitions\":[", stdout);
     for (int32_t i = 0; i < job->decide.partitions; i++) {
         printf("%s{\"partition\":%" PRId32 ",\"before\":%" PRId64
@@ -169,6 +171,7 @@ static void bench_print(const struct bench_job *job, struct arena *arena,
     printf("%s (%.1f %%) would go to another partition than clients choose\n",
            print_number(arena, job->moved).ptr,
            100.0 * (double)job->moved / (double)job->records);
+    verdicts_print_refused(&job->verdicts, arena);
     if (job->failed > 0) {
         printf("%s failed, the first one at ",
                print_number(arena, job->failed).ptr);

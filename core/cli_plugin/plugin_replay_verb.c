@@ -178,6 +178,7 @@ static void replay_print_json(struct replay_job *job)
     print_json_text(stdout, job->decide.failed == 0
                                 ? STR_NULL
                                 : str_of(job->first_error.text));
+    verdicts_print_refused_json(&job->verdicts);
     fputs(",\"moves\":[", stdout);
     for (size_t i = 0; i < map_count(&job->moves); i++) {
         printf("%s{\"from\":%" PRId32 ",\"to\":%" PRId32 ",\"records\":%" PRId64
@@ -207,6 +208,7 @@ static void replay_print(struct replay_job *job)
            decide->records == 0
                ? 0.0
                : 100.0 * (double)decide->moved / (double)decide->records);
+    verdicts_print_refused(&job->verdicts, arena);
     if (decide->failed > 0) {
         printf("%s failed, the first one in ",
                print_number(arena, decide->failed).ptr);

@@ -1,6 +1,6 @@
 /* plugin_run_verb.c - plugin run: the decision about each record of the input.
  *
- * Each record is a batch of its own, so that each failure has its text. Rows
+ * Each record is a batch of its own, so that each has its own time limit. Rows
  * are printed as soon as no more input is waiting: whoever types a line sees
  * its partition at once. */
 #include "cli/cli_private.h"
@@ -48,8 +48,14 @@ static struct str run_cell(struct arena *arena, struct str text,
                         bytes < text.len ? "..." : "");
 }
 
-static const char *run_note(const struct decision *decision)
+static const char *run_note(struct arena *arena,
+                            const struct decision *decision)
 {
+    if (decision->fate != CHAIN_KEEP) {
+        return arena_printf(arena, "%s: %s", chain_fate_name(decision->fate),
+                            decision->reason)
+            .ptr;
+    }
     return decision->why != NULL            ? decision->why
            : decision->to == decision->from ? "stays"
                                             : "moves";
@@ -62,6 +68,11 @@ static void run_json(const struct decision *decision)
     printf(",\"from\":%" PRId32 ",\"to\":%" PRId32 ",\"error\":",
            decision->from, decision->to);
     print_json_text(stdout, str_of(decision->why));
+    if (decision->fate != CHAIN_KEEP) {
+        printf(",\"verdict\":\"%s\",\"reason\":",
+               chain_fate_name(decision->fate));
+        print_json_text(stdout, str_of(decision->reason));
+    }
     fputs("}\n", stdout);
 }
 
@@ -81,8 +92,10 @@ static void run_take(void *arg, const struct decision *decision)
                        run_cell(arena, decision->key, RUN_TEXT_BYTES),
                        run_cell(arena, decision->value, RUN_TEXT_BYTES),
                        arena_printf(arena, "%" PRId32, decision->from),
-                       arena_printf(arena, "%" PRId32, decision->to),
-                       arena_str(arena, str_of(run_note(decision)))});
+                       decision->fate != CHAIN_KEEP
+                           ? STR_LIT("-")
+                           : arena_printf(arena, "%" PRId32, decision->to),
+                       arena_str(arena, str_of(run_note(arena, decision)))});
     job->rows++;
 }
 

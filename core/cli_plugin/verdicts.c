@@ -1,4 +1,4 @@
-/* verdicts.c - sums up a serializer's decisions. */
+/* verdicts.c - sums up a plugin's decisions. */
 #include "cli_plugin/verdicts.h"
 
 #include "cli/print.h"
@@ -65,4 +65,30 @@ void verdicts_print_json(const struct verdicts *verdicts, const char *error)
                chain_fate_name(fate), verdicts->fates[fate]);
     }
     fputs("}}\n", stdout);
+}
+
+void verdicts_print_refused(const struct verdicts *verdicts,
+                            struct arena *arena)
+{
+    for (enum chain_fate fate = CHAIN_DEAD_LETTER; fate < CHAIN_FATES; fate++) {
+        if (verdicts->fates[fate] > 0) {
+            printf("%s got tm.%s, the first one at ",
+                   print_number(arena, verdicts->fates[fate]).ptr,
+                   chain_fate_name(fate));
+            print_text(stdout, str_of(verdicts->reasons[fate].text));
+            fputc('\n', stdout);
+        }
+    }
+}
+
+void verdicts_print_refused_json(const struct verdicts *verdicts)
+{
+    int64_t rejected = verdicts->fates[CHAIN_REJECT];
+    int64_t diverted = verdicts->fates[CHAIN_DEAD_LETTER];
+
+    if (rejected + diverted > 0) {
+        printf(",\"verdicts\":{\"dead_letter\":%" PRId64 ",\"reject\":%" PRId64
+               "}",
+               diverted, rejected);
+    }
 }

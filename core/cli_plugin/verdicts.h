@@ -1,4 +1,4 @@
-/* verdicts.h - sums up a serializer's decisions for `plugin bench` and `plugin
+/* verdicts.h - sums up a plugin's decisions for `plugin bench` and `plugin
  * replay`. */
 #ifndef CLI_PLUGIN_VERDICTS_H
 #define CLI_PLUGIN_VERDICTS_H
@@ -22,5 +22,10 @@ void verdicts_print(const struct verdicts *verdicts, const char *error,
                     struct arena *arena);
 /* Prints the last members of a JSON object, and closes it. */
 void verdicts_print_json(const struct verdicts *verdicts, const char *error);
+/* Prints a line for each verdict that a partitioner gave. */
+void verdicts_print_refused(const struct verdicts *verdicts,
+                            struct arena *arena);
+/* Prints them as a further member of a JSON object, if there are any. */
+void verdicts_print_refused_json(const struct verdicts *verdicts);
 
 #endif

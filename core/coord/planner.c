@@ -33,8 +33,7 @@ static struct runner_call planner_call(const struct planner *planner,
                                 .group_id = planner->round.seating.group_id,
                                 .partition = -1,
                                 .records = 1,
-                                .failed_record = -1,
-                                .forgives_failures = true};
+                                .failed_record = -1};
 }
 
 void planner_report(const struct planner *planner, const char *message)
@@ -101,7 +100,8 @@ static enum err planner_ask_script(struct planner *planner)
     err = plugin == NULL ? ERR_INVALID
                          : assignor_run(plugin, &ask, &planner->problem);
     call.failures = err != ERR_NONE;
-    call.timed_out = err == ERR_LIMIT;
+    call.timed_out = ask.overruns.count > 0;
+    call.ran_away = ask.overruns.runaways > 0;
     call.message = planner->problem.text;
     runner_leave(runner, &call);
     runner_add(runner, RUNNER_BATCHES, 1);

@@ -17,6 +17,22 @@ struct assignor_job {
     struct arena *arena;
 };
 
+/* Estimates the size of the group, as if it were a record. */
+static size_t assignor_input_bytes(const struct seating *seating)
+{
+    enum { ENTRY_BYTES = 16 };
+    size_t bytes = (size_t)seating->partitions_count * ENTRY_BYTES;
+
+    for (int32_t i = 0; i < seating->members_count; i++) {
+        const struct seating_member *member = &seating->members[i];
+
+        bytes += member->id.len + member->client_id.len + member->rack.len +
+                 member->instance_id.len + member->user_data.len +
+                 (size_t)member->topics_count * ENTRY_BYTES;
+    }
+    return bytes;
+}
+
 static int assignor_ask(lua_State *lua)
 {
     enum { PLAN = 2, REASON };
@@ -24,6 +40,7 @@ static int assignor_ask(lua_State *lua)
     struct str group_id = job->seating->group_id;
     struct why why;
 
+    vm_begin_input(&job->plugin->vm, assignor_input_bytes(job->seating));
     plugin_push_hook(job->plugin, PLUGIN_ASSIGN);
     seating_push(lua, job->seating);
     lua_createtable(lua, 0, 1);
@@ -71,9 +88,12 @@ enum err assignor_run(struct plugin *plugin, struct assignor_call *call,
     seating_clear_plan(call->seating);
     plugin->host.random = (uint64_t)call->seating->generation;
     err = plugin_call(plugin, assignor_ask, &job,
-                      plugin_budget_ns(plugin, 0, 0), why);
+                      plugin_allowance(plugin, 0, 0), why);
+    call->overruns = (struct plugin_overruns){
+        .count = err == ERR_LIMIT,
+        .runaways = err == ERR_LIMIT && plugin_ran_away(plugin)};
     call->memory_bytes = plugin_memory_bytes(plugin);
-    lua_gc(plugin->vm.lua, LUA_GCCOLLECT); /* the next call may be days away */
+    vm_collect(&plugin->vm); /* the next call may be days away */
     call->repaired = err || call->allows_unassigned
                          ? 0
                          : assignor_repair(call->seating, why);
@@ -100,5 +120,6 @@ enum err assignor_read_json(struct plugin *plugin, struct str json,
 {
     struct assignor_job job = {.seating = out, .json = json, .arena = arena};
 
-    return plugin_call(plugin, assignor_decode, &job, ASSIGNOR_JSON_NS, why);
+    return plugin_call(plugin, assignor_decode, &job,
+                       (struct allowance){.base_ns = ASSIGNOR_JSON_NS}, why);
 }

@@ -11,6 +11,7 @@ struct assignor_call {
     bool allows_unassigned;
     int32_t repaired;    /* out: partitions that the script forgot */
     size_t memory_bytes; /* out: of the Lua state at the end of the call */
+    struct plugin_overruns overruns; /* out */
 };
 
 /* Calls assign() and checks its plan. Forgotten partitions go to the least

@@ -155,6 +155,7 @@ static enum err chain_run_all(struct chain_run *run, struct chain_result *out,
     if (count > input->payload.len) {
         return why_set(why, ERR_CORRUPT, "the record count is wrong");
     }
+    run->reasons.arena = run->arena;
     run->verdicts = arena_array(run->arena, count, sizeof(run->verdicts[0]));
     out->verdicts = run->verdicts;
     if ((input->header->attributes & BATCH_CONTROL) == 0) {

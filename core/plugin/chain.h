@@ -16,7 +16,7 @@
 #include "plugin/plugin.h"
 #include "tm/tm_fate.h"
 
-enum { CHAIN_REASON_BYTES_MAX = 400 };
+enum { CHAIN_REASON_BYTES_MAX = MESSAGE_BYTES_MAX };
 
 /* What happens to a record for which a hook fails. A hook takes its default
  * (the first word) in place of a word that is not in its row.
@@ -43,9 +43,9 @@ struct chain_tally {
     int32_t changed;
     int32_t fates[CHAIN_FATES]; /* after on_error */
     int32_t failures;           /* errors of the script; verdicts are not */
-    int32_t timeouts;           /* how often time or memory ran out */
-    int32_t failed_record;      /* the first failure ... */
-    struct str failure;         /* ... and its reason; null: none */
+    struct plugin_overruns overruns;
+    int32_t failed_record; /* the first failure ... */
+    struct str failure;    /* ... and its reason; null: none */
     int64_t cpu_ns;
 };
 

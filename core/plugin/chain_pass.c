@@ -1,15 +1,9 @@
 /* chain_pass.c - calls one hook of one serializer for each record of a batch.
- *
- * chain_pass_call() loops over the records until the script raises an error.
- * chain_pass_resume() catches the error and starts it again at the next record,
- * so all records share one deadline and one ctx. Only a lack of time or memory
- * reaches chain_pass_watch(). */
+ */
 #include "plugin/chain_private.h"
 
 #include "plugin/plugin_private.h"
 #include "script/watchdog.h"
-
-enum { CHAIN_ATTEMPTS = 2 };
 
 static bool chain_pass_is_codec(const struct chain_pass *pass)
 {
@@ -79,6 +73,8 @@ static int chain_pass_call(lua_State *lua)
     struct chain_answer answer;
 
     while (chain_pass_next(pass)) {
+        vm_begin_input(&pass->member->plugin->vm,
+                       plugin_record_size(&pass->record));
         plugin_push_hook(pass->member->plugin, pass->hook);
         chain_pass_push_record(lua, pass);
         lua_pushvalue(lua, 2);
@@ -90,30 +86,15 @@ static int chain_pass_call(lua_State *lua)
     return 0;
 }
 
-static int chain_pass_resume(lua_State *lua)
+static bool chain_pass_fail(void *arg, struct str reason)
 {
-    struct chain_pass *pass = lua_touserdata(lua, 1);
-    const struct chain_input *input = pass->run->input;
+    struct chain_pass *pass = arg;
 
-    plugin_push_context(lua, input->context, input->header);
-    for (;;) {
-        int status;
-
-        lua_settop(lua, 2);
-        lua_pushcfunction(lua, chain_pass_call);
-        lua_pushvalue(lua, 1);
-        lua_pushvalue(lua, 2);
-        status = lua_pcall(lua, 2, 0, 0);
-        if (status == LUA_OK) {
-            return 0;
-        }
-        if (status == LUA_ERRMEM || vm_of(lua)->expired || !pass->is_pending) {
-            return lua_error(lua);
-        }
-        chain_verdict_fail(pass, lua_type(lua, -1) == LUA_TSTRING
-                                     ? tm_check_str(lua, -1)
-                                     : STR_LIT("an error that is not text"));
+    if (!pass->is_pending) {
+        return false;
     }
+    chain_verdict_fail(pass, reason);
+    return true;
 }
 
 static void chain_pass_fail_rest(struct chain_pass *pass, struct str reason)
@@ -127,25 +108,23 @@ static void chain_pass_watch(struct chain_pass *pass)
 {
     const struct chain_input *input = pass->run->input;
     struct plugin *plugin = pass->member->plugin;
-    int64_t budget_ns =
-        plugin_budget_ns(plugin, input->header->record_count,
-                         MAX(input->payload.len, pass->run->rewritten_bytes));
-    struct why why;
+    struct plugin_loop loop = {
+        .run = chain_pass_call,
+        .fail = chain_pass_fail,
+        .arg = pass,
+        .context = input->context,
+        .header = input->header,
+        .allowance = plugin_allowance(
+            plugin, input->header->record_count,
+            MAX(input->payload.len, pass->run->rewritten_bytes)),
+        .overruns = &pass->member->tally.overruns};
 
-    plugin->host.random = plugin_seed(input->header);
     pass->takes_null_values =
         !chain_pass_is_codec(pass) &&
         plugin_program_manifest(plugin->program)->takes_null_values;
-    for (int i = 0; i < CHAIN_ATTEMPTS; i++) {
-        if (!plugin_call(plugin, chain_pass_resume, pass, budget_ns, &why)) {
-            return;
-        }
-        pass->member->tally.timeouts++;
-        if (pass->is_pending) {
-            chain_verdict_fail(pass, str_of(why.text));
-        }
+    if (!plugin_loop(plugin, &loop)) {
+        chain_pass_fail_rest(pass, str_of(loop.why.text));
     }
-    chain_pass_fail_rest(pass, str_of(why.text));
 }
 
 /* Whether a batch may go on although the member is absent. */

@@ -12,8 +12,7 @@ struct chain_run {
     struct chain_verdict *verdicts;
     /* For each record its new form, or NULL. Allocated at the first change. */
     struct record **changes;
-    struct str last_reason; /* consecutive equal reasons share their memory */
-    size_t reason_bytes;
+    struct message_store reasons;
     size_t rewritten_bytes; /* the most that one pass rewrote */
 };
 

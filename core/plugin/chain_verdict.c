@@ -1,10 +1,7 @@
 /* chain_verdict.c - applies a hook's answer or failure to one record. */
 #include "plugin/chain_private.h"
 
-#include "base/text.h"
 #include "plugin/plugin_private.h"
-
-enum { CHAIN_ALL_REASONS_BYTES_MAX = 8 << 20 };
 
 enum chain_on_error chain_verdict_policy(const struct chain_pass *pass)
 {
@@ -37,41 +34,6 @@ static enum chain_fate chain_verdict_fate_of(enum chain_on_error policy)
     return fates[policy];
 }
 
-/* Copies a reason as one short line of UTF-8: it may quote any bytes of a
- * record, and clients fail on error messages that they cannot decode. */
-static struct str chain_verdict_copy_reason(struct chain_run *run,
-                                            struct str text)
-{
-    char *copy;
-
-    text.len = MIN(text.len, (size_t)CHAIN_REASON_BYTES_MAX);
-    if (text.len > 0 && str_eq(text, run->last_reason)) {
-        return run->last_reason;
-    }
-    if (run->reason_bytes > CHAIN_ALL_REASONS_BYTES_MAX) {
-        return STR_LIT("the batch has too many bad records to explain each");
-    }
-    run->reason_bytes += text.len;
-    copy = arena_alloc(run->arena, text.len + 1);
-    for (size_t at = 0; at < text.len;) {
-        size_t bytes = text_character(str_sub(text.ptr + at, text.len - at));
-
-        if (bytes == 0 || (uint8_t)text.ptr[at] < ' ') {
-            copy[at++] = '?';
-        } else {
-            memcpy(copy + at, text.ptr + at, bytes);
-            at += bytes;
-        }
-    }
-    run->last_reason = str_sub(copy, text.len);
-    return run->last_reason;
-}
-
-static size_t chain_verdict_bytes(const struct record *record)
-{
-    return record->key.len + record->value.len + record->headers.len;
-}
-
 /* Saves pass->record as the new form of the current record. */
 static void chain_verdict_save(struct chain_pass *pass)
 {
@@ -86,7 +48,7 @@ static void chain_verdict_save(struct chain_pass *pass)
         run->changes[pass->at] = ARENA_NEW(run->arena, struct record);
     }
     *run->changes[pass->at] = pass->record;
-    pass->bytes += chain_verdict_bytes(&pass->record);
+    pass->bytes += plugin_record_size(&pass->record);
 }
 
 static void chain_verdict_mark(struct chain_pass *pass, struct str text)
@@ -135,7 +97,7 @@ static void chain_verdict_set(struct chain_pass *pass, enum chain_fate fate,
     if (fate == CHAIN_KEEP || pass->member->is_shadow) {
         return;
     }
-    reason = chain_verdict_copy_reason(run, reason);
+    reason = message_keep(&run->reasons, reason);
     if (fate > verdict->fate) { /* of several marks, the first is reported */
         *verdict = (struct chain_verdict){
             .fate = (uint8_t)fate,
@@ -161,7 +123,7 @@ void chain_verdict_fail(struct chain_pass *pass, struct str reason)
     /* A record that is not pending failed in another member. */
     if (pass->is_pending && tally->failures++ == 0) {
         tally->failed_record = pass->at;
-        tally->failure = chain_verdict_copy_reason(pass->run, reason);
+        tally->failure = message_keep(&pass->run->reasons, reason);
     }
     pass->is_pending = false;
     if (policy == CHAIN_ON_ERROR_NULL) {
@@ -185,7 +147,7 @@ static void chain_verdict_check_size(struct chain_pass *pass, size_t bytes)
     const struct chain_input *input = pass->run->input;
     struct plugin *plugin = pass->member->plugin;
 
-    if (bytes <= chain_verdict_bytes(&pass->record)) {
+    if (bytes <= plugin_record_size(&pass->record)) {
         return;
     }
     if (bytes > input->record_bytes_max) {
@@ -222,7 +184,7 @@ static void chain_verdict_replace(struct chain_pass *pass,
             pass->member->plugin, pass->hook,
             "changed the key: attach the plugin with allow_key_change = true");
     }
-    chain_verdict_check_size(pass, chain_verdict_bytes(next));
+    chain_verdict_check_size(pass, plugin_record_size(next));
     pass->member->tally.changed++;
     if (pass->member->is_shadow) {
         return;

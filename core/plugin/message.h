@@ -1,9 +1,12 @@
-/* message.h - takes a message of Lua apart: "plugins/x.lua:12: the text",
- * or "plugins/x.lua: the text". */
+/* message.h - keeps the messages of a plugin and takes them apart:
+ * "plugins/x.lua:12: the text", or "plugins/x.lua: the text". */
 #ifndef PLUGIN_MESSAGE_H
 #define PLUGIN_MESSAGE_H
 
+#include "base/arena.h"
 #include "base/str.h"
+
+enum { MESSAGE_BYTES_MAX = 400 };
 
 /* Slices of the message. */
 struct message {
@@ -14,5 +17,16 @@ struct message {
 
 /* A message that names no place is all text. */
 struct message message_split(struct str whole);
+
+/* The messages about the records of one batch. */
+struct message_store {
+    struct arena *arena;
+    struct str last; /* private: consecutive equal texts share their memory */
+    size_t bytes;    /* private */
+};
+
+/* Copies a text as one short line of UTF-8 that ends in a NUL. It may quote any
+ * bytes of a record, and clients fail on messages that they cannot decode. */
+struct str message_keep(struct message_store *store, struct str text);
 
 #endif

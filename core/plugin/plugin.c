@@ -45,7 +45,7 @@ static int plugin_fill(lua_State *lua)
     }
     plugin->record = plugin_record_new(lua);
     plugin->record_ref = luaL_ref(lua, LUA_REGISTRYINDEX);
-    lua_gc(lua, LUA_GCINC, 400, 200, 13); /* measured: garbage is short-lived */
+    vm_end_loading(&plugin->vm);
     return 0;
 }
 
@@ -112,8 +112,11 @@ void plugin_close(struct plugin *plugin)
         return;
     }
     if (plugin->close_ref != LUA_NOREF && plugin->close_ref != LUA_REFNIL &&
-        vm_run_watched(&plugin->vm, plugin_call_close, plugin,
-                       plugin->program->spec.limits.batch_ns_max, &why)) {
+        vm_run_watched(
+            &plugin->vm, plugin_call_close, plugin,
+            (struct allowance){.base_ns =
+                                   plugin->program->spec.limits.batch_ns_max},
+            &why)) {
         trace(TRACE_WARN, "plugin %s: close failed: %s", plugin->host.plugin,
               why.text);
     }
@@ -289,7 +292,8 @@ void plugin_refuse(struct plugin *plugin, enum plugin_hook hook,
     luaL_error(lua, "%s", text); /* a function of the host, such as print */
 }
 
-uint64_t plugin_seed(const struct batch_header *header)
+/* The seed of tm.random. A batch that is sent again has the same seed. */
+static uint64_t plugin_seed(const struct batch_header *header)
 {
     if (header->producer_id < 0) {
         return header->crc;
@@ -299,24 +303,72 @@ uint64_t plugin_seed(const struct batch_header *header)
            (uint64_t)header->base_sequence;
 }
 
-int64_t plugin_budget_ns(const struct plugin *plugin, int32_t records,
-                         size_t bytes)
+struct allowance plugin_allowance(const struct plugin *plugin, int32_t records,
+                                  size_t bytes)
 {
     const struct plugin_limits *limits = &plugin->program->spec.limits;
 
-    return MIN(limits->batch_ns + limits->record_ns * records +
-                   limits->byte_ns * (int64_t)bytes,
-               limits->batch_ns_max);
+    return (struct allowance){
+        .base_ns = MIN(limits->batch_ns + limits->record_ns * records +
+                           limits->byte_ns * (int64_t)bytes,
+                       limits->batch_ns_max),
+        .byte_ns = limits->input_byte_ns,
+        .max_ns = limits->batch_ns_max};
 }
 
 enum err plugin_call(struct plugin *plugin, lua_CFunction body, void *arg,
-                     int64_t budget_ns, struct why *why)
+                     struct allowance allowance, struct why *why)
 {
-    enum err err = vm_run_watched(&plugin->vm, body, arg, budget_ns, why);
+    enum err err = vm_run_watched(&plugin->vm, body, arg, allowance, why);
 
     plugin->record->is_there = false;
     tm_host_trim(&plugin->host);
     return err;
+}
+
+bool plugin_ran_away(const struct plugin *plugin)
+{
+    return vm_overran_within(&plugin->vm, PLUGIN_SMALL_INPUT_BYTES);
+}
+
+static int plugin_resume(lua_State *lua)
+{
+    const struct plugin_loop *loop = lua_touserdata(lua, 1);
+
+    plugin_push_context(lua, loop->context, loop->header);
+    for (;;) {
+        lua_settop(lua, 2);
+        lua_pushcfunction(lua, loop->run);
+        lua_pushlightuserdata(lua, loop->arg);
+        lua_pushvalue(lua, 2);
+        if (lua_pcall(lua, 2, 0, 0) == LUA_OK) {
+            return 0;
+        }
+        if (vm_is_over_limit(vm_of(lua)) ||
+            !loop->fail(loop->arg,
+                        lua_type(lua, -1) == LUA_TSTRING
+                            ? tm_check_str(lua, -1)
+                            : STR_LIT("an error that is not text"))) {
+            return lua_error(lua);
+        }
+    }
+}
+
+bool plugin_loop(struct plugin *plugin, struct plugin_loop *loop)
+{
+    enum { ATTEMPTS = 2 };
+
+    plugin->host.random = plugin_seed(loop->header);
+    for (int i = 0; i < ATTEMPTS; i++) {
+        if (!plugin_call(plugin, plugin_resume, loop, loop->allowance,
+                         &loop->why)) {
+            return true;
+        }
+        loop->overruns->count++;
+        loop->overruns->runaways += plugin_ran_away(plugin);
+        (void)loop->fail(loop->arg, str_of(loop->why.text));
+    }
+    return false;
 }
 
 size_t plugin_memory_bytes(const struct plugin *plugin)

@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "base/str.h"
+#include "plugin/message.h"
 #include "plugin/plugin_kind.h"
 #include "wire/batch.h"
 
@@ -125,9 +126,24 @@ struct plugin_context {
     bool is_idempotent;
 };
 
+/* Every correct plugin can handle a record of this size within its limits. */
+enum { PLUGIN_SMALL_INPUT_BYTES = 16 << 10 };
+
+/* How often a plugin ran out of time or memory. */
+struct plugin_overruns {
+    int32_t count;
+    /* Those that one small input caused by itself. Only they show a fault of
+     * the plugin: a client can exhaust any plugin with a large record or with
+     * very many records. */
+    int32_t runaways;
+};
+
+/* A partitioner's results, apart from partitions. */
 enum {
-    PLUGIN_KEEP = -1,   /* the record stays where its client sent it */
-    PLUGIN_FAILED = -2, /* the script failed for this record */
+    PLUGIN_KEEP = -1,        /* the record stays where its client sent it */
+    PLUGIN_FAILED = -2,      /* the script failed for this record */
+    PLUGIN_REJECTED = -3,    /* it returned tm.reject() */
+    PLUGIN_DEAD_LETTER = -4, /* it returned tm.dead_letter() */
 };
 
 /* The records of one batch, for partition(). */
@@ -144,15 +160,24 @@ struct plugin_batch {
     const bool *available;
     bool skips_keyed;   /* the script is not asked about records with a key */
     bool skips_unkeyed; /* nor about those without: they get KEEP */
-    int32_t *homes;     /* out: for each record a partition, KEEP or FAILED */
-    int32_t failures;   /* out */
-    int32_t timeouts;   /* out: how often time or memory was used up */
-    int32_t failed_record; /* out: the first of them ... */
-    struct why why;        /* ... and what the script says */
+    struct message_store store; /* for the reasons; set its arena */
+    int32_t *homes; /* out: for each record a partition or a PLUGIN_ result */
+    /* Out: for each record the reason of its failure or verdict. NULL: no
+     * record has one. */
+    struct str *reasons;
+    int32_t failures;                /* out */
+    int32_t rejections;              /* out */
+    struct plugin_overruns overruns; /* out */
+    int32_t failed_record;           /* out: the first failure ... */
+    struct why why;                  /* ... and its reason */
 };
 
-/* Asks the script about each record. A record that takes too long has failed,
- * and the others get time once more; then the rest has failed. */
+/* Sets a record's home to a failure or a verdict. reason: copied. */
+void plugin_batch_note(struct plugin_batch *batch, int32_t index, int32_t home,
+                       struct str reason);
+
+/* Asks the script about each record. A record that exceeds time or memory has
+ * failed, and the others get time once more; then the rest has failed. */
 void plugin_partition(struct plugin *plugin, struct plugin_batch *batch);
 
 /* What its state takes now. */

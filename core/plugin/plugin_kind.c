@@ -13,6 +13,7 @@ static const struct {
                             {.memory_bytes = 4 << 20,
                              .batch_ns = 2 * MS,
                              .record_ns = 20000,
+                             .input_byte_ns = 100,
                              .batch_ns_max = 50 * MS,
                              .load_ms = 500}},
     /* A serializer reads whole values, and a timeout refuses good records. */

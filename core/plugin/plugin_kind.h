@@ -27,11 +27,12 @@ enum plugin_hook {
 
 struct plugin_limits {
     size_t memory_bytes;
-    int64_t batch_ns;     /* processor time for a batch ... */
-    int64_t record_ns;    /* ... and for each of its records ... */
-    int64_t byte_ns;      /* ... and bytes ... */
-    int64_t batch_ns_max; /* ... but at most so much */
-    int load_ms;          /* to load, with init() */
+    int64_t batch_ns;      /* processor time for a batch ... */
+    int64_t record_ns;     /* ... and for each of its records ... */
+    int64_t byte_ns;       /* ... and bytes ... */
+    int64_t input_byte_ns; /* ... and bytes that the script has reached ... */
+    int64_t batch_ns_max;  /* ... but at most so much */
+    int load_ms;           /* to load, with init() */
 };
 
 /* The default limits. PLUGIN_ANY_KIND has enough memory to load any plugin. */

@@ -1,10 +1,8 @@
-/* plugin_partition.c - asks a partitioner about the records of a batch.
- *
- * One protected call serves all records. An error of the script unwinds it, so
- * another protected call continues after the record that failed. */
+/* plugin_partition.c - asks a partitioner about the records of a batch. */
 #include "plugin/plugin_private.h"
 
-#include "script/watchdog.h"
+#include "plugin/chain.h"
+#include "tm/tm_verdict.h"
 #include <lauxlib.h>
 
 /* A batch under way. */
@@ -12,7 +10,9 @@ struct plugin_run {
     struct plugin *plugin;
     struct plugin_batch *batch;
     struct record_iter iter;
-    int32_t at; /* the record that the script is called for */
+    int32_t at;      /* the record that the script is called for */
+    bool is_pending; /* the script has not answered for it yet */
+    bool has_lists;  /* the arguments all and available were made */
 };
 
 /* Whether the table at the top has the partitions 0 to count - 1: a script can
@@ -68,54 +68,107 @@ static void plugin_push_available(lua_State *lua,
     }
 }
 
-/* What the script returned, at -2 and -1, as a home. MAY_LJMP. */
-static int32_t plugin_home(struct plugin *plugin,
-                           const struct plugin_batch *batch)
+void plugin_batch_note(struct plugin_batch *batch, int32_t index, int32_t home,
+                       struct str reason)
 {
-    lua_State *lua = plugin->vm.lua;
-    int is_whole = 0;
-    lua_Integer home;
-
-    if (lua_isnil(lua, -2)) {
-        if (!lua_isnil(lua, -1)) {
-            plugin_refuse(plugin, PLUGIN_PARTITION,
-                          luaL_tolstring(lua, -1, NULL));
-        }
-        return PLUGIN_KEEP;
+    if (batch->reasons == NULL) {
+        batch->reasons =
+            arena_array(batch->store.arena, (size_t)batch->header->record_count,
+                        sizeof(batch->reasons[0]));
     }
-    if (lua_type(lua, -2) != LUA_TNUMBER) {
-        plugin_refuse(plugin, PLUGIN_PARTITION,
+    batch->homes[index] = home;
+    batch->reasons[index] = message_keep(&batch->store, reason);
+    batch->rejections += home == PLUGIN_REJECTED;
+    if (home == PLUGIN_FAILED && batch->failures++ == 0) {
+        batch->failed_record = index;
+        why_set(&batch->why, ERR_INVALID, "%s", batch->reasons[index].ptr);
+    }
+}
+
+/* Takes the result at -2, which is neither a number nor nil. MAY_LJMP. */
+static void plugin_take_verdict(lua_State *lua, const struct plugin_run *run)
+{
+    enum chain_fate fate;
+    struct str reason;
+
+    if (!tm_verdict_read(lua, -2, &fate, &reason)) {
+        plugin_refuse(run->plugin, PLUGIN_PARTITION,
                       lua_pushfstring(lua,
                                       "returned a %s: expected the number of "
                                       "a partition, or nil",
                                       luaL_typename(lua, -2)));
     }
+    if (fate != CHAIN_REJECT && fate != CHAIN_DEAD_LETTER) {
+        plugin_refuse(run->plugin, PLUGIN_PARTITION,
+                      lua_pushfstring(lua,
+                                      "returned tm.%s(): a partitioner can "
+                                      "return tm.reject() or tm.dead_letter()",
+                                      chain_fate_name(fate)));
+    }
+    plugin_batch_note(
+        run->batch, run->at,
+        fate == CHAIN_REJECT ? PLUGIN_REJECTED : PLUGIN_DEAD_LETTER, reason);
+}
+
+/* Takes the script's results at -2 and -1 as the record's home. MAY_LJMP. */
+static void plugin_take_home(lua_State *lua, const struct plugin_run *run)
+{
+    const struct plugin_batch *batch = run->batch;
+    int type = lua_type(lua, -2);
+    int is_whole = 0;
+    lua_Integer home;
+
+    if (type == LUA_TNIL) {
+        if (!lua_isnil(lua, -1)) {
+            plugin_refuse(run->plugin, PLUGIN_PARTITION,
+                          luaL_tolstring(lua, -1, NULL));
+        }
+        batch->homes[run->at] = PLUGIN_KEEP;
+        return;
+    }
+    if (type != LUA_TNUMBER) {
+        plugin_take_verdict(lua, run);
+        return;
+    }
     home = lua_tointegerx(lua, -2, &is_whole);
     if (!is_whole || home < 0 || home >= batch->partitions) {
-        plugin_refuse(plugin, PLUGIN_PARTITION,
+        plugin_refuse(run->plugin, PLUGIN_PARTITION,
                       lua_pushfstring(
                           lua,
                           "returned %s for a topic with %d partitions (0-%d)",
                           luaL_tolstring(lua, -2, NULL), (int)batch->partitions,
                           (int)batch->partitions - 1));
     }
-    return (int32_t)home;
+    batch->homes[run->at] = (int32_t)home;
 }
 
-/* The records that are left: 1 partition(), 2 all, 3 the record, 4 context,
- * 5 available. */
+/* Pushes the lists of all and of the available partitions. They are made once
+ * for a batch: a topic may have thousands, and every record may fail. */
+static void plugin_push_lists(lua_State *lua, struct plugin_run *run)
+{
+    if (run->has_lists) {
+        lua_rawgeti(lua, LUA_REGISTRYINDEX, run->plugin->all_ref);
+        lua_rawgetp(lua, LUA_REGISTRYINDEX, run->plugin);
+        return;
+    }
+    plugin_push_all(lua, run->plugin, run->batch->partitions);
+    plugin_push_available(lua, run->batch, lua_gettop(lua));
+    lua_pushvalue(lua, -1);
+    lua_rawsetp(lua, LUA_REGISTRYINDEX, run->plugin);
+    run->has_lists = true;
+}
+
+/* Calls the script for the remaining records. */
 static int plugin_run_records(lua_State *lua)
 {
-    struct plugin_run *run = lua_touserdata(lua, 1);
+    enum { RUN = 1, CONTEXT, HOOK, ALL, AVAILABLE, RECORD };
+    struct plugin_run *run = lua_touserdata(lua, RUN);
     struct plugin_batch *batch = run->batch;
     struct plugin_record *shown = run->plugin->record;
 
-    lua_settop(lua, 0);
     plugin_push_hook(run->plugin, PLUGIN_PARTITION);
-    plugin_push_all(lua, run->plugin, batch->partitions);
+    plugin_push_lists(lua, run);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, run->plugin->record_ref);
-    plugin_push_context(lua, batch->context, batch->header);
-    plugin_push_available(lua, batch, 2);
     *shown = (struct plugin_record){.partition = batch->lane, .is_there = true};
     while (record_iter_next(&run->iter, &shown->record)) {
         const struct record *record = &shown->record;
@@ -126,77 +179,60 @@ static int plugin_run_records(lua_State *lua)
             batch->homes[run->at] = PLUGIN_KEEP;
             continue;
         }
+        run->is_pending = true;
         shown->timestamp = record_timestamp(batch->header, record);
+        vm_begin_input(&run->plugin->vm, plugin_record_size(record));
         if (batch->plain_values != NULL) {
             shown->plain_value = &batch->plain_values[run->at];
+            vm_grow_input(&run->plugin->vm, shown->plain_value->len);
         }
-        lua_pushvalue(lua, 1);
+        lua_pushvalue(lua, HOOK);
         if (str_is_null(record->key)) {
             lua_pushnil(lua);
         } else {
             lua_pushlstring(lua, record->key.ptr, record->key.len);
         }
-        lua_pushvalue(lua, 2);
-        lua_pushvalue(lua, 5);
-        lua_pushvalue(lua, 3);
-        lua_pushvalue(lua, 4);
+        lua_pushvalue(lua, ALL);
+        lua_pushvalue(lua, AVAILABLE);
+        lua_pushvalue(lua, RECORD);
+        lua_pushvalue(lua, CONTEXT);
         lua_call(lua, 5, 2);
-        batch->homes[run->at] = plugin_home(run->plugin, batch);
-        lua_settop(lua, 5);
+        plugin_take_home(lua, run);
+        run->is_pending = false;
+        lua_settop(lua, RECORD);
     }
     return 0;
 }
 
-/* The script failed for the records from first to before end. */
-static void plugin_note_failure(struct plugin_batch *batch, int32_t first,
-                                int32_t end, enum err err,
-                                const struct why *why)
+static bool plugin_fail_record(void *arg, struct str reason)
 {
-    if (batch->failures == 0) {
-        batch->failed_record = first;
-        batch->why = *why;
+    struct plugin_run *run = arg;
+
+    if (!run->is_pending) {
+        return false;
     }
-    for (int32_t i = first; i < end; i++) {
-        batch->homes[i] = PLUGIN_FAILED;
-    }
-    batch->failures += end - first;
-    batch->timeouts += err == ERR_LIMIT;
+    run->is_pending = false;
+    plugin_batch_note(run->batch, run->at, PLUGIN_FAILED, reason);
+    return true;
 }
 
 void plugin_partition(struct plugin *plugin, struct plugin_batch *batch)
 {
     int32_t count = batch->header->record_count;
-    int64_t budget_ns = plugin_budget_ns(plugin, count, batch->payload.len);
-    int64_t until_ns = 0; /* for records behind the first that failed */
     struct plugin_run run = {.plugin = plugin, .batch = batch, .at = -1};
-    struct why why;
+    struct plugin_loop loop = {.run = plugin_run_records,
+                               .fail = plugin_fail_record,
+                               .arg = &run,
+                               .context = batch->context,
+                               .header = batch->header,
+                               .allowance = plugin_allowance(plugin, count, 0),
+                               .overruns = &batch->overruns};
 
-    batch->failures = 0;
-    batch->timeouts = 0;
-    plugin->host.random = plugin_seed(batch->header);
     record_iter_init(&run.iter, batch->header, batch->payload);
-    while (run.at + 1 < count) {
-        int32_t before = run.at;
-        enum err err =
-            plugin_call(plugin, plugin_run_records, &run, budget_ns, &why);
-        /* Without a record there is no room for the script at all. */
-        bool gives_up =
-            run.at == before || (err == ERR_LIMIT && batch->timeouts > 0);
-
-        if (!err) {
-            break;
-        }
-        if (until_ns == 0) {
-            until_ns = watchdog_cpu_ns() + budget_ns;
-        } else if (watchdog_cpu_ns() >= until_ns) {
-            gives_up =
-                true; /* each record fails in time, all together do not */
-            err = ERR_LIMIT;
-        }
-        if (gives_up) {
-            plugin_note_failure(batch, MAX(run.at, 0), count, err, &why);
-            break;
-        }
-        plugin_note_failure(batch, run.at, run.at + 1, err, &why);
+    if (plugin_loop(plugin, &loop)) {
+        return;
+    }
+    for (int32_t i = run.at + 1; i < count; i++) {
+        plugin_batch_note(batch, i, PLUGIN_FAILED, str_of(loop.why.text));
     }
 }

@@ -20,13 +20,36 @@ struct plugin {
 
 /* The processor time for a call with so many records and bytes. An assignor's
  * time depends on neither. */
-int64_t plugin_budget_ns(const struct plugin *plugin, int32_t records,
-                         size_t bytes);
+struct allowance plugin_allowance(const struct plugin *plugin, int32_t records,
+                                  size_t bytes);
 
 /* Runs body(lua) under the watchdog, with arg as light userdata at index 1.
  * Errors: ERR_LIMIT (time or memory), ERR_INVALID (the script raised). */
 MUST_USE enum err plugin_call(struct plugin *plugin, lua_CFunction body,
-                              void *arg, int64_t budget_ns, struct why *why);
+                              void *arg, struct allowance allowance,
+                              struct why *why);
+/* After ERR_LIMIT: whether it was a runaway (struct plugin_overruns). */
+bool plugin_ran_away(const struct plugin *plugin);
+
+/* One hook on its way over the records of a batch. */
+struct plugin_loop {
+    /* Calls the hook for the remaining records, until the script raises an
+     * error. Its arguments are `arg` and ctx. */
+    lua_CFunction run;
+    /* Fails the current record. Returns false if there is none. */
+    bool (*fail)(void *arg, struct str reason);
+    void *arg;
+    const struct plugin_context *context;
+    const struct batch_header *header;
+    struct allowance allowance;
+    struct plugin_overruns *overruns; /* is added to */
+    struct why why;                   /* out: of the last overrun */
+};
+
+/* Runs the loop, and resumes it after each error, so all records share one
+ * deadline and one ctx. After an overrun, the remaining records get the time
+ * once more. Returns false if a second overrun ended the loop. */
+bool plugin_loop(struct plugin *plugin, struct plugin_loop *loop);
 
 /* Pushes the hook's function, or nil. */
 void plugin_push_hook(struct plugin *plugin, enum plugin_hook hook);
@@ -42,8 +65,5 @@ void plugin_set_text(lua_State *lua, const char *name, struct str text);
 /* Pushes the argument ctx for a batch. MAY_LJMP. */
 void plugin_push_context(lua_State *lua, const struct plugin_context *context,
                          const struct batch_header *header);
-
-/* The seed of tm.random. A batch that is sent again has the same seed. */
-uint64_t plugin_seed(const struct batch_header *header);
 
 #endif

@@ -35,4 +35,10 @@ struct plugin_record *plugin_record_new(lua_State *lua);
 /* Pushes a table with the last value of each header. MAY_LJMP. */
 void plugin_push_headers(lua_State *lua, const struct record *record);
 
+/* The bytes of key, value and headers. */
+static inline size_t plugin_record_size(const struct record *record)
+{
+    return record->key.len + record->value.len + record->headers.len;
+}
+
 #endif

@@ -226,8 +226,8 @@ struct arena *trial_read_record(lua_State *lua, int ctx,
     return arena;
 }
 
-/* plugin:partition(record [, partitions [, context]]): the partition, or nil
- * where the record stays; raises what the plugin raised. */
+/* plugin:partition(record [, partitions [, context]]): the partition, nil if
+ * the record stays, or a verdict and its reason. Raises the plugin's error. */
 static int trial_partition(lua_State *lua)
 {
     struct plugin *plugin = trial_check_plugin(lua, PLUGIN_PARTITIONER);
@@ -237,10 +237,15 @@ static int trial_partition(lua_State *lua)
     batch.partitions = (int32_t)luaL_optinteger(lua, 3, TRIAL_PARTITIONS);
     luaL_argcheck(lua, batch.partitions > 0 && batch.partitions <= 10000, 3,
                   "a topic has 1 to 10000 partitions");
-    trial_read_record(lua, 4, &batch);
+    batch.store.arena = trial_read_record(lua, 4, &batch);
     plugin_partition(plugin, &batch);
     if (home == PLUGIN_FAILED) {
         return luaL_error(lua, "%s", batch.why.text);
+    }
+    if (home == PLUGIN_REJECTED || home == PLUGIN_DEAD_LETTER) {
+        lua_pushstring(lua, home == PLUGIN_REJECTED ? "reject" : "dead_letter");
+        lua_pushstring(lua, batch.reasons[0].ptr);
+        return 2;
     }
     if (home == PLUGIN_KEEP) {
         lua_pushnil(lua);

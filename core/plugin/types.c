@@ -203,9 +203,10 @@ static void types_partitioner(struct writer *out)
     types_fields(out, types_env);
     types_class(out, "Option", "The declaration of an option.");
     types_fields(out, types_option);
-    types_add(out, "\n---@alias tidemark.Partition fun(key: string?, all: "
-                   "integer[], available: integer[], record: tidemark.Record, "
-                   "ctx: tidemark.Ctx): integer?, string?\n");
+    types_add(out,
+              "\n---@alias tidemark.Partition fun(key: string?, all: "
+              "integer[], available: integer[], record: tidemark.Record, "
+              "ctx: tidemark.Ctx): integer|tidemark.Verdict|nil, string?\n");
     types_manifest(out, "Partitioner", PLUGIN_PARTITIONER);
 }
 
@@ -264,8 +265,8 @@ struct str types_text(struct arena *arena)
         "Its plan for a group: checked, but not repaired.");
     types_field(&out, "partition",
                 "fun(self: tidemark.Trial, record: table, partitions?: "
-                "integer, ctx?: table): integer?",
-                "The partition that it gives a record, or nil.");
+                "integer, ctx?: table): integer|string|nil, string?",
+                "A record's partition, nil, or a verdict and its reason.");
     types_field(&out, "produce", TYPES_SERIALIZE,
                 "Runs on_produce and encode; raises if they fail.");
     types_field(&out, "fetch", TYPES_SERIALIZE,

@@ -1,8 +1,8 @@
 /* partitioner.c - the plugin that decides where the records of a topic go.
  *
- * A batch: is its client left alone? does the plugin work just now (breaker)?
- * Then the script gives a home for each record, what it did not decide stays,
- * and what it failed at follows on_error. */
+ * Unless the attachment exempts the client or the plugin is disabled, the
+ * script gives each record a home or a verdict. Undecided records stay, and
+ * on_error applies to failures. */
 #include "route/partitioner.h"
 
 #include "base/murmur2.h"
@@ -14,7 +14,7 @@ static int32_t partitioner_fallback(const struct attachment *partitioner,
                                     struct str key)
 {
     if (partitioner->on_error == ATTACHMENT_DEAD_LETTER) {
-        return PLUGIN_FAILED;
+        return PLUGIN_DEAD_LETTER;
     }
     return partitioner->on_error == ATTACHMENT_MURMUR2 && !str_is_null(key)
                ? murmur2_partition(key, ask->partitions)
@@ -29,21 +29,19 @@ static bool partitioner_is_for(const struct attachment *partitioner,
            (partitioner->apply_to == ATTACHMENT_KEYED) == !str_is_null(key);
 }
 
-/* All records have failed that the script would have been asked about. */
+/* Fails all records that the script would have been asked about. */
 static void partitioner_fail(const struct attachment *partitioner,
-                             const struct partitioner_ask *ask,
-                             struct plugin_batch *batch)
+                             struct plugin_batch *batch, const char *reason)
 {
     struct record_iter iter;
     struct record record;
 
-    record_iter_init(&iter, ask->header, ask->payload);
+    record_iter_init(&iter, batch->header, batch->payload);
     for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
-        bool has_failed = partitioner_is_for(partitioner, record.key);
-
-        ask->homes[i] = has_failed ? PLUGIN_FAILED : PLUGIN_KEEP;
-        if (has_failed && batch->failures++ == 0) {
-            batch->failed_record = i;
+        if (partitioner_is_for(partitioner, record.key)) {
+            plugin_batch_note(batch, i, PLUGIN_FAILED, str_of(reason));
+        } else {
+            batch->homes[i] = PLUGIN_KEEP;
         }
     }
 }
@@ -67,26 +65,61 @@ static void partitioner_settle_failures(const struct attachment *partitioner,
     }
 }
 
-/* Replaces what the script left open; gives how many records move. */
-static int32_t partitioner_settle(const struct attachment *partitioner,
-                                  struct partitioner_ask *ask, bool has_failed)
+/* Applies on_error to tm.reject(), as for serializers, and counts verdicts. */
+static void partitioner_settle_verdicts(struct runner *runner,
+                                        struct partitioner_ask *ask,
+                                        struct plugin_batch *batch)
+{
+    bool diverts =
+        runner_attachment(runner)->on_error == ATTACHMENT_DEAD_LETTER;
+    int32_t diverted = 0;
+
+    for (int32_t i = 0; i < ask->header->record_count; i++) {
+        if (diverts && ask->homes[i] == PLUGIN_REJECTED) {
+            ask->homes[i] = PLUGIN_DEAD_LETTER;
+            batch->rejections--;
+        }
+        diverted += ask->homes[i] == PLUGIN_DEAD_LETTER;
+    }
+    runner_add(runner, RUNNER_DEAD_LETTERS, diverted);
+    runner_add(runner, RUNNER_REJECTED, batch->rejections);
+}
+
+/* Gives every record without a verdict a partition, and counts the moves. */
+static enum partitioner_verdict partitioner_settle(struct runner *runner,
+                                                   struct partitioner_ask *ask,
+                                                   struct plugin_batch *batch)
 {
     int32_t moved = 0;
+    bool all_stay = true;
 
-    if (has_failed) {
-        partitioner_settle_failures(partitioner, ask);
+    if (batch->failures > 0) {
+        partitioner_settle_failures(runner_attachment(runner), ask);
+    }
+    if (batch->reasons != NULL) {
+        partitioner_settle_verdicts(runner, ask, batch);
+    }
+    if (batch->rejections > 0 &&
+        runner_attachment(runner)->mode == ATTACHMENT_LIVE) {
+        return PARTITIONER_REJECTS;
     }
     for (int32_t i = 0; i < ask->header->record_count; i++) {
         if (ask->homes[i] == PLUGIN_KEEP) {
             ask->homes[i] = ask->lane;
+        } else if (ask->homes[i] != ask->lane) {
+            all_stay = false;
+            moved += ask->homes[i] >= 0;
         }
-        moved += ask->homes[i] != ask->lane;
     }
-    return moved;
+    runner_add(runner, RUNNER_MOVED, moved);
+    return all_stay || runner_attachment(runner)->mode != ATTACHMENT_LIVE
+               ? PARTITIONER_STAYS
+               : PARTITIONER_MOVES;
 }
 
-/* Runs the script, or fails for it where it is tripped or cannot be opened. */
-static void partitioner_run(struct runner *runner, struct partitioner_ask *ask,
+/* Runs the script, or fails for it if it is disabled or cannot be opened.
+ * Returns whether the script gave its own answer for every record. */
+static bool partitioner_run(struct runner *runner, struct partitioner_ask *ask,
                             struct plugin_batch *batch)
 {
     struct runner_call call = {.now_ms = ask->now_ms,
@@ -95,17 +128,42 @@ static void partitioner_run(struct runner *runner, struct partitioner_ask *ask,
                                .context = ask->context,
                                .records = ask->header->record_count,
                                .message = batch->why.text};
-    struct plugin *state = runner_enter(runner, &call, &batch->why);
+    struct why absence;
+    struct plugin *state = runner_enter(runner, &call, &absence);
 
     if (state != NULL) {
         plugin_partition(state, batch);
     } else {
-        partitioner_fail(runner_attachment(runner), ask, batch);
+        partitioner_fail(runner_attachment(runner), batch, absence.text);
     }
     call.failures = batch->failures;
     call.failed_record = batch->failed_record;
-    call.timed_out = batch->timeouts > 0;
+    call.timed_out = batch->overruns.count > 0;
+    call.ran_away = batch->overruns.runaways > 0;
     runner_leave(runner, &call);
+    return state != NULL && !call.timed_out;
+}
+
+/* Whether failures refuse the batch. An error of the script repeats for its
+ * key, so the fallback always gives that key the same partition. Other failures
+ * pass, and would leave the key in two partitions, where compaction cannot
+ * remove its old value. */
+static bool partitioner_refuses(const struct attachment *partitioner,
+                                struct partitioner_ask *ask, bool has_answered)
+{
+    if (partitioner->mode != ATTACHMENT_LIVE ||
+        partitioner->on_error == ATTACHMENT_DEAD_LETTER) {
+        return false;
+    }
+    if (partitioner->on_error == ATTACHMENT_REJECT) {
+        return true;
+    }
+    if (!ask->is_compacted || has_answered) {
+        return false;
+    }
+    (void)why_wrap(&ask->reason, ERR_INVALID,
+                   "a compacted topic cannot store the key elsewhere");
+    return true;
 }
 
 /* Counts keyed records that Java's clients would have sent elsewhere. */
@@ -154,9 +212,9 @@ enum partitioner_verdict partitioner_decide(struct runner *runner,
         .available = ask->available,
         .skips_keyed = partitioner->apply_to == ATTACHMENT_UNKEYED,
         .skips_unkeyed = partitioner->apply_to == ATTACHMENT_KEYED,
+        .store.arena = ask->arena,
         .homes = ask->homes};
-    int32_t diverted = 0;
-    int32_t moved;
+    bool has_answered;
 
     runner_add(runner, RUNNER_BATCHES, 1);
     runner_add(runner, RUNNER_RECORDS, ask->header->record_count);
@@ -166,21 +224,13 @@ enum partitioner_verdict partitioner_decide(struct runner *runner,
     if (partitioner->mode == ATTACHMENT_GUARD) {
         return partitioner_guard(runner, ask);
     }
-    partitioner_run(runner, ask, &batch);
+    has_answered = partitioner_run(runner, ask, &batch);
+    ask->reasons = batch.reasons;
     ask->failed_record = batch.failed_record;
     ask->reason = batch.why;
-    if (batch.failures > 0 && partitioner->on_error == ATTACHMENT_REJECT &&
-        partitioner->mode == ATTACHMENT_LIVE) {
-        return PARTITIONER_REJECTS;
+    if (batch.failures > 0 &&
+        partitioner_refuses(partitioner, ask, has_answered)) {
+        return PARTITIONER_FAILS;
     }
-    moved = partitioner_settle(partitioner, ask, batch.failures > 0);
-    for (int32_t i = 0; batch.failures > 0 && i < ask->header->record_count;
-         i++) {
-        diverted += ask->homes[i] == PLUGIN_FAILED;
-    }
-    runner_add(runner, RUNNER_DEAD_LETTERS, diverted);
-    runner_add(runner, RUNNER_MOVED, moved - diverted);
-    return moved > 0 && partitioner->mode == ATTACHMENT_LIVE
-               ? PARTITIONER_MOVES
-               : PARTITIONER_STAYS;
+    return partitioner_settle(runner, ask, &batch);
 }

@@ -19,16 +19,21 @@ struct partitioner_ask {
     const bool *available; /* as in struct plugin_batch */
     int64_t now_ms;        /* monotonic, above 0 */
     unsigned thread;       /* env_compute_thread() */
-    /* Out: a partition for each record; PLUGIN_FAILED for a dead letter. */
+    bool is_compacted;
+    struct arena *arena; /* of the reasons */
+    /* Out: for each record a partition, PLUGIN_DEAD_LETTER or PLUGIN_REJECTED,
+     * and the reasons of the last two. */
     int32_t *homes;
+    const struct str *reasons;
     int32_t failed_record; /* out: the first failure ... */
     struct why reason;     /* ... and its reason */
 };
 
 enum partitioner_verdict {
-    PARTITIONER_STAYS, /* all records; homes need not be looked at */
-    PARTITIONER_MOVES, /* at least one */
-    PARTITIONER_REJECTS,
+    PARTITIONER_STAYS,   /* all records; homes need not be looked at */
+    PARTITIONER_MOVES,   /* at least one */
+    PARTITIONER_REJECTS, /* at least one home is PLUGIN_REJECTED */
+    PARTITIONER_FAILS,   /* a failure refuses the batch */
 };
 
 /* On a plugin thread. */

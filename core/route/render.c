@@ -42,8 +42,7 @@ static void render_enter(const struct render *render,
     chain->calls[at] = (struct runner_call){.now_ms = render->now_ms,
                                             .thread = env_compute_thread(),
                                             .partition = render->partition,
-                                            .context = &render->context,
-                                            .forgives_failures = true};
+                                            .context = &render->context};
     chain->members[at] = (struct chain_member){
         .plugin = runner_enter(runner, &chain->calls[at], &why),
         .absence = STR_LIT("the plugin is not running"),
@@ -61,12 +60,12 @@ static void render_leave(struct render_chain *chain, int32_t at)
     call->records = tally->records;
     call->failures = tally->failures;
     call->failed_record = tally->failed_record;
+    call->timed_out = tally->overruns.count > 0;
     /* One slow record is read again and again. It must not disable the plugin,
      * which would cost all consumers the values of good records. */
-    call->timed_out = tally->timeouts > 1;
+    call->ran_away = tally->overruns.runaways > 1;
     call->message = tally->failure.ptr;
     runner_leave(runner, call);
-    runner_add(runner, RUNNER_TIMEOUTS, tally->timeouts == 1);
     runner_add(runner, RUNNER_BATCHES, 1);
     runner_add(runner, RUNNER_RECORDS, tally->records);
     runner_add(runner, RUNNER_CHANGED, tally->changed);

@@ -122,26 +122,28 @@ static const bool *sift_find_available(struct sift *sift)
     return count == 0 || count == topic->partitions_count ? NULL : available;
 }
 
-/* A partitioner reports only the first failure of a batch. */
-static void sift_take_homes(struct sift *sift,
-                            const struct partitioner_ask *ask)
+/* Errors: for the client, if the partitioner rejected records. */
+static enum err sift_take_homes(struct sift *sift,
+                                const struct partitioner_ask *ask)
 {
-    struct str reason = arena_str(&sift->arena, str_of(ask->reason.text));
-    struct str later =
-        arena_printf(&sift->arena,
-                     "%s (the first error in this record's batch)", reason.ptr);
+    struct runner *runner = sift->job->plugins->partitioner;
+    enum err err = ERR_NONE;
 
     for (int32_t i = 0; i < ask->header->record_count; i++) {
         int32_t index = cut_index(&sift->records, i);
 
-        if (ask->homes[i] == PLUGIN_FAILED) {
-            sift_divert(sift, index, sift->job->plugins->partitioner,
-                        PLUGIN_PARTITION, reason);
-            reason = later;
-        } else {
+        if (ask->homes[i] >= 0) {
             sift->plan.homes[index] = ask->homes[i];
+        } else if (ask->homes[i] == PLUGIN_DEAD_LETTER) {
+            sift_divert(sift, index, runner, PLUGIN_PARTITION, ask->reasons[i]);
+        } else if (ask->homes[i] == PLUGIN_REJECTED) {
+            err =
+                sift_reject(sift, index, runner,
+                            &(struct chain_verdict){.hook = PLUGIN_PARTITION,
+                                                    .reason = ask->reasons[i]});
         }
     }
+    return err;
 }
 
 /* Removes dropped records and dead letters, and their plain values. */
@@ -180,21 +182,21 @@ static enum err sift_partition(struct sift *sift)
         .available = sift_find_available(sift),
         .now_ms = job->now_ms,
         .thread = env_compute_thread(),
+        .is_compacted = sift->asker->rules.needs_keys,
+        .arena = &sift->arena,
         .homes = arena_array(&sift->arena, (size_t)sift->plan.count,
                              sizeof(int32_t)),
     };
     verdict = partitioner_decide(job->plugins->partitioner, &ask);
-    if (verdict == PARTITIONER_REJECTS) {
+    if (verdict == PARTITIONER_FAILS) {
         return why_set(&job->refusal.why, ERR_POLICY_VIOLATION,
                        "partitioner %s failed for record %d: %s",
                        job->topic->partitioner->plugin.ptr,
                        (int)cut_index(&sift->records, ask.failed_record),
                        ask.reason.text);
     }
-    if (verdict == PARTITIONER_MOVES) {
-        sift_take_homes(sift, &ask);
-    }
-    return ERR_NONE;
+    return verdict == PARTITIONER_STAYS ? ERR_NONE
+                                        : sift_take_homes(sift, &ask);
 }
 
 /* --- cutting --- */

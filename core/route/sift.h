@@ -7,6 +7,7 @@
 #ifndef ROUTE_SIFT_H
 #define ROUTE_SIFT_H
 
+#include "plugin/chain.h"
 #include "route/job.h"
 #include "route/memo_core.h"
 
@@ -34,6 +35,9 @@ struct sift {
 /* Runs the hooks that `flags` name: ATTACHMENT_HAS_ON_PRODUCE and
  * ATTACHMENT_HAS_CODEC. Errors: for the client; see job->refusal. */
 MUST_USE enum err sift_run_serializers(struct sift *sift, int32_t flags);
+/* Lists the record in the refusal. Returns the error that it calls for. */
+enum err sift_reject(struct sift *sift, int32_t index, struct runner *runner,
+                     const struct chain_verdict *verdict);
 /* Makes the record a dead letter. reason: lives as long as the sift. */
 void sift_divert(struct sift *sift, int32_t index, const struct runner *runner,
                  enum plugin_hook hook, struct str reason);

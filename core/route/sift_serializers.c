@@ -47,8 +47,7 @@ static void sift_enter(struct sift *sift, struct sift_chain *chain,
     *call = (struct runner_call){.now_ms = sift->job->now_ms,
                                  .thread = env_compute_thread(),
                                  .partition = sift->asker->partition,
-                                 .context = &sift->asker->context,
-                                 .forgives_failures = true};
+                                 .context = &sift->asker->context};
     *member = (struct chain_member){
         .plugin = runner_enter(runner, call, &why),
         .on_error = sift_on_error(attachment->on_error),
@@ -88,7 +87,10 @@ static void sift_leave(struct sift *sift, struct sift_chain *chain, int32_t at)
     call->records = tally->records;
     call->failures = tally->failures;
     call->failed_record = tally->failed_record;
-    call->timed_out = tally->timeouts > 0;
+    call->timed_out = tally->overruns.count > 0;
+    /* The records of a retry have passed once, so their size is no excuse. */
+    call->ran_away =
+        sift->is_retry ? call->timed_out : tally->overruns.runaways > 0;
     call->message = tally->failure.ptr;
     runner_leave(chain->runners[at], call);
     if (!sift->is_retry) {
@@ -102,15 +104,14 @@ static void sift_leave(struct sift *sift, struct sift_chain *chain, int32_t at)
     }
 }
 
-/* Lists the record in the refusal. Returns the error that it calls for. */
-static enum err sift_reject(struct sift *sift, int32_t index,
-                            struct runner *runner,
-                            const struct chain_verdict *verdict)
+enum err sift_reject(struct sift *sift, int32_t index, struct runner *runner,
+                     const struct chain_verdict *verdict)
 {
     struct why text;
 
-    why_set(&text, ERR_NONE, "%s serializer %.64s: %s",
+    why_set(&text, ERR_NONE, "%s %s %.64s: %s",
             verdict->is_failure ? "error in" : "rejected by",
+            verdict->hook == PLUGIN_PARTITION ? "partitioner" : "serializer",
             runner_attachment(runner)->plugin.ptr, verdict->reason.ptr);
     refusal_blame(&sift->job->refusal, &sift->job->arena, index, text.text);
     /* Many clients do not show the text. The runner has logged failures. */

@@ -4,13 +4,12 @@
  *    earliest.
  * 2. The watchdog's thread (watchdog_run) finds a slot that is due and signals
  *    its thread.
- * 3. watchdog_signalled(), there, asks the processor time. Where the thread had
- *    to wait for a processor it is not late yet, and is signalled again.
+ * 3. watchdog_signalled(), there, lets the owner of the script check its time.
  *
  * A slot is FREE, SET, or SIGNALLING while the watchdog uses its thread's
  * name: watchdog_end() waits for that moment, so that no thread is signalled
- * after its end. The signal itself may come late: then its thread has no
- * deadline, or another one, which has not passed.
+ * after its end. The signal itself may come late: then its thread runs no
+ * script, or another one, which checks its time once more than needed.
  *
  * While no slot is set the watchdog sleeps: an idle process does not wake up.
  */
@@ -18,6 +17,7 @@
 
 #include "base/base.h"
 #include "base/must.h"
+#include "script/allowance_core.h"
 
 #include <pthread.h>
 #include <sched.h>
@@ -27,8 +27,7 @@
 #include <time.h>
 
 enum {
-    WATCHDOG_SLOTS = 256, /* threads that run a script at one time */
-    WATCHDOG_PERIOD_NS = 1000000,
+    WATCHDOG_SLOTS = 256,      /* threads that run a script at one time */
     WATCHDOG_IDLE_ROUNDS = 50, /* without a slot, before it sleeps */
 };
 
@@ -53,7 +52,6 @@ static struct {
 /* What this thread runs; slot NULL: nothing. */
 static _Thread_local struct {
     struct watchdog_slot *volatile slot;
-    int64_t until_ns; /* of processor time */
     void (*interrupt)(void *arg);
     void *arg;
     bool takes_signals;
@@ -76,8 +74,7 @@ int64_t watchdog_cpu_ns(void)
 static void watchdog_signalled(int unused)
 {
     (void)unused;
-    if (watchdog_own.slot != NULL &&
-        watchdog_cpu_ns() >= watchdog_own.until_ns) {
+    if (watchdog_own.slot != NULL) {
         watchdog_own.interrupt(watchdog_own.arg);
     }
 }
@@ -123,7 +120,7 @@ static void watchdog_sleep(void)
 
 static void *watchdog_run(void *unused)
 {
-    const struct timespec period = {.tv_nsec = WATCHDOG_PERIOD_NS};
+    const struct timespec period = {.tv_nsec = ALLOWANCE_TICK_NS};
     int idle_rounds = 0;
 
     (void)unused;
@@ -166,7 +163,7 @@ static void watchdog_take_signals(void)
 }
 
 /* A free slot: there are more than threads. */
-static struct watchdog_slot *watchdog_take_slot(int64_t budget_ns)
+static struct watchdog_slot *watchdog_take_slot(int64_t delay_ns)
 {
     for (size_t i = 0;; i = (i + 1) % WATCHDOG_SLOTS) {
         struct watchdog_slot *slot = &watchdog.slots[i];
@@ -177,25 +174,24 @@ static struct watchdog_slot *watchdog_take_slot(int64_t budget_ns)
                                            WATCHDOG_SIGNALLING)) {
             slot->thread = pthread_self();
             atomic_store(&slot->due_ns,
-                         watchdog_read(CLOCK_MONOTONIC) + budget_ns);
+                         watchdog_read(CLOCK_MONOTONIC) + delay_ns);
             atomic_store(&slot->state, WATCHDOG_SET);
             return slot;
         }
     }
 }
 
-void watchdog_begin(int64_t budget_ns, void (*interrupt)(void *arg), void *arg)
+void watchdog_begin(int64_t delay_ns, void (*interrupt)(void *arg), void *arg)
 {
     must(watchdog_own.slot == NULL);
     must(pthread_once(&watchdog.once, watchdog_start) == 0);
     if (!watchdog_own.takes_signals) {
         watchdog_take_signals();
     }
-    watchdog_own.until_ns = watchdog_cpu_ns() + budget_ns;
     watchdog_own.interrupt = interrupt;
     watchdog_own.arg = arg;
     atomic_signal_fence(memory_order_seq_cst);
-    watchdog_own.slot = watchdog_take_slot(budget_ns);
+    watchdog_own.slot = watchdog_take_slot(delay_ns);
     if (atomic_load(&watchdog.is_asleep)) {
         must(pthread_mutex_lock(&watchdog.lock) == 0);
         atomic_store(&watchdog.is_asleep, false);

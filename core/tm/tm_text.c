@@ -182,6 +182,9 @@ static int tm_gzip_run(lua_State *lua, bool is_encode)
                                        ? "unpacks to more than 1 MiB"
                                        : "not gzip, or damaged");
     }
+    if (!is_encode) {
+        vm_grow_input(vm_of(lua), out.len);
+    }
     lua_pushlstring(lua, out.ptr, out.len);
     arena_reset(scratch);
     return 1;

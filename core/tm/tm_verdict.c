@@ -80,7 +80,7 @@ static const struct tm_function functions[] = {
 
 const struct tm_module tm_verdict = {
     .name = "",
-    .sentence = "The verdicts of serializers.",
+    .sentence = "The verdicts of serializers and partitioners.",
     .functions = functions,
     .count = ARRAY_COUNT(functions),
 };

@@ -90,7 +90,7 @@
 ---Of an enum: all that it can be.
 ---@field values string[]?
 
----@alias tidemark.Partition fun(key: string?, all: integer[], available: integer[], record: tidemark.Record, ctx: tidemark.Ctx): integer?, string?
+---@alias tidemark.Partition fun(key: string?, all: integer[], available: integer[], record: tidemark.Record, ctx: tidemark.Ctx): integer|tidemark.Verdict|nil, string?
 
 ---What the file of such a plugin returns.
 ---@class tidemark.Partitioner
@@ -448,8 +448,8 @@ tm = {}
 ---@class tidemark.Trial
 ---Its plan for a group: checked, but not repaired.
 ---@field assign fun(self: tidemark.Trial, group: table, topics: table): tidemark.Plan
----The partition that it gives a record, or nil.
----@field partition fun(self: tidemark.Trial, record: table, partitions?: integer, ctx?: table): integer?
+---A record's partition, nil, or a verdict and its reason.
+---@field partition fun(self: tidemark.Trial, record: table, partitions?: integer, ctx?: table): integer|string|nil, string?
 ---Runs on_produce and encode; raises if they fail.
 ---@field produce fun(self: tidemark.Trial, record: table, ctx?: table): { verdict: string, reason?: string, key?: string, value?: string, headers: table<string, string>, timestamp: integer }
 ---Runs decode and on_fetch; raises if they fail.

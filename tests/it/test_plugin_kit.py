@@ -293,14 +293,14 @@ end""")
 
 
 def test_a_plugin_that_is_left_alone_says_until_when(kit, start_broker):
-    kit.plugin("fails", "return function() error('no') end")
+    kit.plugin("fails", "return function() while true do end end")
     (kit.path / "config.lua").write_text(
         "topics = { a = { partitions = 2, partitioner = 'fails' } }")
     broker = start_broker(CONFIG=str(kit.path / "config.lua"))
-    subprocess.run(
-        [clients.PROGRAM, "produce", "a", "--server", broker.bootstrap],
-        text=True, check=True, input="x\n" * 500, capture_output=True,
-        timeout=100)
+    for _ in range(3):
+        subprocess.run(
+            [clients.PROGRAM, "produce", "a", "x", "--server",
+             broker.bootstrap], check=True, capture_output=True, timeout=100)
     row, = kit.rows("list", "--data", broker.dir())
     assert row["state"] == "left alone"
     assert row["until"] > time.time() * 1000 - 600_000

@@ -1,5 +1,5 @@
-/* breaker_core_test.c - a plugin that keeps failing is left alone, and tried
- * again. */
+/* breaker_core_test.c - a plugin that keeps running away is disabled, and
+ * tried again. */
 #include "lib/fixture.h"
 #include "attach/breaker_core.h"
 
@@ -10,31 +10,20 @@ static void a_good_plugin_is_always_asked(void **state)
     (void)state;
     for (int64_t now = 1; now < 1000; now++) {
         assert_true(breaker_lets_through(&breaker, now));
-        assert_false(breaker_saw(&breaker, now, 10, 5, false));
+        assert_false(breaker_saw(&breaker, now, false));
     }
 }
 
-static void three_timeouts_in_a_minute_trip_it(void **state)
+static void three_runaways_in_a_minute_trip_it(void **state)
 {
     struct breaker breaker = {0};
 
     (void)state;
-    assert_false(breaker_saw(&breaker, 1000, 1, 1, true));
-    assert_false(breaker_saw(&breaker, 40000, 1, 1, true));
-    assert_false(breaker_saw(&breaker, 61000, 1, 1, true)); /* a minute */
-    assert_true(breaker_saw(&breaker, 61001, 1, 1, true));
+    assert_false(breaker_saw(&breaker, 1000, true));
+    assert_false(breaker_saw(&breaker, 40000, true));
+    assert_false(breaker_saw(&breaker, 61000, true)); /* a minute */
+    assert_true(breaker_saw(&breaker, 61001, true));
     assert_false(breaker_lets_through(&breaker, 61002));
-}
-
-static void errors_for_most_records_trip_it(void **state)
-{
-    struct breaker breaker = {0};
-
-    (void)state;
-    assert_false(breaker_saw(&breaker, 1, 99, 99, false));
-    assert_true(breaker_saw(&breaker, 2, 1, 0, false));
-    breaker = (struct breaker){0};
-    assert_false(breaker_saw(&breaker, 1, 200, 100, false));
 }
 
 static void one_batch_tries_it_again(void **state)
@@ -43,15 +32,17 @@ static void one_batch_tries_it_again(void **state)
     int64_t back = 2 + BREAKER_PAUSE_MS;
 
     (void)state;
-    assert_true(breaker_saw(&breaker, 2, 100, 100, false));
+    assert_false(breaker_saw(&breaker, 2, true));
+    assert_false(breaker_saw(&breaker, 2, true));
+    assert_true(breaker_saw(&breaker, 2, true));
     assert_false(breaker_lets_through(&breaker, back - 1));
     assert_true(breaker_lets_through(&breaker, back));
     assert_false(breaker_lets_through(&breaker, back)); /* one alone */
-    assert_true(breaker_saw(&breaker, back, 1, 1, false));
+    assert_true(breaker_saw(&breaker, back, true));
     assert_false(breaker_lets_through(&breaker, back + 1));
     back += BREAKER_PAUSE_MS;
     assert_true(breaker_lets_through(&breaker, back));
-    assert_false(breaker_saw(&breaker, back, 1, 0, false));
+    assert_false(breaker_saw(&breaker, back, false));
     assert_true(breaker_lets_through(&breaker, back));
     assert_true(breaker_lets_through(&breaker, back));
 }
@@ -60,8 +51,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_good_plugin_is_always_asked),
-        cmocka_unit_test(three_timeouts_in_a_minute_trip_it),
-        cmocka_unit_test(errors_for_most_records_trip_it),
+        cmocka_unit_test(three_runaways_in_a_minute_trip_it),
         cmocka_unit_test(one_batch_tries_it_again),
     };
 

@@ -277,7 +277,7 @@ static void a_second_timeout_fails_the_rest(void **state)
     (void)state;
     add(PRODUCE("while r.value == 'x' do end"));
     assert_string_equal(produce("x a x b -"), "x:reject a x:reject b:reject -");
-    assert_int_equal(f.members[0].tally.timeouts, 2);
+    assert_int_equal(f.members[0].tally.overruns.runaways, 2);
     assert_string_equal(produce("a"), "a");
 }
 

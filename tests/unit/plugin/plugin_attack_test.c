@@ -130,6 +130,7 @@ static bool run_attack(struct fixture *f, struct plugin *plugin,
                                  .payload = f->payload,
                                  .context = &context,
                                  .partitions = PARTITIONS,
+                                 .store.arena = &f->arena,
                                  .homes = homes};
 
     plugin_partition(plugin, &batch);

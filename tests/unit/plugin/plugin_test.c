@@ -84,6 +84,7 @@ static void run(struct fixture *f)
                                      .context = &context,
                                      .lane = 7,
                                      .partitions = PARTITIONS,
+                                     .store.arena = &f->arena,
                                      .homes = f->homes};
     plugin_partition(f->plugin, &f->batch);
 }
@@ -240,7 +241,8 @@ static void a_second_timeout_ends_the_batch(void **state)
     run(f);
     assert_int_equal(f->homes[0], 5);
     assert_int_equal(f->batch.failures, RECORDS_MAX - 1);
-    assert_int_equal(f->batch.timeouts, 2);
+    assert_int_equal(f->batch.overruns.count, 2);
+    assert_int_equal(f->batch.overruns.runaways, 2);
 }
 
 static void records_that_fail_slowly_end_the_batch(void **state)
@@ -255,7 +257,8 @@ static void records_that_fail_slowly_end_the_batch(void **state)
     records(f, RECORDS_MAX, NULL);
     run(f);
     assert_int_equal(f->batch.failures, RECORDS_MAX);
-    assert_int_equal(f->batch.timeouts, 1);
+    assert_int_equal(f->batch.overruns.count, 2);
+    assert_int_equal(f->batch.overruns.runaways, 0);
 }
 
 static void a_record_is_gone_after_its_call(void **state)

@@ -62,6 +62,7 @@ static void contexts_have_the_fields_that_are_told(void **state)
     assert_int_equal(plugin_program_new(&spec, &program, NULL), ERR_NONE);
     assert_int_equal(plugin_open(program, &plugin, NULL), ERR_NONE);
     assert_int_equal(trial_batch(&arena, &record, 1, &batch), ERR_NONE);
+    batch.store.arena = &arena;
     plugin_partition(plugin, &batch);
     assert_string_equal(batch.why.text, "");
     assert_int_equal(home, 1);

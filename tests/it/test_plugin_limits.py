@@ -1,0 +1,329 @@
+"""A correct plugin is never disabled: not by its garbage, not by the bad or
+huge records of one client, and not by a busy machine."""
+import json
+import os
+import random
+import signal
+import subprocess
+import threading
+import time
+
+import pytest
+
+import clients
+from calls import append, produce
+from clients import Record
+from records import batch
+from serving import serving
+from sifting import stored, until
+
+pytestmark = pytest.mark.ours
+
+POLICY_VIOLATION = 44
+INVALID_RECORD = 87
+TABLES = """\
+local known = {}
+for i = 1, 60000 do known[i] = { id = i, name = "n" .. i } end
+"""
+PLUGINS = {
+    # It holds 1.2 MiB of its 4 MiB.
+    "customers": """\
+local home = {}
+for i = 1, 15000 do home["customer-" .. i] = i % 2 end
+return function(key, all, available, record)
+  return home[record:json().customer]
+end""",
+    "tables": TABLES + """\
+return { api = 1, on_produce = function(record)
+  if known[1] then return (record.value:gsub("line", "LINE")) end
+end }""",
+    "masks": TABLES + """\
+return { api = 1, on_fetch = function(record)
+  if known[1] then return record.value:upper() end
+end }""",
+    "shares": TABLES + """\
+return { api = 1, assign = function(group, topics)
+  for i = 1, 400 do local _ = ("x"):rep(i * 7919 % 200000):upper() end
+  return known[1] and { [group.members[1].id] = { t = { 0 } } }
+end }""",
+    "hn": """\
+return function(key, all, available, record)
+  if not record.headers.tenant then return nil, "no tenant" end
+  return 3
+end""",
+    "users": """\
+return { api = 1, deterministic = "key", partition = function(key, all)
+  while key == "loop" do end
+  return tonumber(key:match("^u(%d+)")) % #all
+end }""",
+    "judge": """\
+return function(key, all, available, record)
+  local word = record.value:match("^%a*")
+  if word == "bad" then return tm.reject(record.value) end
+  if word == "dead" then return tm.dead_letter(record.value) end
+  if word == "drop" then return tm.drop() end
+  if word == "fail" then error(record.value) end
+  return 1
+end""",
+    "parses": """\
+return { api = 1, on_produce = function(record)
+  if not record:json() then return tm.reject("not JSON") end
+end }""",
+    "greedy": """\
+return function(key)
+  local kept = {}
+  for i = 1, 50 do kept[i] = ("x"):rep(100000) end
+  return 1
+end""",
+    "works": """\
+return { api = 1, on_produce = function(record)
+  for _ = 1, 50000 do end
+end }""",
+}
+
+
+@pytest.fixture(scope="module")
+def served(tmp_path_factory):
+    with serving(tmp_path_factory.mktemp("limits"), PLUGINS) as one:
+        yield one
+
+
+@pytest.fixture
+def raw(served):
+    with served.connect() as connection:
+        yield connection
+
+
+def declare(served, topic, text):
+    served.config(f'topics = {{ ["{topic}"] = {{ {text} }} }}')
+    served.run("apply", "--yes")
+
+
+def stats(served, topic):
+    row, = (row for row in served.rows("plugin", "stats")
+            if row["topic"] == topic)
+    return row
+
+
+def kit(served, *args, data="", code=0):
+    """The output of a `tidemark plugin` command that needs no broker."""
+    done = subprocess.run(
+        [clients.PROGRAM, "plugin", *args], cwd=served.path, input=data,
+        text=True, capture_output=True, timeout=120, check=False)
+    assert done.returncode == code, done
+    return done.stdout
+
+
+def lines(count, most):
+    """Texts of varying sizes: records of one size reuse their memory."""
+    rng = random.Random(1)
+    return ["line\n" * rng.randrange(most) for _ in range(count)]
+
+
+def send(served, topic, values, client=clients.CONFLUENT):
+    client.produce(served.broker.bootstrap, topic,
+                   [Record(None, value, []) for value in values], partition=0)
+
+
+def send_in_tens(raw, topic, values):
+    for at in range(0, len(values), 10):
+        append(raw, topic, batch(values[at:at + 10]))
+
+
+@pytest.mark.parametrize("size", ("ten", "megabyte"))
+def test_garbage_does_not_stop_a_partitioner(served, raw, topic, size):
+    declare(served, topic, 'partitions = 2, partitioner = "customers"')
+    values = [json.dumps({"customer": "customer-1", "t": text}).encode()
+              for text in lines(2000, 2000)]
+    if size == "ten":
+        send_in_tens(raw, topic, values)
+    else:
+        send(served, topic, values)
+    assert len(stored(raw, topic, 0)) == 0
+    assert stats(served, topic)["moved"] == len(values)
+
+
+def test_garbage_does_not_stop_a_serializer(served, topic):
+    declare(served, topic,
+            'serializers = { { "tables", on_error = "dead_letter" } }')
+    send(served, topic, [text.encode() for text in lines(1500, 6000)])
+    row = stats(served, topic)
+    assert (row["records"], row["failed"]) == (1500, 0)
+
+
+def test_garbage_does_not_stop_a_fetch_hook(served, topic):
+    declare(served, topic, 'serializers = { "masks" }')
+    values = [text.encode() for text in lines(1000, 6000)]
+    send(served, topic, values)
+    reads = clients.CONFLUENT.consume(served.broker.bootstrap, topic, 1000)
+    assert [read.record.headers for read in reads if read.record.headers] == []
+    assert all(read.record.value == value.upper()
+               for read, value in zip(reads, values, strict=True))
+
+
+def test_garbage_does_not_stop_an_assignor(served):
+    served.plugin("shares_test", """t.test("it plans", function()
+      t.eq(t.plugin():assign({ members = { "a" } }, { t = 1 }),
+           { a = { t = { 0 } } }) end)""")
+    assert kit(served, "test", "shares") == "1 passed, 0 failed\n"
+
+
+def test_a_plugin_that_needs_more_memory_is_disabled(served, raw, topic):
+    declare(served, topic, 'partitions = 2, partitioner = { "greedy", '
+            'on_error = "reject" }')
+    large = produce(raw, topic, batch([b"x" * 900_000]))  # has time enough
+    assert "needs more than 4 MiB of memory" in large["ErrorMessage"]
+    until(lambda: "it is disabled"
+          in produce(raw, topic, batch([b"x"]))["ErrorMessage"])
+    assert stored(raw, topic, 1) == []
+
+
+@pytest.mark.parametrize("on_error", ("reject", "dead_letter", "keep"))
+def test_bad_records_affect_no_other_record(served, raw, topic, on_error):
+    declare(served, topic, 'partitions = 4, partitioner = { "hn", '
+            f'on_error = "{on_error}" }}')
+    for _ in range(4):
+        served.run("produce", topic, "--partition", 0, data="bad\n" * 100,
+                   code=int(on_error == "reject"))
+    clients.CONFLUENT.produce(
+        served.broker.bootstrap, topic,
+        [Record(None, b"good", [("tenant", b"a")])], partition=0)
+    assert stored(raw, topic, 3) == [b"good"]
+
+
+@pytest.mark.parametrize("plugin", ('partitioner = "customers"',
+                                    'serializers = { "parses" }'),
+                         ids=("partitioner", "serializer"))
+def test_huge_records_affect_no_other_record(served, raw, topic, plugin):
+    declare(served, topic, f"partitions = 2, {plugin}")
+    huge = b"[" + b"[[[]]]," * 140_000 + b"0]"
+    for _ in range(4):
+        produce(raw, topic, batch([huge]))
+    good = b'{"customer": "customer-1"}'
+    send(served, topic, [good])
+    assert stored(raw, topic, int("partitioner" in plugin))[-1:] == [good]
+    row = stats(served, topic)
+    assert (row["timeouts"], row["left_alone"]) == (4, 0)
+
+
+def test_huge_batches_affect_no_other_batch(served, raw, topic):
+    declare(served, topic, 'partitions = 2, partitioner = { "judge", '
+            'on_error = "reject" }')
+    huge = batch([b"fail"] * 150_000, gzipped=True)
+    for _ in range(3):
+        assert produce(raw, topic, huge)["ErrorCode"] == POLICY_VIOLATION
+    send(served, topic, [b"good"])
+    assert stored(raw, topic, 1) == [b"good"]
+
+
+def compacted(served, topic, on_error):
+    declare(served, topic, 'partitions = 4, config = { ["cleanup.policy"] = '
+            f'"compact" }}, partitioner = {{ "users", on_error = "{on_error}" }}')
+
+
+def test_bad_keys_do_not_split_a_good_key(served, raw, topic):
+    compacted(served, topic, "keep")
+    for records in ([Record(b"u7", b"v1", [])],
+                    [Record(b"guest", b"g", [])] * 100,
+                    [Record(b"u7", b"v2", [])]):
+        clients.CONFLUENT.produce(served.broker.bootstrap, topic, records,
+                                  partition=0)
+    assert stored(raw, topic, 3) == [b"v1", b"v2"]
+    assert stored(raw, topic, 0) == [b"g"] * 100
+
+
+@pytest.mark.parametrize("on_error", ("keep", "murmur2"))
+def test_a_compacted_topic_has_no_fallback_for_a_limit(
+        served, raw, topic, on_error):
+    compacted(served, topic, on_error)
+    append(raw, topic, batch([b"v1"], key=b"u7"))
+    for key, reason in [(b"loop", "took more than")] * 3 + [
+            (b"u7", "it is disabled")]:
+        part = produce(raw, topic, batch([b"v2"], key=key))
+        assert part["ErrorCode"] == POLICY_VIOLATION
+        assert "a compacted topic" in part["ErrorMessage"]
+        assert reason in part["ErrorMessage"]
+    assert [stored(raw, topic, p) for p in range(4)] == [[], [], [], [b"v1"]]
+
+
+def test_a_partitioner_rejects_records(served, raw, topic):
+    declare(served, topic, 'partitions = 2, partitioner = "judge"')
+    part = produce(raw, topic, batch([b"a", b"bad 1", b"fail", b"bad \xff"]))
+    assert part["ErrorCode"] == INVALID_RECORD
+    place = "rejected by partitioner judge: plugins/judge.lua:3: "
+    assert [(e["BatchIndex"], e["BatchIndexErrorMessage"])
+            for e in part["RecordErrors"]] == [(1, place + "bad 1"),
+                                               (3, place + "bad ?")]
+    with pytest.raises(AssertionError, match=place + "bad 2"):
+        send(served, topic, [b"bad 2"], clients.KAFKA_PYTHON_3)
+    send(served, topic, [b"good"])
+    assert [stored(raw, topic, p) for p in (0, 1)] == [[], [b"good"]]
+    assert stats(served, topic)["rejected"] == 3
+
+
+@pytest.mark.parametrize("text,diverted", [
+    ('partitioner = "judge", dead_letter = {}', ["dead 1", "dead 2"]),
+    ('partitioner = { "judge", on_error = "dead_letter" }',
+     ["dead 1", "bad 2", "fail 3", "fail 4"])], ids=("verdict", "on_error"))
+def test_a_partitioner_makes_dead_letters(served, raw, topic, text, diverted):
+    declare(served, topic, f"partitions = 2, {text}")
+    send(served, topic, [b"a", *map(str.encode, diverted), b"b"])
+    assert [stored(raw, topic, p) for p in (0, 1)] == [[], [b"a", b"b"]]
+    reads = clients.CONFLUENT.consume(served.broker.bootstrap, topic + ".dlq",
+                                      len(diverted))
+    for read, value in zip(reads, diverted, strict=True):
+        headers = dict(read.record.headers)
+        assert read.record.value.decode() == value
+        assert headers["tidemark.dlq.stage"] == b"partition"
+        assert headers["tidemark.dlq.reason"].decode().endswith(value)
+
+
+def test_verdicts_in_shadow_mode_are_only_counted(served, raw, topic):
+    declare(served, topic,
+            'partitions = 2, partitioner = { "judge", mode = "shadow" }')
+    values = [b"a", b"bad 1", b"dead 2", b"dead 3"]
+    append(raw, topic, batch(values))
+    assert stored(raw, topic) == values
+    row = stats(served, topic)
+    assert (row["moved"], row["rejected"], row["dead_letters"]) == (1, 1, 2)
+    row, = served.rows("plugin", "replay", "judge", "--topic", topic)
+    assert (row["moved"], row["failed"], row["verdicts"]) == (
+        1, 0, {"reject": 1, "dead_letter": 2})
+    assert "2 got tm.dead_letter, the first one at plugins/judge.lua:4: " in (
+        served.run("plugin", "replay", "judge", "--topic", topic)[0])
+
+
+def test_run_and_test_show_a_partitioners_verdicts(served):
+    served.plugin("judge_test", """t.test("it rejects", function()
+      t.eq({ t.plugin():partition(t.record { value = "bad" }) },
+           { "reject", "plugins/judge.lua:3: bad" }) end)""")
+    assert kit(served, "test", "judge") == "1 passed, 0 failed\n"
+    assert "dead_letter: plugins/judge.lua:4: dead" in kit(
+        served, "run", "judge", data="dead\n")
+    bad, drop = map(json.loads, kit(served, "run", "judge", "--json", code=1,
+                                    data="bad\ndrop\n").splitlines())
+    assert (bad["verdict"], bad["error"]) == ("reject", None)
+    assert "returned tm.drop(): a partitioner can return" in drop["error"]
+
+
+def test_a_paused_broker_does_not_count_as_a_slow_script(served, raw, topic):
+    """Each pause is longer than a batch's limit of 22 ms. The script takes
+    most of the broker's time, so most pauses interrupt it."""
+    declare(served, topic, 'serializers = { "works" }')
+    pid = int(served.broker.pid())
+
+    def pause():
+        for _ in range(15):
+            os.kill(pid, signal.SIGSTOP)
+            time.sleep(0.05)
+            os.kill(pid, signal.SIGCONT)
+            time.sleep(0.01)
+
+    pauser = threading.Thread(target=pause)
+    pauser.start()
+    try:
+        while pauser.is_alive():
+            append(raw, topic, batch([b"v"] * 10))
+    finally:
+        pauser.join()
+    assert stats(served, topic)["timeouts"] == 0
