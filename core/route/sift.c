@@ -297,10 +297,13 @@ static enum err sift_refuse_letters(struct sift *sift)
         first++;
     }
     return why_set(&sift->job->refusal.why, ERR_POLICY_VIOLATION,
-                   "%s.dlq is missing or has too few partitions (add "
-                   "dead_letter = {} to the topic in config.lua), but record "
-                   "%d is a dead letter: %s",
-                   topic, (int)first, sift->memo.causes[first].reason.ptr);
+                   "%s.dlq is missing or has too few partitions (%s in "
+                   "config.lua), but record %d is a dead letter: %s",
+                   topic,
+                   lineup_count(sift->job->topic->serializers) > 0
+                       ? "add dead_letter = {} to the topic"
+                       : "give the partitioner on_error = \"dead_letter\"",
+                   (int)first, sift->memo.causes[first].reason.ptr);
 }
 
 static enum err sift_split(struct sift *sift)

@@ -14,6 +14,7 @@
 #include <string.h>
 
 enum { PATTERN_CAPTURES = 32, PATTERN_DEPTH = 200, PATTERN_STEPS = 1024 };
+enum { PATTERN_LONG_BYTES = 256, PATTERN_BYTE_STEPS = 16 };
 enum { CAPTURE_OPEN = -1, CAPTURE_POSITION = -2 };
 
 struct pattern_capture {
@@ -34,10 +35,22 @@ struct pattern {
 
 static const char *pattern_at(struct pattern *m, const char *s, const char *p);
 
+/* An ordinary pattern such as "%w+@" takes quadratic time on a long word, so a
+ * text that needs many steps for each byte counts as a large input. */
+static void pattern_check_deadline(const struct pattern *m)
+{
+    size_t bytes = (size_t)(m->text_end - m->text);
+
+    if (bytes >= PATTERN_LONG_BYTES && m->steps / PATTERN_BYTE_STEPS > bytes) {
+        vm_mark_input_large(vm_of(m->lua));
+    }
+    vm_check_deadline(m->lua);
+}
+
 static void pattern_step(struct pattern *m)
 {
     if (++m->steps % PATTERN_STEPS == 0) {
-        vm_check_deadline(m->lua);
+        pattern_check_deadline(m);
     }
 }
 

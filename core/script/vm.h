@@ -73,6 +73,12 @@ static inline void vm_grow_input(struct vm *vm, size_t bytes)
     vm->time.bytes += bytes;
 }
 
+/* Makes the current input count as large, without giving it more time. */
+static inline void vm_mark_input_large(struct vm *vm)
+{
+    vm->input_bytes = SIZE_MAX / 2;
+}
+
 /* Announces the script's next input, such as a record. The garbage of earlier
  * inputs costs it neither memory nor time. MAY_LJMP. */
 static inline void vm_begin_input(struct vm *vm, size_t bytes)

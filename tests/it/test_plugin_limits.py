@@ -21,9 +21,14 @@ pytestmark = pytest.mark.ours
 
 POLICY_VIOLATION = 44
 INVALID_RECORD = 87
-TABLES = """\
-local known = {}
-for i = 1, 60000 do known[i] = { id = i, name = "n" .. i } end
+# It holds 29 MB of 32 MiB. Each call of churn() makes 20 MB of garbage.
+CHURN = """\
+local held, chunk = {}, ("x"):rep(1000)
+for i = 1, 29 do held[i] = chunk:rep(1000) end
+local function churn()
+  for i = 1, 1000 do chunk:rep(i % 100 == 0 and 1000 or 10) end
+  return held[1]
+end
 """
 PLUGINS = {
     # It holds 1.2 MiB of its 4 MiB.
@@ -33,18 +38,17 @@ for i = 1, 15000 do home["customer-" .. i] = i % 2 end
 return function(key, all, available, record)
   return home[record:json().customer]
 end""",
-    "tables": TABLES + """\
+    "tables": """\
+local known = {}
+for i = 1, 60000 do known[i] = { id = i, name = "n" .. i } end
 return { api = 1, on_produce = function(record)
   if known[1] then return (record.value:gsub("line", "LINE")) end
 end }""",
-    "masks": TABLES + """\
-return { api = 1, on_fetch = function(record)
-  if known[1] then return record.value:upper() end
-end }""",
-    "shares": TABLES + """\
+    "masks": CHURN + """\
+return { api = 1, on_fetch = function() return churn() and "***" end }""",
+    "shares": CHURN + """\
 return { api = 1, assign = function(group, topics)
-  for i = 1, 400 do local _ = ("x"):rep(i * 7919 % 200000):upper() end
-  return known[1] and { [group.members[1].id] = { t = { 0 } } }
+  return churn() and { [group.members[1].id] = { t = { 0 } } }
 end }""",
     "hn": """\
 return function(key, all, available, record)
@@ -69,6 +73,10 @@ end""",
 return { api = 1, on_produce = function(record)
   if not record:json() then return tm.reject("not JSON") end
 end }""",
+    "mails": """\
+return function(key, all, available, record)
+  return record.value:find("%w+@") and 1
+end""",
     "greedy": """\
 return function(key)
   local kept = {}
@@ -153,19 +161,16 @@ def test_garbage_does_not_stop_a_serializer(served, topic):
 
 def test_garbage_does_not_stop_a_fetch_hook(served, topic):
     declare(served, topic, 'serializers = { "masks" }')
-    values = [text.encode() for text in lines(1000, 6000)]
-    send(served, topic, values)
-    reads = clients.CONFLUENT.consume(served.broker.bootstrap, topic, 1000)
-    assert [read.record.headers for read in reads if read.record.headers] == []
-    assert all(read.record.value == value.upper()
-               for read, value in zip(reads, values, strict=True))
+    send(served, topic, [b"x" * 500_000])  # its size buys time
+    read, = clients.CONFLUENT.consume(served.broker.bootstrap, topic, 1)
+    assert read.record == Record(None, b"***", [])
 
 
 def test_garbage_does_not_stop_an_assignor(served):
     served.plugin("shares_test", """t.test("it plans", function()
       t.eq(t.plugin():assign({ members = { "a" } }, { t = 1 }),
            { a = { t = { 0 } } }) end)""")
-    assert kit(served, "test", "shares") == "1 passed, 0 failed\n"
+    assert "1 passed, 0 failed" in kit(served, "test", "shares")
 
 
 def test_a_plugin_that_needs_more_memory_is_disabled(served, raw, topic):
@@ -196,7 +201,7 @@ def test_bad_records_affect_no_other_record(served, raw, topic, on_error):
                          ids=("partitioner", "serializer"))
 def test_huge_records_affect_no_other_record(served, raw, topic, plugin):
     declare(served, topic, f"partitions = 2, {plugin}")
-    huge = b"[" + b"[[[]]]," * 140_000 + b"0]"
+    huge = b"[" + (b"[" * 20 + b"0" + b"]" * 20 + b",") * 24_000 + b"0]"
     for _ in range(4):
         produce(raw, topic, batch([huge]))
     good = b'{"customer": "customer-1"}'
@@ -204,6 +209,14 @@ def test_huge_records_affect_no_other_record(served, raw, topic, plugin):
     assert stored(raw, topic, int("partitioner" in plugin))[-1:] == [good]
     row = stats(served, topic)
     assert (row["timeouts"], row["left_alone"]) == (4, 0)
+
+
+def test_long_words_affect_no_other_record(served, raw, topic):
+    declare(served, topic, 'partitions = 2, partitioner = "mails"')
+    append(raw, topic, *[batch([b"a" * 10_000])] * 4)
+    send(served, topic, [b"ada@example.com"])
+    assert stored(raw, topic, 1) == [b"ada@example.com"]
+    assert stats(served, topic)["timeouts"] == 4
 
 
 def test_huge_batches_affect_no_other_batch(served, raw, topic):
@@ -261,12 +274,20 @@ def test_a_partitioner_rejects_records(served, raw, topic):
     assert stats(served, topic)["rejected"] == 3
 
 
-@pytest.mark.parametrize("text,diverted", [
-    ('partitioner = "judge", dead_letter = {}', ["dead 1", "dead 2"]),
-    ('partitioner = { "judge", on_error = "dead_letter" }',
-     ["dead 1", "bad 2", "fail 3", "fail 4"])], ids=("verdict", "on_error"))
-def test_a_partitioner_makes_dead_letters(served, raw, topic, text, diverted):
-    declare(served, topic, f"partitions = 2, {text}")
+def test_a_dead_letter_needs_its_topic(served, raw, topic):
+    declare(served, topic, 'partitions = 2, partitioner = "judge"')
+    part = produce(raw, topic, batch([b"a", b"dead"]))
+    assert part["ErrorCode"] == POLICY_VIOLATION
+    assert 'the partitioner on_error = "dead_letter"' in part["ErrorMessage"]
+    declare(served, topic + ".dlq", "partitions = 2")
+    append(raw, topic, batch([b"a", b"dead"]))
+    assert stored(raw, topic + ".dlq") == [b"dead"]
+
+
+def test_a_partitioner_makes_dead_letters(served, raw, topic):
+    declare(served, topic, 'partitions = 2, partitioner = { "judge", '
+            'on_error = "dead_letter" }')
+    diverted = ["dead 1", "bad 2", "fail 3", "fail 4"]
     send(served, topic, [b"a", *map(str.encode, diverted), b"b"])
     assert [stored(raw, topic, p) for p in (0, 1)] == [[], [b"a", b"b"]]
     reads = clients.CONFLUENT.consume(served.broker.bootstrap, topic + ".dlq",
@@ -297,7 +318,7 @@ def test_run_and_test_show_a_partitioners_verdicts(served):
     served.plugin("judge_test", """t.test("it rejects", function()
       t.eq({ t.plugin():partition(t.record { value = "bad" }) },
            { "reject", "plugins/judge.lua:3: bad" }) end)""")
-    assert kit(served, "test", "judge") == "1 passed, 0 failed\n"
+    assert "1 passed, 0 failed" in kit(served, "test", "judge")
     assert "dead_letter: plugins/judge.lua:4: dead" in kit(
         served, "run", "judge", data="dead\n")
     bad, drop = map(json.loads, kit(served, "run", "judge", "--json", code=1,

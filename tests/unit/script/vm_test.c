@@ -6,7 +6,7 @@
 #include <signal.h>
 #include <time.h>
 
-#define MS INT64_C(1000000)
+#define MS       INT64_C(1000000)
 #define AMPLE_NS (60000 * MS)
 
 enum { LIMIT_BYTES = 1 << 20 };
@@ -138,14 +138,15 @@ static void garbage_of_one_call_does_not_count(void **state)
 
     (void)state;
     for (size_t i = 0; i < ARRAY_COUNT(makers); i++) {
-        snprintf(source, sizeof(source),
-                 "local held = {}\n"
-                 "for i = 1, 800 do held[i] = ('h'):rep(1000) end\n"
-                 "return function() for i = 1, 400 do\n"
-                 "  local s = held[i]:sub(1, 1) .. ('x'):rep(i * 7919 %% 9000)\n"
-                 "  local _ = %s\n"
-                 "end end",
-                 makers[i]);
+        snprintf(
+            source, sizeof(source),
+            "local held = {}\n"
+            "for i = 1, 800 do held[i] = ('h'):rep(1000) end\n"
+            "return function() for i = 1, 400 do\n"
+            "  local s = held[i]:sub(1, 1) .. ('x'):rep(i * 7919 %% 9000)\n"
+            "  local _ = %s\n"
+            "end end",
+            makers[i]);
         assert_int_equal(load(source), ERR_NONE);
         if (call(1, AMPLE_NS)) {
             fail_msg("%s: %s", makers[i], f.why.text);
@@ -180,12 +181,13 @@ static void values_of_the_last_input_do_not_count(void **state)
 {
     (void)state;
     assert_int_equal(
-        load("local s = ('x'):rep(100000)\n"
-             "return function(i)\n"
-             "  if i % 2 == 0 then local a = s .. s .. s a = a .. a return end\n"
-             "  local a, b, c, d, e, f, g, h = 1, 2, 3, 4, 5, 6, 7, 8\n"
-             "  local late = s .. s .. s .. s .. s\n"
-             "end"),
+        load(
+            "local s = ('x'):rep(100000)\n"
+            "return function(i)\n"
+            "  if i % 2 == 0 then local a = s .. s .. s a = a .. a return end\n"
+            "  local a, b, c, d, e, f, g, h = 1, 2, 3, 4, 5, 6, 7, 8\n"
+            "  local late = s .. s .. s .. s .. s\n"
+            "end"),
         ERR_NONE);
     assert_int_equal(call(20, AMPLE_NS), ERR_NONE);
 }
