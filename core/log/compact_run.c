@@ -16,10 +16,32 @@ enum {
 
 /* ---- the life of a run ---- */
 
-/* Loads the last batch of each producer, whose header must stay in the log. */
+/* Adds the producers of which memory has only uncommitted batches. */
+static void compact_run_add_stored_producers(struct compact_run *run)
+{
+    const struct producer_entry *entry = NULL;
+    struct producer_state stored;
+
+    producer_state_init(&stored, INT64_MAX);
+    (void)log_load_producers(run->log, run->end_offset, &stored);
+    while ((entry = producer_state_next(&stored, entry)) != NULL) {
+        struct producer_entry *known =
+            producer_state_put(&run->producers, entry->producer_id);
+
+        if (known->count == 0 && entry->count > 0) {
+            known->batches[known->count++] = entry->batches[entry->count - 1];
+        }
+    }
+    producer_state_fini(&stored);
+}
+
+/* Loads the last committed batch of each producer, whose header must stay in
+ * the log: a new copy learns the producer from it, and later ones may be cut.
+ */
 static void compact_run_load_producers(struct compact_run *run)
 {
     struct log_producers *producers = run->log->producers;
+    int64_t committed = log_visible_end(run->log);
     char *bytes[2] = {NULL, NULL};
     size_t counts[2] = {0, 0};
 
@@ -27,8 +49,8 @@ static void compact_run_load_producers(struct compact_run *run)
     if (producers == NULL) {
         return;
     }
-    producers->save(producers, run->log->end_offset, &bytes[0], &counts[0],
-                    &bytes[1], &counts[1]);
+    producers->save(producers, committed, &bytes[0], &counts[0], &bytes[1],
+                    &counts[1]);
     if (bytes[0] != NULL) {
         enum err err = producer_files_decode_kafka(
             &run->producers, str_sub(bytes[0], counts[0]), 0);
@@ -37,6 +59,9 @@ static void compact_run_load_producers(struct compact_run *run)
     }
     mem_free(bytes[0]);
     mem_free(bytes[1]);
+    if (!log_remembers_producers(run->log, committed)) {
+        compact_run_add_stored_producers(run);
+    }
 }
 
 struct compact_run *compact_run_open(struct log *log, uint32_t count,
@@ -55,7 +80,6 @@ struct compact_run *compact_run_open(struct log *log, uint32_t count,
     compact_map_init(&run->rules.map, config->compact_keys_max > 0
                                           ? (size_t)config->compact_keys_max
                                           : COMPACT_KEYS_MAX);
-    compact_run_load_producers(run);
     run->segment_bytes = config->segment_bytes;
     run->segment_index_bytes = config->segment_index_bytes;
     run->index_interval_bytes = config->index_interval_bytes;
@@ -63,6 +87,7 @@ struct compact_run *compact_run_open(struct log *log, uint32_t count,
     run->count = count;
     run->end_offset = sizes[count - 1].end_offset;
     run->rules.last_offset = run->end_offset - 1;
+    compact_run_load_producers(run);
     run->segments =
         (struct segment **)mem_alloc(count * sizeof(struct segment *));
     run->sizes = mem_alloc(count * sizeof(run->sizes[0]));
@@ -287,7 +312,7 @@ static enum err compact_run_put_header(struct compact_run *run,
     return compact_run_put(run, header, sizeof(header), why);
 }
 
-/* Whether the producer has sent nothing after this batch. */
+/* Whether the producer has no committed batch after this one. */
 static bool compact_run_is_last_of(const struct compact_run *run,
                                    const struct batch_header *h)
 {

@@ -8,7 +8,7 @@
  * 3. compact_run_swap() gives that the place of the group.
  *
  * Of a batch that loses all records the header stays where it is the last of
- * its group, or the last that its producer wrote: the new segment ends where
+ * its group, or its producer's last committed one: the new segment ends where
  * the old ones did, and a producer's sequence can be read from the log.
  *
  * The owner of the log makes a run and frees it; in between a disk thread has

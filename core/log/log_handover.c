@@ -17,9 +17,8 @@
 /* The address is the key of all exports: they take one disk thread at most. */
 static const char log_export_key;
 
-/* Loads the state that was stored at a segment's base; false: there is none. */
-static bool log_export_load(const struct log *log, int64_t base,
-                            struct producer_state *state)
+bool log_load_producers(const struct log *log, int64_t base,
+                        struct producer_state *state)
 {
     char path[NAMES_PATH_BYTES];
     char *bytes = NULL;
@@ -48,7 +47,7 @@ static enum err log_export_replay(const struct log_export *export,
                               .wall_ms = export->wall_ms};
     enum err err = ERR_NONE;
 
-    while (!log_export_load(export->log, list->segments[at]->base, state) &&
+    while (!log_load_producers(export->log, list->segments[at]->base, state) &&
            at > 0) {
         at--;
     }

@@ -45,6 +45,7 @@ struct log_doomed {
 };
 
 struct log_compaction;
+struct producer_state;
 
 enum log_state { LOG_OPEN, LOG_CLOSING, LOG_FENCED };
 
@@ -206,8 +207,13 @@ MUST_USE enum err log_replay_segment(struct log_notes *notes,
                                      struct segment *segment, int64_t high,
                                      struct why *why);
 
-/* log_handover.c: whether memory has the producers' state as of offset. */
+/* log_handover.c */
+/* Whether memory has the producers' state as of offset. */
 bool log_remembers_producers(struct log *log, int64_t offset);
+/* Any thread. Loads the state that was stored at a segment's base. False: there
+ * is none, and state is unchanged. */
+bool log_load_producers(const struct log *log, int64_t base,
+                        struct producer_state *state);
 
 /* log_cut.c */
 /* The largest timestamp of the segment; of its file where no batch has one. */

@@ -159,27 +159,62 @@ static void a_start_stores_what_a_roll_did_not(void **state)
     finish(&one);
 }
 
-static void compaction_keeps_the_producers(void **state)
+/* Opens a new log with the leader's batches. */
+static void copy_all(struct one_log *leader, struct one_log *copy)
 {
-    struct one_log one;
+    struct log_cursor cursor = {0};
 
-    start(&one, 1);
-    one.config.compact = true; /* records without a key go */
-    log_configure(one.log, &one.config);
-    for (int i = 0; i < 3; i++) {
-        (void)one_put(&one, batch_of(0, 0));
+    one_init(copy, 1);
+    one_open(copy, false);
+    while (log_end_offset(copy->log) < log_end_offset(leader->log)) {
+        struct log_range range;
+        char *bytes;
+
+        assert_int_equal(log_read_written(leader->log,
+                                          log_end_offset(copy->log), 1 << 20,
+                                          &cursor, &range),
+                         ERR_NONE);
+        bytes = arena_alloc(&copy->arena, range.bytes);
+        assert_int_equal(log_range_read(&range, bytes, NULL), ERR_NONE);
+        assert_int_equal(log_copy(copy->log, str_sub(bytes, range.bytes), 0),
+                         ERR_NONE);
+        log_range_unpin(&range);
     }
-    one_show(&one);
-    simclock_run_for_ms(&one.clock, 2000);
-    log_compact(one.log, 1000000);
-    simclock_run_for_ms(&one.clock, 2000);
-    assert_true(one_count(&one, 0, 1000) < 5 * COUNT);
-    simenv_run(one.simenv, append_window, &one);
-    one_settle(&one);
-    crash(&one, 1);
-    assert_int_equal(log_truncate(one.log, 5 * COUNT, NULL), ERR_NONE);
-    expect_both(&one);
-    finish(&one);
+    one_settle(copy);
+}
+
+/* BUSY's later batches are not committed, and are cut after the compaction. */
+static void compaction_keeps_the_last_committed_batches(void **state)
+{
+    for (int32_t later = 0; later <= WINDOW; later++) {
+        struct one_log logs[2];
+        struct one_log *leader = &logs[0];
+        int64_t committed;
+
+        start(leader, 1);
+        leader->config.compact = true; /* records without a key go */
+        log_configure(leader->log, &leader->config);
+        for (int i = 0; i < 3; i++) {
+            (void)one_put(leader, batch_of(0, 0));
+        }
+        one_show(leader);
+        committed = log_end_offset(leader->log);
+        for (int32_t i = 1; i <= later; i++) {
+            (void)one_put(leader, batch_of(BUSY, i));
+        }
+        simclock_run_for_ms(&leader->clock, 2000);
+        log_compact(leader->log, 1000000);
+        simclock_run_for_ms(&leader->clock, 2000);
+        assert_true(one_count(leader, 0, 1000) < committed);
+        copy_all(leader, &logs[1]);
+        for (size_t i = 0; i < ARRAY_COUNT(logs); i++) {
+            crash(&logs[i], 1);
+            assert_int_equal(log_truncate(logs[i].log, committed, NULL),
+                             ERR_NONE);
+            expect_both(&logs[i]);
+            finish(&logs[i]);
+        }
+    }
 }
 
 struct reading {
@@ -323,7 +358,7 @@ int main(void)
         cmocka_unit_test(a_roll_stores_producers_with_queued_batches),
         cmocka_unit_test(a_point_stores_producers_with_unsynced_batches),
         cmocka_unit_test(a_start_stores_what_a_roll_did_not),
-        cmocka_unit_test(compaction_keeps_the_producers),
+        cmocka_unit_test(compaction_keeps_the_last_committed_batches),
         cmocka_unit_test(a_copy_gets_the_producers_below_each_offset),
         cmocka_unit_test(a_limit_leaves_out_the_longest_silent_producer),
         cmocka_unit_test(a_restart_forgets_the_producers_of_the_old_log),
