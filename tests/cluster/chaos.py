@@ -62,9 +62,9 @@ class Run:
         for node in self.faults.unharmed():
             assert node.alive(), (f"broker {node.id} has ended with status "
                                   f"{node.process.returncode}:\n{node.told()}")
-        for producer in self.producers:
-            producer.check_alive()
-        assert not self.witness.error, self.witness.error
+        for worker in (self.witness, *self.producers):
+            if worker.error:
+                raise worker.error
 
     def wait(self, what, ready, seconds=PATIENCE_S):
         def look():
@@ -89,11 +89,10 @@ class Run:
         answer = node.metadata()
         found = {(t["Name"], p["PartitionIndex"]): p
                  for t in answer["Topics"] for p in t["Partitions"]}
-        return (len(answer["Brokers"]) == len(self.cluster.nodes)
-                and found.keys() >= set(ALL_PARTITIONS) and all(
-                    p["LeaderId"] >= 0 and
-                    len(p["IsrNodes"]) == len(p["ReplicaNodes"]) == 3
-                    for p in found.values()))
+        return len(answer["Brokers"]) == len(self.cluster.nodes) and all(
+            (p := found.get(partition)) and p["LeaderId"] >= 0 and
+            len(p["IsrNodes"]) == len(p["ReplicaNodes"])
+            == topic_of(partition).copies for partition in ALL_PARTITIONS)
 
     def wait_recovered(self):
         self.wait("all copies are in sync", lambda: all(
@@ -105,7 +104,7 @@ class Run:
     def wait_reports(self, seconds):
         """Until all records have a report, or none comes for so long."""
         def waiting():
-            return sum(producer.waiting() for producer in self.producers)
+            return sum(p.waiting() for p in self.producers if p.client.alive())
 
         with contextlib.suppress(TimeoutError):  # the checker names the records
             while before := waiting():
@@ -146,9 +145,13 @@ class Run:
         return [r for producer in self.producers for r in producer.sent]
 
     def fail_for(self, problems):
-        if problems:
-            pytest.fail(chaos_report.describe_problems(
-                problems, self.faults.history, self.cluster), pytrace=False)
+        """Also fails for producers that have ended."""
+        lines = chaos_report.describe_problems(
+            problems, self.faults.history, self.cluster) + [
+            f"PRODUCER ENDED: {p.about}\n{p.client.told()}"
+            for p in self.producers if not p.client.alive()]
+        if lines:
+            pytest.fail("\n".join(lines), pytrace=False)
 
     def check(self):
         """Returns how many records expired before the reader saw them."""

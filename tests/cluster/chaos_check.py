@@ -71,8 +71,13 @@ def lost(sent, copies, unread):
         if (record.is_delivered and record.home not in (DROPPED, REJECTED)
                 and (record.producer, record.number) not in copies):
             missing[record.home].append(record)
-    return [Problem("lost", [record], []) for home, records in missing.items()
-            if len(records) > unread.get(home, 0) for record in records]
+    problems = []
+    for home, records in missing.items():
+        excused = unread.get(home, 0)
+        kind = f"lost, except any {excused} that expired" if excused else "lost"
+        if len(records) > excused:
+            problems += [Problem(kind, [record], []) for record in records]
+    return problems
 
 
 def wrong_reports(sent, copies):

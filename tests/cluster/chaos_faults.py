@@ -205,10 +205,9 @@ class Faults:
             self.requests[-1].start()
 
     def move(self):
-        """On three brokers this only changes the order of the replicas."""
         ids = [node.id for node in self.cluster]
-        wanted = {partition: self.chance.sample(ids, 3)
-                  for partition in self.chance.sample(ALL_PARTITIONS, 4)}
+        wanted = {p: self.chance.sample(ids, topic_of(p).copies)
+                  for p in self.chance.sample(ALL_PARTITIONS, 4)}
         detail = ", ".join(f"{t}-{i} to {to}" for (t, i), to in wanted.items())
         self.request("move", detail, lambda node: place(node, wanted))
 
@@ -218,7 +217,7 @@ class Faults:
         self.request("elect", " ".join(topics), lambda node: place(node, {
             (t["Name"], p["PartitionIndex"]): ids[1:] + ids[:1]
             for t in node.metadata(*topics)["Topics"] for p in t["Partitions"]
-            if len(ids := p["ReplicaNodes"]) == 3}))
+            if len(ids := p["ReplicaNodes"]) == topic_of([t["Name"]]).copies}))
 
     def trim(self):
         """Deletes only records that the reader has seen."""

@@ -67,15 +67,11 @@ class Producer(Worker):
         """Sends a last record to each lane, so that idle lanes are tested."""
         with self.sending:
             self.is_paused = True
-            for lane in self.lanes:
+            for lane in dict.fromkeys(self.lanes):
                 self.send(lane)
 
     def waiting(self):
-        return len(self.sent) - sum(self.reports[lane] for lane in self.lanes)
-
-    def check_alive(self):
-        self.client.check_alive()
-        assert not self.error, self.error
+        return len(self.sent) - self.reports.copy().total()
 
 
 def start_producers(cluster, chance):
@@ -86,7 +82,8 @@ def start_producers(cluster, chance):
              for lane in topic.lanes()]
     strict = [chance.choice(TOPICS["strict"].lanes())]
     return [Producer(cluster, chance, *how) for how in (
-        ("confluent-kafka", "hasty", lanes, 500),
+        ("confluent-kafka", "hasty", lanes + 3 * TOPICS["fragile"].lanes(),
+         500),
         ("confluent-kafka", "confluent", lanes, chance.choice((2000, 30000))),
         ("java", "java", lanes, chance.choice((2000, 10000))),
         ("franz-go", "franz", lanes, chance.choice((1000, 10000))),

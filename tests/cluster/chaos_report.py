@@ -66,4 +66,4 @@ def describe_problems(problems, history, cluster):
                 f"    {line}" for line in describe_faults(
                     history, record.sent_at - BEFORE_S,
                     record.reported_at or float("inf"))]
-    return "\n".join(lines)
+    return lines

@@ -27,13 +27,17 @@ SIFT = '{ "sift", on_error = "dead_letter" }'
 # The serializers of the topic "changed". All give the same verdicts.
 LINEUPS = (f'{SIFT}, "stamp-a"', f'"stamp-b", {SIFT}',
            f'{SIFT}, "stamp-a", "msgpack"', f'{SIFT}, "stamp-b", "msgpack"')
-RETENTION = ('config = { ["retention.ms"] = "6s", ["segment.ms"] = "2s", '
+RETENTION = ('config = { ["retention.ms"] = "8s", ["segment.ms"] = "2s", '
              '["file.delete.delay.ms"] = "1s" }')
+
+# Such a home is unavailable for as long as one of its brokers is.
+TWO_COPIES = 'replication_factor = 2, config = { ["min.insync.replicas"] = 2 }'
 
 
 @dataclasses.dataclass(frozen=True)
 class Topic:
     name: str
+    copies: int = 3
     moves: bool = False
     sifts: bool = False
     stamps: bool = False
@@ -47,6 +51,7 @@ class Topic:
         return f"topics.{self.name} = {{ " + ", ".join(filter(None, (
             f"partitions = {PARTITIONS}", self.moves and MOVE,
             serializers and f"serializers = {{ {serializers} }}",
+            self.copies == 2 and TWO_COPIES,
             self.expires and RETENTION))) + " }\n"
 
     def lanes(self):
@@ -72,6 +77,7 @@ class Topic:
 TOPICS = {topic.name: topic for topic in (
     Topic("plain"),
     Topic("moved", moves=True),
+    Topic("fragile", copies=2, moves=True),
     Topic("sifted", sifts=True),
     Topic("changed", moves=True, sifts=True, stamps=True),
     Topic("expiring", moves=True, expires=True),

@@ -62,7 +62,7 @@ def test_other_lanes_and_producers_have_an_order_of_their_own():
 def test_unread_offsets_excuse_only_as_many_records_of_their_partition():
     assert found(ALL, stored(B, D), {OTHER: 2}) == []
     assert found(ALL, stored(B, D), {OTHER: 1, LANE: 5}) == [
-        ("lost", 0), ("lost", 2)]
+        ("lost, except any 1 that expired", number) for number in (0, 2)]
 
 
 def test_each_record_needs_a_report_of_success():

@@ -82,7 +82,7 @@ class Writer(Worker):
             self.since = now
 
     def has_passed(self, number):
-        self.client.check_alive()
+        assert self.client.alive(), self.client.told()
         return self.settled > number and max(self.acked, default=0) > number
 
     def finish(self):

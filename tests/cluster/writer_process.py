@@ -57,16 +57,15 @@ class WriterProcess:
             on_report(int(number), why[0] if why else None)
 
     def send(self, number, topic, partition, key):
-        with contextlib.suppress(BrokenPipeError):  # check_alive() reports it
+        with contextlib.suppress(BrokenPipeError):  # see alive()
             os.write(self.process.stdin.fileno(),
                      f"{number} {topic} {partition} {key}\n".encode())
 
     def told(self):
-        return self.log.read_text(errors="replace")[-3000:]
+        return self.log.read_text(errors="replace")[-2000:]
 
-    def check_alive(self):
-        assert self.process.poll() is None, (
-            f"producer {self.name} has ended:\n{self.told()}")
+    def alive(self):
+        return self.process.poll() is None
 
     def finish(self, seconds=90):
         self.process.stdin.close()

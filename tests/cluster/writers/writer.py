@@ -42,25 +42,22 @@ def kafka_python():
     producer.close()
 
 
-def exit_if_fatal(error):
-    if error.fatal():
-        print(error, file=sys.stderr, flush=True)
-        os._exit(1)
-
-
 def confluent(**settings):
     import confluent_kafka
     if timeout:
         settings |= {"request.timeout.ms": timeout[0], "debug": "eos",
                      "delivery.timeout.ms": FOREVER_MS}
     producer = confluent_kafka.Producer({
-        "bootstrap.servers": bootstrap, "client.id": name,
-        "error_cb": exit_if_fatal, **settings})
+        "bootstrap.servers": bootstrap, "client.id": name, **settings})
     ended = threading.Event()
 
     def poll():
-        while not ended.is_set() or len(producer):
-            producer.poll(0.1)
+        try:
+            while not ended.is_set() or len(producer):
+                producer.poll(0.1)
+        except confluent_kafka.KafkaException as fatal:
+            print(fatal, file=sys.stderr, flush=True)
+            os._exit(1)
 
     polling = threading.Thread(target=poll, daemon=True)
     polling.start()
