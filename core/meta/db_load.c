@@ -283,6 +283,17 @@ static enum err db_load_configs(struct db_loader *loader,
                : db_error(loader->db, rc, "could not read", loader->why);
 }
 
+static enum err db_load_incarnation(struct db_loader *loader, sqlite3_stmt *row)
+{
+    int64_t number = sqlite3_column_int64(row, 1);
+
+    if (number <= 0) {
+        return db_damaged(loader, "topic_incarnations", db_text(row, 0));
+    }
+    topics_put_incarnation(&loader->state->topics, db_text(row, 0), number);
+    return ERR_NONE;
+}
+
 static enum err db_load_topic(struct db_loader *loader, sqlite3_stmt *row)
 {
     struct topic_partition *partitions;
@@ -302,6 +313,8 @@ static enum err db_load_topic(struct db_loader *loader, sqlite3_stmt *row)
     partitions = arena_array(&loader->arena, (size_t)parts.partitions_count,
                              sizeof(*partitions));
     parts.partitions = partitions;
+    parts.incarnation =
+        topics_find_incarnation(&loader->state->topics, parts.name);
     if (db_has_replication(loader)) {
         parts.replication_factor = (int16_t)db_i32(row, 10);
     }
@@ -545,6 +558,15 @@ static const struct db_table db_tables[] = {
                  ROW_LISTENER_PUT},
                 {"delete from broker_listeners where broker_id = ?",
                  ROW_LISTENERS_DELETE}}},
+
+    /* topic_incarnations: before topics. */
+    {.writes = {{"insert or replace into topic_incarnations values (?, ?)",
+                 ROW_INCARNATION_PUT},
+                {"delete from topic_incarnations where name = ?",
+                 ROW_INCARNATION_DELETE}},
+     .read = "select name, incarnation from topic_incarnations",
+     .each = db_load_incarnation,
+     .since = STATE_SCHEMA_OF_FEATURES},
 
     /* topics */
     {.writes = {{"insert or replace into topics "

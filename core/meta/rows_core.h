@@ -56,6 +56,8 @@
     KIND(ATTACHMENTS_DELETE, "plugin_attachments delete", 1)                   \
     KIND(PLACE_PUT, "plugin_attachments place", 21)                            \
     KIND(PLACES_DELETE, "plugin_attachments clear", 2)                         \
+    KIND(INCARNATION_PUT, "topic_incarnations put", 2)                         \
+    KIND(INCARNATION_DELETE, "topic_incarnations delete", 1)                   \
     KIND(LINEUP_PUT, "plugin_lineups put", 4)                                  \
     KIND(LINEUP_DELETE, "plugin_lineups delete", 1)                            \
     KIND(PLUGIN_ERROR_PUT, "plugin_errors put", 12)                            \

@@ -187,6 +187,7 @@ static enum err state_create_topic(struct state_step *step,
         set.by = (struct command_create_topic_author){0}; /* has no columns */
     }
     err = topics_create(&step->state->topics, step->result->index, &set,
+                        step->state->schema_version >= STATE_SCHEMA_OF_FEATURES,
                         step->rows, &topic, &step->result->why);
 
     if (err == ERR_NONE) {

@@ -139,6 +139,7 @@ struct topic *topic_new(const struct topic_parts *parts)
 
     atomic_init(&topic->refs, 1);
     topic->id = parts->id;
+    topic->incarnation = parts->incarnation;
     topic->replication_factor = parts->replication_factor;
     topic->created_at_ms = parts->created_at_ms;
     topic->name = topic_keep_text(&room, parts->name);
@@ -177,6 +178,7 @@ struct topic_parts topic_parts_of(const struct topic *topic,
 {
     return (struct topic_parts){.name = topic->name,
                                 .id = topic->id,
+                                .incarnation = topic->incarnation,
                                 .source = topic->source,
                                 .created_at_ms = topic->created_at_ms,
                                 .partitions = topic->partitions,

@@ -71,6 +71,9 @@ struct topic {
     bool is_lanes;        /* of another topic: no client may know of it */
     int16_t replication_factor; /* as asked for, or a TOPIC_FACTOR_ value */
     struct uuid id;
+    /* Counts the topics of this name that NAME.dlq has seen; 0: NAME.dlq did
+     * not exist when it was created, or the feature level was below 8. */
+    int64_t incarnation;
     struct str name;   /* with a NUL behind it */
     struct str source; /* what made it: "client", "auto", "config.lua", ... */
     int64_t created_at_ms;
@@ -117,6 +120,7 @@ static inline bool topic_has_plugins(const struct topic *topic)
 struct topic_parts {
     struct str name;
     struct uuid id;
+    int64_t incarnation;
     struct str source;
     int64_t created_at_ms;
     const struct topic_partition *partitions;

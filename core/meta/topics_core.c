@@ -23,6 +23,7 @@ void topics_fini(struct topics *topics)
     while ((lineup = topics_next_lineup(topics, &at)) != NULL) {
         lineup_unref(lineup);
     }
+    topics_free_incarnations(topics);
     map_fini(&topics->lineups);
     map_fini(&topics->by_name);
     map_fini(&topics->by_id);
@@ -243,6 +244,7 @@ static struct topic *topics_build(const struct topics *topics,
     topic = topic_new(&(struct topic_parts){
         .name = command->name,
         .id = command->topic_id,
+        .incarnation = topics_find_incarnation(topics, command->name),
         .source = command->source,
         .created_at_ms = command->at_ms,
         .partitions = partitions,
@@ -326,7 +328,8 @@ static void topics_config_rows(struct topics *topics, uint64_t index,
 
 enum err topics_create(struct topics *topics, uint64_t index,
                        const struct command_create_topic *command,
-                       struct rows *rows, struct topic **after, struct why *why)
+                       bool counts_incarnations, struct rows *rows,
+                       struct topic **after, struct why *why)
 {
     enum err err = topics_check(topics, command, why);
     struct topic *topic;
@@ -334,6 +337,9 @@ enum err topics_create(struct topics *topics, uint64_t index,
 
     if (err != ERR_NONE) {
         return err;
+    }
+    if (counts_incarnations) {
+        topics_raise_incarnation(topics, command->name, rows);
     }
     topic = topics_build(topics, command);
     topics_insert(topics, topic);
@@ -425,6 +431,9 @@ struct topic *topics_delete(struct topics *topics, uint64_t index,
     rows_text(rows, topic->name);
     rows_add(rows, ROW_TOPIC_DELETE);
     rows_text(rows, topic->name);
+    topics_forget_incarnation(topics, topic->name, rows);
+    topics_forget_incarnation(topics, topic_name_without_dlq(topic->name),
+                              rows);
     return topic;
 }
 

@@ -25,6 +25,7 @@ struct topics {
     struct map by_name; /* private from here on; the name with "." as "_" */
     struct map by_id;
     struct map lineups; /* by the name of the topic, which need not exist */
+    struct map incarnations; /* of int64_t; likewise */
     struct topic_settings defaults;
     int64_t partitions_count;
     int64_t history_next;
@@ -64,12 +65,13 @@ MUST_USE enum err topics_check(const struct topics *topics,
                                const struct command_create_topic *command,
                                struct why *why);
 
-/* Applies. *after, *before: borrowed, as topics_find().
+/* Applies. *after, *before: borrowed, as topics_find(). counts_incarnations:
+ * the schema has their table.
  * Errors: of topics_check(). */
 MUST_USE enum err topics_create(struct topics *topics, uint64_t index,
                                 const struct command_create_topic *command,
-                                struct rows *rows, struct topic **after,
-                                struct why *why);
+                                bool counts_incarnations, struct rows *rows,
+                                struct topic **after, struct why *why);
 /* The topic of the lanes of this one; NULL: it has none. Borrowed, as
  * topics_find(). */
 struct topic *topics_find_lanes(const struct topics *topics,

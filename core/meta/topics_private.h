@@ -16,6 +16,20 @@ struct topics_history {
     struct author by;
 };
 
+/* topics_incarnations_core.c */
+/* 0: no topic of this name was created while NAME.dlq existed. */
+int64_t topics_find_incarnation(const struct topics *topics, struct str name);
+/* Sets the number in memory only; 0 removes it. */
+void topics_put_incarnation(struct topics *topics, struct str name,
+                            int64_t number);
+/* Before NAME is created: raises its number if NAME.dlq exists. */
+void topics_raise_incarnation(struct topics *topics, struct str name,
+                              struct rows *rows);
+/* Removes the number if neither NAME nor NAME.dlq exists. name: may be null. */
+void topics_forget_incarnation(struct topics *topics, struct str name,
+                               struct rows *rows);
+void topics_free_incarnations(struct topics *topics);
+
 void topics_note(struct topics *topics, struct rows *rows,
                  const struct topics_history *h);
 /* Adds the cells that a partition has in every schema to the current row. */

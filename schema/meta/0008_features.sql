@@ -1,4 +1,10 @@
 -- 0008_features.sql - feature level 8.
 --
--- No table changes. The version tells every broker that all others understand
--- the commands, messages and receipts of level 8.
+-- The version tells every broker that all others understand the commands,
+-- messages and receipts of level 8.
+
+-- How many topics of a name were created while NAME.dlq existed.
+create table topic_incarnations (
+    name        text primary key,
+    incarnation integer not null
+) without rowid;
