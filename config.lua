@@ -67,7 +67,8 @@ topics = {
 }
 
 -- Serializers check or change records before they are stored. Bad records go to
--- the topic payments.dlq, unmasked. See plugins/SERIALIZERS.md.
+-- the topic payments.dlq as they were sent: the second mask hides the email
+-- from its consumers, but it is on disk there. See plugins/SERIALIZERS.md.
 -- topics.payments = {
 --   serializers = {
 --     { "json-schema", schema = { required = { "id" } },
@@ -75,6 +76,9 @@ topics = {
 --     { "redact", mask = { "email" } },
 --   },
 --   dead_letter = { retention = "30d" },
+-- }
+-- topics["payments.dlq"] = {
+--   serializers = { { "redact", mask = { "email" }, on = "fetch" } },
 -- }
 
 -- Assignors decide which member of a consumer group reads which partitions.

@@ -4,7 +4,9 @@
 --     { "redact", mask = { "email", "cards.number" }, remove = { "password" } },
 --   }
 --
--- By default the fields are never stored. With on = "fetch" they are stored,
+-- Dead letters are not masked: they are stored as they were sent.
+--
+-- By default the topic never has the fields. With on = "fetch" they are stored,
 -- and hidden from consumers. A path applies to every item of the arrays on its
 -- way. A value that cannot be searched is refused; on fetch it becomes null.
 local rewrite = tm.json.rewrite

@@ -9,6 +9,7 @@
 #include "meta/db.h"
 #include "run/installed.h"
 #include "settings/settings.h"
+#include "settings/settings_warnings.h"
 #include <errno.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
@@ -121,6 +122,7 @@ static int serve_check(const struct args *args)
     if (serve_settings(args, "a broker would not start", &input, &settings)) {
         return ARGS_FAILED;
     }
+    settings_warn(settings, stderr);
     printf(
         "%s: %zu listener%s, %zu topic%s, data in %s\n",
         settings->config_path == NULL

@@ -10,6 +10,7 @@
 #include "cli/print.h"
 #include "plan/plan_json.h"
 #include "plan/plan_text.h"
+#include "settings/settings_warnings.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -210,5 +211,7 @@ void planned_print(const struct planned *planned, bool is_json)
         planned_print_lines(&lines);
         printf("%s\n", plan_summary(plan, &arena).ptr);
     }
+    fflush(stdout);
+    settings_warn(planned->settings, stderr);
     arena_reset(&arena);
 }

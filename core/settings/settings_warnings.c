@@ -1,0 +1,79 @@
+/* settings_warnings.c - settings that are valid, but probably not meant. */
+#include "settings/settings_warnings.h"
+
+#include "meta/topic_config_core.h"
+
+static bool warnings_is_live(const struct settings_plugin *plugin)
+{
+    return !str_eq(plugin->spec.words.mode, STR_LIT("shadow"));
+}
+
+static bool warnings_masks_reads(const struct settings_plugin *plugin)
+{
+    return warnings_is_live(plugin) &&
+           (plugin->spec.flags & ATTACHMENT_HAS_ON_FETCH) != 0;
+}
+
+/* Plugins do not declare that they mask. Copies of redact are recognized by the
+ * function that they call. */
+static bool warnings_masks(const struct settings_plugin *plugin)
+{
+    struct str call = STR_LIT("json.rewrite");
+    bool masks = str_eq(plugin->spec.plugin, STR_LIT("redact"));
+
+    for (int32_t i = 0; !masks && i < plugin->spec.files_count; i++) {
+        struct str text = plugin->files[i].text;
+
+        masks = memmem(text.ptr, text.len, call.ptr, call.len) != NULL;
+    }
+    return warnings_masks_reads(plugin) || (masks && warnings_is_live(plugin));
+}
+
+/* topic: may be NULL. NULL: it has no such serializer. */
+static const struct settings_plugin *
+warnings_find(const struct settings_topic *topic,
+              bool (*matches)(const struct settings_plugin *plugin))
+{
+    const struct settings_lineup *lineup =
+        topic == NULL || topic->absent ? NULL : topic->serializers;
+
+    for (int32_t i = 0; lineup != NULL && i < lineup->count; i++) {
+        if (matches(&lineup->items[i])) {
+            return &lineup->items[i];
+        }
+    }
+    return NULL;
+}
+
+static void warnings_check_dead_letters(const struct settings *settings,
+                                        const struct settings_topic *topic,
+                                        FILE *out)
+{
+    const struct settings_plugin *mask = warnings_find(topic, warnings_masks);
+    char room[TOPIC_NAME_BYTES_MAX];
+    struct str dlq = topic_name_of_dead_letters(str_of(topic->name), room);
+
+    if (mask == NULL || !settings_has_dead_letters(topic) || str_is_null(dlq) ||
+        warnings_find(settings_find_topic(settings, dlq),
+                      warnings_masks_reads) != NULL) {
+        return;
+    }
+    if (topic->serializers->file != NULL && topic->serializers->line > 0) {
+        fprintf(out, "%s:%d: ", topic->serializers->file,
+                topic->serializers->line);
+    }
+    fprintf(out,
+            "warning: topics.%s: dead letters are stored as they were sent, so "
+            "fields that %s masks are readable in %.*s. To hide them from "
+            "consumers, add topics[\"%.*s\"] = { serializers = { { \"redact\", "
+            "mask = { ... }, on = \"fetch\" } } }. To keep them off the disk, "
+            "use on_error = \"reject\" or \"drop\"\n",
+            topic->name, mask->spec.plugin.ptr, STR_ARG(dlq), STR_ARG(dlq));
+}
+
+void settings_warn(const struct settings *settings, FILE *out)
+{
+    for (size_t i = 0; i < settings->topic_count; i++) {
+        warnings_check_dead_letters(settings, &settings->topics[i], out);
+    }
+}
