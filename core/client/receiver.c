@@ -88,6 +88,7 @@ static enum err receiver_batch(struct receiver *receiver,
             .partition = part->index,
             .offset = header->base_offset + record.offset_delta,
             .timestamp_ms = record_timestamp(header, &record),
+            .producer_id = header->producer_id,
             .record = &record,
         };
 
@@ -157,8 +158,8 @@ static enum err receiver_records(struct receiver *receiver,
         }
         at += header.bytes;
         left -= (size_t)header.bytes;
+        arena_reset(&arena);
     }
-    arena_reset(&arena);
     return err;
 }
 

@@ -22,6 +22,7 @@ struct receiver_record {
     int32_t partition;
     int64_t offset;
     int64_t timestamp_ms;
+    int64_t producer_id; /* -1: none */
     const struct record *record;
 };
 

@@ -648,6 +648,11 @@ struct sender_refusal sender_refused(const struct sender *sender)
     return sender->refused;
 }
 
+int64_t sender_producer_id(const struct sender *sender)
+{
+    return sender->producer_id;
+}
+
 struct sender_totals sender_totals(const struct sender *sender)
 {
     return sender->totals;

@@ -61,6 +61,8 @@ struct sender_refusal {
 };
 struct sender_refusal sender_refused(const struct sender *sender);
 struct sender_totals sender_totals(const struct sender *sender);
+/* -1: it is not idempotent. */
+int64_t sender_producer_id(const struct sender *sender);
 
 /* The records that one partition got: index counts from 0. False: there is no
  * such partition. */
