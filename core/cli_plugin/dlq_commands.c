@@ -27,6 +27,10 @@ static const struct args_option dlq_replay_options[] = {
      "a serializer whose on_produce() repairs or drops\neach record first"},
     {"option", "NAME=VALUE", "an option of that plugin; may be repeated"},
     {"dry-run", NULL, "only show what would be sent"},
+    {"force", NULL,
+     "on a compacted topic, also send letters that could\noverwrite a later "
+     "record of their key"},
+    {"drop-held", NULL, "discard such letters instead of holding them back"},
     DLQ_SINCE,
     {"compression", "CODEC", "none (default), gzip, snappy, lz4 or zstd"},
     CLI_JSON,
@@ -60,6 +64,10 @@ static const struct args_command dlq_table[] = {
               "topic's plugins.\n"
               "Records that fail again wait for the next replay, and the exit "
               "code is 1.\n\n"
+              "On a compacted topic, a letter is held back if its key has a "
+              "later record or\n"
+              "may have been deleted since. It waits too, and the exit code is "
+              "1.\n\n"
               "The group tidemark.dlq.TOPIC remembers the progress, so the "
               "next replay sends\n"
               "no record twice, also after Ctrl-C. After kill -9 it repeats at "

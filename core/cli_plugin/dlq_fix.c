@@ -47,18 +47,24 @@ int dlq_fix_open(struct dlq_fix *fix, const struct args *args, struct str topic,
     return ARGS_DONE;
 }
 
+void dlq_fix_close(struct dlq_fix *fix)
+{
+    plugin_close(fix->predictor);
+    kit_free(&fix->kit);
+}
+
 /* Runs the plugin over a batch of this one record. */
-static enum err dlq_fix_run(const struct dlq_fix *fix,
+static enum err dlq_fix_run(struct plugin *plugin, struct str topic,
                             const struct receiver_record *in,
                             struct arena *arena, struct chain_result *out,
                             struct why *why)
 {
     const struct record *record = in->record;
-    struct chain_member member = {.plugin = fix->kit.plugin,
+    struct chain_member member = {.plugin = plugin,
                                   .hooks = PLUGIN_BIT(PLUGIN_ON_PRODUCE),
                                   .allows_key_change = true};
     struct plugin_context context = {
-        .topic = fix->topic,
+        .topic = topic,
         .client_id = dlq_letter_note(record, "client_id"),
         .principal = dlq_letter_note(record, "principal")};
     struct chain_input input = {.members = &member,
@@ -83,9 +89,10 @@ static enum err dlq_fix_run(const struct dlq_fix *fix,
     return chain_produce(&input, arena, out, why);
 }
 
-struct dlq_fixed dlq_fix_apply(const struct dlq_fix *fix,
-                               const struct receiver_record *in,
-                               struct arena *arena)
+/* plugin: NULL changes no record. */
+static struct dlq_fixed dlq_fix_with(struct plugin *plugin, struct str topic,
+                                     const struct receiver_record *in,
+                                     struct arena *arena)
 {
     struct dlq_fixed out = {.fate = DLQ_SEND};
     struct record record = *in->record;
@@ -94,11 +101,11 @@ struct dlq_fixed dlq_fix_apply(const struct dlq_fix *fix,
     struct record_iter iter;
     struct why why;
 
-    if (fix->kit.plugin == NULL) {
+    if (plugin == NULL) {
         out.record = dlq_letter_strip(&record, timestamp, arena);
         return out;
     }
-    if (dlq_fix_run(fix, in, arena, &result, &why)) {
+    if (dlq_fix_run(plugin, topic, in, arena, &result, &why)) {
         out.fate = DLQ_FAIL;
         out.reason = arena_str(arena, str_of(why.text));
     } else if (result.verdicts[0].fate > CHAIN_MARKED) {
@@ -112,4 +119,24 @@ struct dlq_fixed dlq_fix_apply(const struct dlq_fix *fix,
     }
     out.record = dlq_letter_strip(&record, timestamp, arena);
     return out;
+}
+
+struct dlq_fixed dlq_fix_apply(const struct dlq_fix *fix,
+                               const struct receiver_record *in,
+                               struct arena *arena)
+{
+    return dlq_fix_with(fix->kit.plugin, fix->topic, in, arena);
+}
+
+struct str dlq_fix_predict_key(struct dlq_fix *fix,
+                               const struct receiver_record *in,
+                               struct arena *arena)
+{
+    struct why why;
+
+    if (fix->predictor == NULL && fix->kit.program != NULL &&
+        plugin_open(fix->kit.program, &fix->predictor, &why)) {
+        return in->record->key;
+    }
+    return dlq_fix_with(fix->predictor, fix->topic, in, arena).record.key;
 }

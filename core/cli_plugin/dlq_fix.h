@@ -6,13 +6,21 @@
 #include "cli_plugin/kit.h"
 #include "client/receiver.h"
 
-/* Zero changes no record. Free it with kit_free(&fix->kit). */
+/* Zero changes no record. */
 struct dlq_fix {
     struct kit kit;
+    struct plugin *predictor; /* a second instance, for dlq_fix_predict_key() */
     struct str topic;
 };
 
-enum dlq_fate { DLQ_SEND, DLQ_DROP, DLQ_FAIL, DLQ_FATES };
+enum dlq_fate {
+    DLQ_SEND,
+    DLQ_DROP, /* by the fix */
+    DLQ_FAIL,
+    DLQ_HOLD,    /* it could overwrite a later record, so it waits on */
+    DLQ_DISCARD, /* the same with --drop-held */
+    DLQ_FATES,
+};
 
 struct dlq_fixed {
     enum dlq_fate fate;
@@ -20,12 +28,29 @@ struct dlq_fixed {
     struct str reason;          /* null for DLQ_SEND */
 };
 
+/* A dead letter during a replay. */
+struct dlq_item {
+    int32_t partition;
+    int64_t offset;
+    int64_t timestamp; /* the client's */
+    struct record letter;
+    struct dlq_fixed fixed;
+    bool is_refused; /* by the topic */
+    bool is_finished;
+};
+
 /* Loads the plugin of --fix, if any, with --option. Reports problems and gives
  * an exit code. topic: borrowed. */
 int dlq_fix_open(struct dlq_fix *fix, const struct args *args, struct str topic,
                  int32_t partitions);
+void dlq_fix_close(struct dlq_fix *fix);
 /* The plugin's on_produce() sees the notes too. The result is in the arena. */
 struct dlq_fixed dlq_fix_apply(const struct dlq_fix *fix,
+                               const struct receiver_record *in,
+                               struct arena *arena);
+/* The key that dlq_fix_apply() will probably give the record. It leaves the
+ * variables of that instance of the plugin untouched. */
+struct str dlq_fix_predict_key(struct dlq_fix *fix,
                                const struct receiver_record *in,
                                struct arena *arena);
 

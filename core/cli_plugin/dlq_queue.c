@@ -32,6 +32,17 @@ bool dlq_queue_read_since(const struct args *args, int64_t *since_ms)
     return true;
 }
 
+/* receiver_cb */
+static bool dlq_queue_restore_timestamp(void *arg,
+                                        const struct receiver_record *in)
+{
+    const struct dlq_visitor *visitor = arg;
+    struct receiver_record letter = *in;
+
+    letter.timestamp_ms = dlq_letter_timestamp(in->record, in->timestamp_ms);
+    return visitor->take(visitor->arg, &letter);
+}
+
 enum err dlq_queue_read(struct dlq_queue *queue, int32_t partition,
                         struct dlq_range range, struct dlq_visitor *visitor,
                         struct why *why)
@@ -45,8 +56,8 @@ enum err dlq_queue_read(struct dlq_queue *queue, int32_t partition,
                                 .topic = queue->name,
                                 .partitions = &part,
                                 .partition_count = 1,
-                                .take = visitor->take,
-                                .arg = visitor->arg};
+                                .take = dlq_queue_restore_timestamp,
+                                .arg = visitor};
     enum err err = ERR_NONE;
 
     while (!err && !receiver_is_done(&receiver)) {
@@ -57,8 +68,8 @@ enum err dlq_queue_read(struct dlq_queue *queue, int32_t partition,
     return err;
 }
 
-/* receiver_cb. Dead letters keep their clients' timestamps, so the log's time
- * index cannot find the place. */
+/* receiver_cb. Older dead letters are stored with their clients' timestamps, so
+ * the log's time index cannot find the place. */
 static bool dlq_queue_skip_older(void *arg, const struct receiver_record *in)
 {
     struct dlq_queue *queue = arg;
@@ -215,11 +226,19 @@ int64_t dlq_queue_count_waiting(const struct dlq_queue *queue)
 enum err dlq_queue_walk(struct dlq_queue *queue, struct dlq_visitor *visitor,
                         struct why *why)
 {
+    return dlq_queue_walk_from(queue, 0, queue->from[0], visitor, why);
+}
+
+enum err dlq_queue_walk_from(struct dlq_queue *queue, int32_t partition,
+                             int64_t offset, struct dlq_visitor *visitor,
+                             struct why *why)
+{
     struct dlq_ledger ledger;
     enum err err = ERR_NONE;
 
-    for (int32_t p = 0; p < queue->partitions; p++) {
-        struct dlq_range rest = {queue->from[p], queue->end[p]};
+    for (int32_t p = partition; p < queue->partitions; p++) {
+        struct dlq_range rest = {p == partition ? offset : queue->from[p],
+                                 queue->end[p]};
         struct dlq_range gap;
 
         dlq_queue_ledger(queue, p, &ledger);

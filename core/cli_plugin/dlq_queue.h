@@ -54,12 +54,18 @@ struct dlq_visitor {
     bool has_enough; /* out: take() returned false */
 };
 
-/* Hands on all dead letters of a range. */
+/* Hands on all dead letters of a range, with the timestamps of their clients.
+ */
 MUST_USE enum err dlq_queue_read(struct dlq_queue *queue, int32_t partition,
                                  struct dlq_range range,
                                  struct dlq_visitor *visitor, struct why *why);
 /* Hands on the waiting dead letters, one partition after the other. */
 MUST_USE enum err dlq_queue_walk(struct dlq_queue *queue,
                                  struct dlq_visitor *visitor, struct why *why);
+/* The same, from this offset of this partition on. */
+MUST_USE enum err dlq_queue_walk_from(struct dlq_queue *queue,
+                                      int32_t partition, int64_t offset,
+                                      struct dlq_visitor *visitor,
+                                      struct why *why);
 
 #endif

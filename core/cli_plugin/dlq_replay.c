@@ -1,12 +1,14 @@
 /* dlq_replay.c - sends the waiting dead letters to their topic again.
  *
- * A round gathers dead letters of one partition, sends them, puts the failed
- * ones back, and commits the ledger. The broker acknowledges records that it
+ * A round gathers dead letters of one partition, holds back those that could
+ * overwrite a later record, sends the others, puts the held and the failed ones
+ * back, and commits the ledger. The broker acknowledges records that it
  * sets aside again; they are counted at the end, by this run's client id. */
 #include "cli_plugin/dlq_replay.h"
 
 #include "base/mem.h"
 #include "cli/cli_private.h"
+#include "cli_plugin/dlq_hold.h"
 #include "cli_plugin/dlq_letter_core.h"
 #include "client/client_topic.h"
 #include "client/place.h"
@@ -17,21 +19,13 @@
 
 enum { DLQ_ROUND_RECORDS = 500, DLQ_ROUND_BYTES = 16 << 20 };
 
-struct dlq_item {
-    int64_t offset;
-    int64_t timestamp;
-    struct record letter;
-    struct dlq_fixed fixed;
-    bool is_refused; /* by the topic */
-    bool is_finished;
-};
-
 struct dlq_run {
     struct dlq_replay *replay;
     struct dlq_queue *queue;
     struct str client_id;
     struct sender *to_topic;
     struct sender *to_queue;
+    struct dlq_hold *hold; /* NULL: no letter is held back */
     /* The current partition. */
     int32_t partition;
     struct dlq_ledger ledger;
@@ -45,11 +39,13 @@ struct dlq_run {
     struct arena arena;
 };
 
-void dlq_replay_count(struct dlq_replay *replay, enum dlq_fate fate,
-                      struct str reason)
+/* Counts a finished dead letter. */
+static void dlq_replay_count(struct dlq_replay *replay, enum dlq_fate fate,
+                             struct str reason)
 {
-    if (replay->counts[fate]++ == 0 && fate == DLQ_FAIL && reason.len > 0) {
-        why_set(&replay->first_failure, ERR_INVALID, "%.*s", STR_ARG(reason));
+    if (replay->counts[fate]++ == 0 && fate != DLQ_DROP && reason.len > 0) {
+        why_set(fate == DLQ_FAIL ? &replay->first_failure : &replay->first_hold,
+                ERR_INVALID, "%.*s", STR_ARG(reason));
     }
 }
 
@@ -72,11 +68,33 @@ static void dlq_replay_note_refusal(void *arg, int64_t line, struct str reason)
     item->fixed.reason = arena_str(&run->arena, reason);
 }
 
-/* Sends the items with DLQ_SEND to the topic, or those with DLQ_FAIL back to
- * the queue. */
-static enum err dlq_replay_send(struct dlq_run *run, enum dlq_fate fate)
+/* The sender that the item needs next; NULL: none. */
+static struct sender *dlq_replay_sender_of(const struct dlq_run *run,
+                                           const struct dlq_item *item)
 {
-    struct sender *sender = fate == DLQ_SEND ? run->to_topic : run->to_queue;
+    enum dlq_fate fate = item->fixed.fate;
+
+    if (fate == DLQ_FAIL || fate == DLQ_HOLD) {
+        return run->to_queue;
+    }
+    return fate == DLQ_SEND ? run->to_topic : NULL;
+}
+
+static struct batch_record dlq_replay_renew(struct dlq_run *run,
+                                            const struct dlq_item *item)
+{
+    const struct dlq_renewal renewal = {
+        .timestamp = item->timestamp,
+        .now_ms = dlq_replay_now_ms(),
+        .reason = item->is_refused ? item->fixed.reason : STR_NULL,
+        .held = item->fixed.fate == DLQ_HOLD ? item->fixed.reason : STR_NULL};
+
+    return dlq_letter_renew(&item->letter, &renewal, &run->arena);
+}
+
+/* Sends the items that need this sender. */
+static enum err dlq_replay_send(struct dlq_run *run, struct sender *sender)
+{
     int64_t stored = sender_totals(sender).records;
     int32_t known = run->count;
     enum err err = ERR_NONE;
@@ -85,14 +103,11 @@ static enum err dlq_replay_send(struct dlq_run *run, enum dlq_fate fate)
         const struct dlq_item *item = &run->items[i];
         struct sender_record out = {item->fixed.record, i, run->partition};
 
-        if (item->fixed.fate != fate) {
+        if (dlq_replay_sender_of(run, item) != sender) {
             continue;
         }
-        if (fate == DLQ_FAIL) {
-            out.record = dlq_letter_renew(&item->letter, item->timestamp,
-                                          item->is_refused ? item->fixed.reason
-                                                           : STR_NULL,
-                                          dlq_replay_now_ms(), &run->arena);
+        if (sender == run->to_queue) {
+            out.record = dlq_replay_renew(run, item);
         }
         err = sender_add(sender, &out, run->why);
     }
@@ -103,7 +118,7 @@ static enum err dlq_replay_send(struct dlq_run *run, enum dlq_fate fate)
         known = (int32_t)sender_refused(sender).line;
     }
     for (int32_t i = 0; i < known && stored > 0; i++) {
-        if (run->items[i].fixed.fate == fate) {
+        if (dlq_replay_sender_of(run, &run->items[i]) == sender) {
             run->items[i].is_finished = true;
             stored--;
         }
@@ -143,25 +158,113 @@ static void dlq_replay_clear(struct dlq_run *run)
     arena_reset(&run->arena);
 }
 
+/* Notices Ctrl-C, and keeps the replay in its group. */
+static enum err dlq_replay_heartbeat(struct dlq_run *run)
+{
+    if (client_stop) {
+        return why_set(run->why, ERR_CANCELLED, "interrupted");
+    }
+    return run->replay->preview != NULL
+               ? ERR_NONE
+               : member_heartbeat(run->queue->member, run->why);
+}
+
+/* dlq_hold_options.progress */
+static enum err dlq_replay_note_search(void *arg, int64_t done, int64_t total)
+{
+    struct dlq_run *run = arg;
+
+    /* A round that only catches up needs a single fetch, and shows nothing. */
+    if (done > 0) {
+        run->replay->search_done = done;
+        run->replay->search_total = total;
+        run->replay->progress(run->replay);
+        run->replay->search_total = 0;
+    }
+    return dlq_replay_heartbeat(run);
+}
+
+/* Decides which items are held back. After an error no item is decided. */
+static enum err dlq_replay_check_round(struct dlq_run *run)
+{
+    enum err err = run->hold == NULL ? ERR_NONE
+                                     : dlq_hold_read(run->hold, run->items,
+                                                     run->count, run->why);
+
+    err = err ? err : dlq_replay_heartbeat(run);
+    for (int32_t i = 0; !err && run->hold != NULL && i < run->count; i++) {
+        struct dlq_item *item = &run->items[i];
+
+        if (item->fixed.fate != DLQ_SEND) {
+            continue;
+        }
+        item->fixed.reason =
+            dlq_hold_check(run->hold, item, dlq_replay_now_ms());
+        if (!str_is_null(item->fixed.reason)) {
+            item->fixed.fate = run->replay->superseded;
+            item->is_finished = item->fixed.fate == DLQ_DISCARD;
+        }
+    }
+    return err;
+}
+
+static enum err dlq_replay_preview_round(struct dlq_run *run)
+{
+    for (int32_t i = 0; i < run->count; i++) {
+        const struct dlq_item *item = &run->items[i];
+
+        dlq_replay_count(run->replay, item->fixed.fate, item->fixed.reason);
+        if (!run->replay->preview(run->replay, item)) {
+            return why_set(run->why, ERR_CANCELLED, "the output was closed");
+        }
+    }
+    return ERR_NONE;
+}
+
+static enum err dlq_replay_send_round(struct dlq_run *run)
+{
+    enum err commit_err;
+    enum err err;
+
+    /* Ctrl-C must not come between a record and its commit. */
+    client_set_stop(run->queue->client, NULL);
+    err = dlq_replay_send(run, run->to_topic);
+    err = err ? err : dlq_replay_send(run, run->to_queue);
+    dlq_replay_book(run);
+    commit_err = dlq_replay_commit(run, err ? NULL : run->why);
+    client_set_stop(run->queue->client, &client_stop);
+    return err ? err : commit_err;
+}
+
 static enum err dlq_replay_finish_round(struct dlq_run *run)
 {
-    enum err err = client_stop ? why_set(run->why, ERR_CANCELLED, "interrupted")
-                               : member_heartbeat(run->queue->member, run->why);
-    enum err commit_err;
+    enum err err = dlq_replay_check_round(run);
 
     if (err) {
         return err;
     }
-    /* Ctrl-C must not come between a record and its commit. */
-    client_set_stop(run->queue->client, NULL);
-    err = dlq_replay_send(run, DLQ_SEND);
-    err = err ? err : dlq_replay_send(run, DLQ_FAIL);
-    dlq_replay_book(run);
-    commit_err = dlq_replay_commit(run, err ? NULL : run->why);
-    client_set_stop(run->queue->client, &client_stop);
+    err = run->replay->preview != NULL ? dlq_replay_preview_round(run)
+                                       : dlq_replay_send_round(run);
     dlq_replay_clear(run);
     run->replay->progress(run->replay);
-    return err ? err : commit_err;
+    return err;
+}
+
+/* Ends the replay before the last gathered letter. Its withheld value is null,
+ * and would be sent as a tombstone. */
+static enum err dlq_replay_refuse_withheld(struct dlq_run *run)
+{
+    const struct dlq_item *item = &run->items[--run->count];
+    enum err err = dlq_replay_finish_round(run);
+
+    if (err) {
+        return err;
+    }
+    return why_set(run->why, ERR_INVALID,
+                   "a serializer of \"%.*s\" hides the value at partition "
+                   "%" PRId32 ", offset %" PRId64 ": detach it for the replay, "
+                   "or drop that record with --fix",
+                   STR_ARG(run->queue->name), item->partition, item->offset);
 }
 
 /* receiver_cb */
@@ -172,6 +275,7 @@ static bool dlq_replay_gather(void *arg, const struct receiver_record *in)
     struct arena *arena = &run->arena;
 
     *item = (struct dlq_item){
+        .partition = in->partition,
         .offset = in->offset,
         .timestamp = in->timestamp_ms,
         .letter = {.key = arena_str(arena, in->record->key),
@@ -180,8 +284,10 @@ static bool dlq_replay_gather(void *arg, const struct receiver_record *in)
                    .headers_count = in->record->headers_count},
         .fixed = dlq_fix_apply(&run->replay->fix, in, arena)};
     item->is_finished = item->fixed.fate == DLQ_DROP;
-    if (run->count == DLQ_ROUND_RECORDS ||
-        arena_used_bytes(arena) >= DLQ_ROUND_BYTES) {
+    if (!item->is_finished && dlq_letter_is_withheld(in->record)) {
+        run->err = dlq_replay_refuse_withheld(run);
+    } else if (run->count == DLQ_ROUND_RECORDS ||
+               arena_used_bytes(arena) >= DLQ_ROUND_BYTES) {
         run->err = dlq_replay_finish_round(run);
     }
     return !run->err;
@@ -214,7 +320,7 @@ static enum err dlq_replay_partition(struct dlq_run *run, int32_t partition)
     run->partition = partition;
     run->err = ERR_NONE;
     dlq_queue_ledger(queue, partition, &run->ledger);
-    err = dlq_replay_check_room(run);
+    err = run->replay->preview != NULL ? ERR_NONE : dlq_replay_check_room(run);
     while (!err && dlq_ledger_find_gap(&run->ledger, rest, &gap)) {
         run->from = gap.from;
         err = dlq_queue_read(queue, partition, gap, &visitor, run->why);
@@ -322,28 +428,68 @@ static enum err dlq_replay_open_senders(struct dlq_run *run)
                : sender_open(queue->client, &options, &run->to_queue, run->why);
 }
 
-enum err dlq_replay_run(struct dlq_replay *replay, struct why *why)
+static enum err dlq_replay_open_hold(struct dlq_run *run)
 {
-    struct dlq_run *run = MEM_NEW(struct dlq_run);
-    struct dlq_queue *queue = &replay->queue;
+    const struct dlq_hold_options options = {
+        .queue = run->queue,
+        .fix = &run->replay->fix,
+        .producer_id =
+            run->to_topic == NULL ? -1 : sender_producer_id(run->to_topic),
+        .progress = dlq_replay_note_search,
+        .arg = run};
+
+    return run->replay->superseded == DLQ_SEND
+               ? ERR_NONE
+               : dlq_hold_open(&options, &run->hold, run->why);
+}
+
+static enum err dlq_replay_preview(struct dlq_run *run)
+{
+    enum err err = dlq_replay_open_hold(run);
+
+    /* Users may try a fix before they create the topic again. */
+    if (err == ERR_UNKNOWN_TOPIC_OR_PARTITION) {
+        err = ERR_NONE;
+    }
+    for (int32_t p = 0; !err && p < run->queue->partitions; p++) {
+        err = dlq_replay_partition(run, p);
+    }
+    return err;
+}
+
+static enum err dlq_replay_deliver(struct dlq_run *run)
+{
+    struct dlq_queue *queue = run->queue;
     enum err count_err = ERR_NONE;
     enum err err;
 
-    run->replay = replay;
-    run->queue = queue;
-    run->why = why;
     run->client_id =
-        arena_printf(&queue->arena, "tidemark-replay-%" PRIx64 "-%d",
+        arena_printf(&queue->arena, DLQ_REPLAY_CLIENT "%" PRIx64 "-%d",
                      (uint64_t)dlq_replay_now_ms(), (int)getpid());
     client_set_id(queue->client, run->client_id);
     err = dlq_replay_open_senders(run);
+    err = err ? err : dlq_replay_open_hold(run);
     err = err ? err : dlq_replay_all(run);
     client_set_stop(queue->client, NULL); /* count, and leave the group */
-    if (replay->counts[DLQ_SEND] > 0) {
-        count_err = dlq_replay_count_returns(run, err ? NULL : why);
+    if (run->replay->counts[DLQ_SEND] > 0) {
+        count_err = dlq_replay_count_returns(run, err ? NULL : run->why);
     }
+    return err ? err : count_err;
+}
+
+enum err dlq_replay_run(struct dlq_replay *replay, struct why *why)
+{
+    struct dlq_run *run = MEM_NEW(struct dlq_run);
+    enum err err;
+
+    run->replay = replay;
+    run->queue = &replay->queue;
+    run->why = why;
+    err = replay->preview != NULL ? dlq_replay_preview(run)
+                                  : dlq_replay_deliver(run);
+    dlq_hold_close(run->hold);
     sender_close(run->to_topic);
     sender_close(run->to_queue);
     mem_free(run);
-    return err ? err : count_err;
+    return err;
 }

@@ -14,16 +14,24 @@ struct dlq_replay {
     struct dlq_queue queue; /* open */
     struct dlq_fix fix;
     int codec; /* enum codec */
+    /* Of letters that could overwrite a later record of a compacted topic:
+     * DLQ_HOLD, DLQ_DISCARD or DLQ_SEND. */
+    enum dlq_fate superseded;
+    /* Not NULL: a dry run. It gets each letter, and nothing is changed. False
+     * ends the run. */
+    bool (*preview)(struct dlq_replay *replay, const struct dlq_item *item);
     void (*progress)(struct dlq_replay *replay);
+    /* For progress(): the offsets of the topic that are being searched for
+     * later records; search_total is 0 at other times. */
+    int64_t search_done;
+    int64_t search_total;
     /* Out, also after an error. */
     int64_t counts[DLQ_FATES];
     struct why first_failure;
+    struct why first_hold;
 };
 
 /* Ctrl-C ends it after the current round, with ERR_CANCELLED. */
 MUST_USE enum err dlq_replay_run(struct dlq_replay *replay, struct why *why);
-/* Counts a finished dead letter. */
-void dlq_replay_count(struct dlq_replay *replay, enum dlq_fate fate,
-                      struct str reason);
 
 #endif

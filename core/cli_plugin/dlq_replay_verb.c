@@ -25,15 +25,21 @@ struct dlq_job {
 
 static int64_t dlq_job_finished(const struct dlq_job *job)
 {
-    const int64_t *counts = job->replay.counts;
+    int64_t count = 0;
 
-    return counts[DLQ_SEND] + counts[DLQ_DROP] + counts[DLQ_FAIL];
+    for (int fate = 0; fate < DLQ_FATES; fate++) {
+        count += job->replay.counts[fate];
+    }
+    return count;
 }
 
 static void dlq_job_show_progress(struct dlq_replay *replay)
 {
     struct dlq_job *job = container_of(replay, struct dlq_job, replay);
-    int64_t done = MIN(dlq_job_finished(job), job->total);
+    bool is_searching = replay->search_total > 0;
+    int64_t total = is_searching ? replay->search_total : job->total;
+    int64_t done =
+        is_searching ? replay->search_done : MIN(dlq_job_finished(job), total);
     struct arena arena = {0};
 
     if (client_now_ms() <
@@ -41,34 +47,36 @@ static void dlq_job_show_progress(struct dlq_replay *replay)
         return;
     }
     job->told_ms = client_now_ms();
-    fprintf(stderr, job->has_bar ? "\r\033[K[%s] %s of %s" : "[%s] %s of %s\n",
-            print_bar(&arena, done, job->total, 20).ptr,
-            print_number(&arena, done).ptr,
-            print_number(&arena, job->total).ptr);
+    fprintf(stderr,
+            job->has_bar ? "\r\033[K[%s] %s of %s%s" : "[%s] %s of %s%s\n",
+            print_bar(&arena, done, total, 20).ptr,
+            print_number(&arena, done).ptr, print_number(&arena, total).ptr,
+            is_searching ? " offsets searched for later records" : "");
     arena_reset(&arena);
 }
 
-/* receiver_cb */
-static bool dlq_job_preview(void *arg, const struct receiver_record *in)
+/* dlq_replay.preview */
+static bool dlq_job_preview(struct dlq_replay *replay,
+                            const struct dlq_item *item)
 {
-    static const char *const actions[DLQ_FATES] = {"send", "drop", "fail"};
-    struct dlq_job *job = arg;
-    struct arena arena = {0};
-    struct dlq_fixed fixed = dlq_fix_apply(&job->replay.fix, in, &arena);
+    static const char *const actions[DLQ_FATES] = {[DLQ_SEND] = "send",
+                                                   [DLQ_DROP] = "drop",
+                                                   [DLQ_FAIL] = "fail",
+                                                   [DLQ_HOLD] = "hold",
+                                                   [DLQ_DISCARD] = "discard"};
+    const struct dlq_job *job = container_of(replay, struct dlq_job, replay);
+    const struct dlq_fixed *fixed = &item->fixed;
 
-    dlq_replay_count(&job->replay, fixed.fate, fixed.reason);
     if (job->is_json) {
-        dlq_verb_begin_json(in, &fixed.record);
-        printf(",\"action\":\"%s\",\"reason\":", actions[fixed.fate]);
-        print_json_text(stdout, fixed.reason);
+        dlq_verb_begin_json(item->partition, item->offset, &fixed->record);
+        printf(",\"action\":\"%s\",\"reason\":", actions[fixed->fate]);
+        print_json_text(stdout, fixed->reason);
         fputs("}\n", stdout);
-    } else if (job->replay.counts[fixed.fate] <= DLQ_PREVIEWS) {
+    } else if (replay->counts[fixed->fate] <= DLQ_PREVIEWS) {
         printf("partition %" PRId32 ", offset %" PRId64 ": would %s\n",
-               in->partition, in->offset, actions[fixed.fate]);
-        dlq_verb_print(fixed.reason, &fixed.record);
+               item->partition, item->offset, actions[fixed->fate]);
+        dlq_verb_print(fixed->reason, &fixed->record);
     }
-    arena_reset(&arena);
-    dlq_job_show_progress(&job->replay);
     return !ferror(stdout);
 }
 
@@ -79,13 +87,36 @@ static void dlq_job_print_json(const struct dlq_job *job)
     fputs("{\"topic\":", stdout);
     print_json_text(stdout, replay->queue.topic);
     printf(",\"dry_run\":%s,\"waiting\":%" PRId64 ",\"delivered\":%" PRId64
-           ",\"dropped\":%" PRId64 ",\"failed\":%" PRId64 ",\"reason\":",
+           ",\"dropped\":%" PRId64 ",\"failed\":%" PRId64 ",\"held\":%" PRId64
+           ",\"discarded\":%" PRId64 ",\"reason\":",
            job->is_dry ? "true" : "false", job->total, replay->counts[DLQ_SEND],
-           replay->counts[DLQ_DROP], replay->counts[DLQ_FAIL]);
+           replay->counts[DLQ_DROP], replay->counts[DLQ_FAIL],
+           replay->counts[DLQ_HOLD], replay->counts[DLQ_DISCARD]);
     print_json_text(stdout, replay->counts[DLQ_FAIL] == 0
                                 ? STR_NULL
                                 : str_of(replay->first_failure.text));
     fputs("}\n", stdout);
+}
+
+static void dlq_job_print_held(const struct dlq_job *job)
+{
+    const struct dlq_replay *replay = &job->replay;
+    int64_t count = replay->counts[DLQ_HOLD] + replay->counts[DLQ_DISCARD];
+    const char *held = job->is_dry ? "Would hold back" : "Held back";
+    const char *discarded = job->is_dry ? "Would discard" : "Discarded";
+
+    if (count == 0) {
+        return;
+    }
+    printf("%s %s that could overwrite later records of this compacted topic. "
+           "First reason:\n  %s\n",
+           replay->superseded == DLQ_HOLD ? held : discarded,
+           print_number(job->args->arena, count).ptr, replay->first_hold.text);
+    if (replay->superseded == DLQ_HOLD) {
+        printf("Held letters keep waiting in \"%.*s\". Send them with --force, "
+               "or discard them with --drop-held.\n",
+               STR_ARG(replay->queue.name));
+    }
 }
 
 static void dlq_job_print(const struct dlq_job *job, enum err err)
@@ -114,6 +145,7 @@ static void dlq_job_print(const struct dlq_job *job, enum err err)
         print_text(stdout, str_of(replay->first_failure.text));
         fputc('\n', stdout);
     }
+    dlq_job_print_held(job);
     if (job->is_dry) {
         puts("Nothing was changed. The topic's plugins run only in a real "
              "replay.");
@@ -126,7 +158,6 @@ static void dlq_job_print(const struct dlq_job *job, enum err err)
 static int dlq_job_run(struct dlq_job *job)
 {
     struct dlq_replay *replay = &job->replay;
-    struct dlq_visitor visitor = {.take = dlq_job_preview, .arg = job};
     struct why why = {{0}};
     enum err err = ERR_NONE;
 
@@ -134,7 +165,8 @@ static int dlq_job_run(struct dlq_job *job)
     job->has_bar = !job->is_dry && isatty(STDERR_FILENO);
     job->told_ms = client_now_ms();
     if (job->is_dry) {
-        err = dlq_queue_walk(&replay->queue, &visitor, &why);
+        replay->preview = dlq_job_preview;
+        err = dlq_replay_run(replay, &why);
     } else if (job->total > 0) {
         cli_catch_signals();
         fputs(job->has_bar ? "checking for other replays ..." : "", stderr);
@@ -149,7 +181,9 @@ static int dlq_job_run(struct dlq_job *job)
     if (err) {
         return cli_failed(&why);
     }
-    return replay->counts[DLQ_FAIL] == 0 ? ARGS_DONE : ARGS_FAILED;
+    return replay->counts[DLQ_FAIL] + replay->counts[DLQ_HOLD] == 0
+               ? ARGS_DONE
+               : ARGS_FAILED;
 }
 
 int dlq_verb_replay(const struct args *args)
@@ -163,6 +197,14 @@ int dlq_verb_replay(const struct args *args)
     struct why why = {{0}};
     int code = ARGS_MISUSED;
 
+    if (args_has(args, "force") && args_has(args, "drop-held")) {
+        return args_misused(args->command,
+                            "--force sends the letters that --drop-held "
+                            "discards: give only one of them");
+    }
+    job.replay.superseded = args_has(args, "force")       ? DLQ_SEND
+                            : args_has(args, "drop-held") ? DLQ_DISCARD
+                                                          : DLQ_HOLD;
     if (codec != NULL && !compress_find(str_of(codec), &job.replay.codec)) {
         return args_misused(args->command,
                             "--compression: expected none, gzip, snappy, lz4 "
@@ -180,7 +222,7 @@ int dlq_verb_replay(const struct args *args)
     if (code == ARGS_DONE) {
         code = dlq_job_run(&job);
     }
-    kit_free(&job.replay.fix.kit);
+    dlq_fix_close(&job.replay.fix);
     dlq_queue_close(queue);
     client_close(queue->client);
     return code;

@@ -106,12 +106,12 @@ int dlq_verb_list(const struct args *args)
     return code;
 }
 
-void dlq_verb_begin_json(const struct receiver_record *place,
+void dlq_verb_begin_json(int32_t partition, int64_t offset,
                          const struct batch_record *record)
 {
     printf("{\"partition\":%" PRId32 ",\"offset\":%" PRId64
            ",\"timestamp\":%" PRId64 ",",
-           place->partition, place->offset, record->timestamp);
+           partition, offset, record->timestamp);
     print_json_bytes(stdout, "key", record->key);
     fputc(',', stdout);
     print_json_bytes(stdout, "value", record->value);
@@ -160,9 +160,9 @@ struct dlq_show {
 /* receiver_cb */
 static bool dlq_verb_show_one(void *arg, const struct receiver_record *in)
 {
-    static const char *const notes[] = {"topic",    "stage",  "plugin",
-                                        "version",  "reason", "client_id",
-                                        "principal"};
+    static const char *const notes[] = {"topic",     "stage",  "plugin",
+                                        "version",   "reason", "client_id",
+                                        "principal", "held"};
     struct dlq_show *show = arg;
     struct arena arena = {0};
     struct batch_record record =
@@ -171,7 +171,7 @@ static bool dlq_verb_show_one(void *arg, const struct receiver_record *in)
     char time[PRINT_TIME_BYTES];
 
     if (show->is_json) {
-        dlq_verb_begin_json(in, &record);
+        dlq_verb_begin_json(in->partition, in->offset, &record);
         for (size_t i = 0; i < ARRAY_COUNT(notes); i++) {
             printf(",\"%s\":", notes[i]);
             print_json_text(stdout, dlq_letter_note(in->record, notes[i]));
@@ -181,6 +181,7 @@ static bool dlq_verb_show_one(void *arg, const struct receiver_record *in)
         printf("partition %" PRId32 ", offset %" PRId64 ", %s\n", in->partition,
                in->offset, print_time(at_ms, time));
         dlq_verb_print_line("client", dlq_letter_note(in->record, "client_id"));
+        dlq_verb_print_line("held", dlq_letter_note(in->record, "held"));
         dlq_verb_print(dlq_letter_note(in->record, "reason"), &record);
     }
     arena_reset(&arena);

@@ -13,7 +13,7 @@ int dlq_verb_show(const struct args *args);
 int dlq_verb_replay(const struct args *args);
 
 /* Opens a JSON object with the place of a dead letter and this record. */
-void dlq_verb_begin_json(const struct receiver_record *place,
+void dlq_verb_begin_json(int32_t partition, int64_t offset,
                          const struct batch_record *record);
 /* Prints the reason, if any, and the record as indented lines. */
 void dlq_verb_print(struct str reason, const struct batch_record *record);

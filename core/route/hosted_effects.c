@@ -288,7 +288,8 @@ static int64_t hosted_part_id(const struct hosted *hosted,
                               struct receipt_home home, int64_t id)
 {
     return id >= 0 && !uuid_is_zero(home.topic)
-               ? letter_producer_id(hosted->own.topic_id, id)
+               ? letter_producer_id(hosted->own.topic_id, hosted->incarnation,
+                                    id)
                : id;
 }
 

@@ -257,6 +257,7 @@ struct hosted *hosted_get(struct route_append *append)
         .leader = route_node_id(append->route),
         .leader_epoch = replica_leader_epoch(append->replica)};
     hosted->lanes_id = append->topic->lanes_id;
+    hosted->incarnation = append->topic->incarnation;
     hosted->topic = str_dup(append->topic->name);
     hosted->log_end = INT64_MAX;
     hosted->tick.fire = hosted_tick;

@@ -25,6 +25,7 @@ struct hosted {
     struct env *env;
     struct delivery_target own; /* its partition and leader epoch */
     struct uuid lanes_id;       /* the topic of its journal */
+    int64_t incarnation;        /* of its topic */
     char *topic;
     enum hosted_state state;
     struct lane *lane;   /* NULL unless it is open or broken */

@@ -16,6 +16,10 @@ struct job *job_new(struct hosted *hosted, struct route_append *asker,
     if (dead_letters != NULL) {
         job->dead_letters = topic_ref((struct topic *)(uintptr_t)dead_letters);
     }
+    job->moment = (struct letter_moment){
+        .high_watermark = replica_high_watermark(asker->replica),
+        .moves_timestamp = route_image(asker->route)->feature_level >=
+                           STATE_SCHEMA_OF_FEATURES};
     job->plugins = plugins;
     job->decision.generation = (int64_t)MAX(
         lineup_index(topic->serializers),

@@ -12,6 +12,7 @@
 
 #include "attach/plugin_set.h"
 #include "route/homes.h"
+#include "route/letter_core.h"
 #include "route/route.h"
 
 struct hosted;
@@ -53,6 +54,7 @@ struct job {
     struct plugin_set *plugins; /* a reference; NULL: all were detached */
     struct topic *topic;        /* a reference */
     struct topic *dead_letters; /* a reference; NULL: there is no TOPIC.dlq */
+    struct letter_moment moment;
     struct lane_decision decision;
     struct refusal refusal;
     struct receipt_part *parts;

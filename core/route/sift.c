@@ -218,12 +218,18 @@ static enum err sift_cut_letters(struct sift *sift, struct str *out)
     struct job *job = sift->job;
     const struct topic *home =
         job->dead_letters != NULL ? job->dead_letters : job->topic;
+    const struct lineup *lineup = job->topic->serializers;
     const struct letter_batch letters = {
         .sent = &asker->source,
         .rules = &asker->rules,
         .homes = sift->plan.homes,
         .causes = sift->memo.causes,
+        .moment = job->moment,
+        .is_retry = sift->is_retry,
+        .keys_may_change = lineup != NULL &&
+                           (lineup->flags & ATTACHMENT_ALLOWS_KEY_CHANGE) != 0,
         .topic = job->topic->name,
+        .topic_id = job->topic->id,
         .partition = asker->partition,
         .client_id = asker->context.client_id,
         .principal = asker->context.principal,

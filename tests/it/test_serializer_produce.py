@@ -191,12 +191,12 @@ def test_serializers_run_before_the_partitioner(broker, raw):
     assert [stored(raw, "placed", p) for p in range(3)] == [
         [b"CHANGE 0"], [], [b"CHANGE 2"]]
     reads = clients.CONFLUENT.consume(broker.bootstrap, "placed.dlq", 2)
-    assert [(r.partition, r.timestamp % 1000, *r.record[:2])
-            for r in reads] == [
-        (1, 0, b"k", b"bad"), (1, 0, b"k", b"change x")]
+    assert [(r.partition, *r.record[:2]) for r in reads] == [
+        (1, b"k", b"bad"), (1, b"k", b"change x")]
     first, second = ({name.removeprefix("tidemark.dlq."): value.decode()
                       for name, value in r.record.headers} for r in reads)
-    assert int(first.pop("at")) >= reads[0].timestamp and first.pop("client_id")
+    assert int(first.pop("at")) == reads[0].timestamp and first.pop("client_id")
+    assert int(first.pop("timestamp")) % 1000 == 0
     assert first == {
         "topic": "placed", "partition": "1", "stage": "on_produce",
         "plugin": "obey", "version": "1.0.0", "principal": "User:ANONYMOUS",

@@ -124,18 +124,25 @@ static void renewing_replaces_notes_and_does_not_pile_them_up(void **state)
 {
     struct arena arena = {0};
     struct record in = letter(&arena);
+    struct dlq_renewal renewal = {
+        .timestamp = 5, .now_ms = 800, .held = STR_LIT("later")};
 
     (void)state;
-    in = stored(&arena, dlq_letter_renew(&in, 5, STR_NULL, 800, &arena));
+    in = stored(&arena, dlq_letter_renew(&in, &renewal, &arena));
     assert_int_equal(dlq_letter_time(&in, 5), 800);
     assert_true(str_eq(dlq_letter_note(&in, "reason"), STR_LIT("bad")));
+    assert_true(str_eq(dlq_letter_note(&in, "held"), STR_LIT("later")));
+    renewal = (struct dlq_renewal){
+        .timestamp = 5, .now_ms = 900, .reason = STR_LIT("new")};
     for (int i = 0; i < 2; i++) {
-        in = stored(&arena,
-                    dlq_letter_renew(&in, 5, STR_LIT("new"), 900, &arena));
-        assert_int_equal(in.headers_count, 4);
+        in = stored(&arena, dlq_letter_renew(&in, &renewal, &arena));
+        assert_int_equal(in.headers_count, 6);
     }
     assert_true(str_eq(dlq_letter_note(&in, "reason"), STR_LIT("new")));
     assert_true(str_is_null(dlq_letter_note(&in, "plugin")));
+    assert_int_equal(dlq_letter_timestamp(&in, 900), 5);
+    assert_int_equal(
+        dlq_letter_origin(&in, 0, 5, (struct uuid){{0}}).first_at_ms, 700);
     arena_reset(&arena);
 }
 
