@@ -49,6 +49,31 @@ static bool jsonscan_escape(struct jsonscan *s)
     return true;
 }
 
+/* Finds the next quote, backslash or control character, 8 bytes at a time. Only
+ * these underflow in the subtractions, which sets their top bit. */
+static const char *jsonscan_skip_letters(const char *at, const char *end)
+{
+    const uint64_t ones = UINT64_C(0x0101010101010101);
+    uint64_t word;
+
+    for (; (size_t)(end - at) >= sizeof(word); at += sizeof(word)) {
+        uint64_t found;
+
+        memcpy(&word, at, sizeof(word)); /* the first byte is the lowest */
+        found = ((word - ones * 0x20) | ((word ^ ones * '"') - ones) |
+                 ((word ^ ones * '\\') - ones)) &
+                ~word & ones * 0x80;
+        if (found != 0) {
+            return at + __builtin_ctzll(found) / 8;
+        }
+    }
+    while (at < end && (unsigned char)*at >= 0x20 && *at != '"' &&
+           *at != '\\') {
+        at++;
+    }
+    return at;
+}
+
 /* At the quote. */
 static bool jsonscan_text(struct jsonscan *s, struct jsonscan_value *out)
 {
@@ -56,23 +81,17 @@ static bool jsonscan_text(struct jsonscan *s, struct jsonscan_value *out)
 
     out->kind = JSONSCAN_TEXT;
     out->is_escaped = false;
-    while (s->at < s->end) {
-        unsigned char c = (unsigned char)*s->at;
+    while ((s->at = jsonscan_skip_letters(s->at, s->end)) < s->end) {
+        char c = *s->at++;
 
         if (c == '"') {
-            out->text = str_sub(from, (size_t)(s->at++ - from));
+            out->text = str_sub(from, (size_t)(s->at - 1 - from));
             return true;
         }
-        if (c < 0x20) {
+        if (c != '\\' || !jsonscan_escape(s)) {
             break;
         }
-        s->at++;
-        if (c == '\\') {
-            out->is_escaped = true;
-            if (!jsonscan_escape(s)) {
-                break;
-            }
-        }
+        out->is_escaped = true;
     }
     return jsonscan_fail(s);
 }
@@ -411,4 +430,22 @@ size_t jsonscan_unescape(struct str text, char *into)
         out += jsonscan_take(&at, end, out);
     }
     return (size_t)(out - into);
+}
+
+bool jsonscan_has_half_pair(struct str text)
+{
+    const char *at = text.ptr;
+    const char *end = text.ptr + text.len;
+
+    while ((at = memchr(at, '\\', (size_t)(end - at))) != NULL) {
+        at += 2;
+        if (at[-1] == 'u') {
+            bool is_surrogate = (jsonscan_hex(at) & 0xf800) == 0xd800;
+
+            if (jsonscan_unicode(&at, end) == 0xfffd && is_surrogate) {
+                return true;
+            }
+        }
+    }
+    return false;
 }

@@ -53,5 +53,7 @@ bool jsonscan_find(struct str text, struct str path, struct jsonscan_value *out,
 /* The characters of a TEXT; gives how many bytes. into: text.len bytes. Half a
  * surrogate pair becomes U+FFFD. */
 size_t jsonscan_unescape(struct str text, char *into);
+/* Whether a TEXT has an escape that is half a surrogate pair. */
+bool jsonscan_has_half_pair(struct str text);
 
 #endif

@@ -210,8 +210,15 @@ size_t text_utf8(struct str text)
     size_t at = 0;
 
     while (at < text.len) {
-        size_t bytes = text_character(str_sub(text.ptr + at, text.len - at));
+        uint64_t word = UINT64_MAX;
+        size_t bytes = sizeof(word);
 
+        if (text.len - at >= sizeof(word)) {
+            memcpy(&word, text.ptr + at, sizeof(word));
+        }
+        if ((word & UINT64_C(0x8080808080808080)) != 0) { /* not all ASCII */
+            bytes = text_character(str_sub(text.ptr + at, text.len - at));
+        }
         if (bytes == 0) {
             break;
         }

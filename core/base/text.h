@@ -55,6 +55,10 @@ static inline bool text_is_utf16(const struct text *text)
 size_t text_character(struct str text);
 /* How many bytes at the begin of text are UTF-8: text.len when all are. */
 size_t text_utf8(struct str text);
+static inline bool text_is_utf8(struct str text)
+{
+    return text_utf8(text) == text.len;
+}
 /* The text after its UTF-8 byte-order mark, if it has one. */
 struct str text_without_mark(struct str text);
 

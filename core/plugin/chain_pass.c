@@ -75,6 +75,7 @@ static int chain_pass_call(lua_State *lua)
     while (chain_pass_next(pass)) {
         vm_begin_input(&pass->member->plugin->vm,
                        plugin_record_size(&pass->record));
+        spelling_end_call(&pass->member->plugin->host.spellings);
         plugin_push_hook(pass->member->plugin, pass->hook);
         chain_pass_push_record(lua, pass);
         lua_pushvalue(lua, 2);

@@ -39,6 +39,7 @@ static int plugin_fill(lua_State *lua)
     struct plugin *plugin = opening->plugin;
 
     plugin_load_run(lua, opening->load);
+    spelling_end_load(&plugin->host.spellings);
     plugin->close_ref = luaL_ref(lua, LUA_REGISTRYINDEX);
     for (int hook = PLUGIN_HOOKS - 1; hook >= 0; hook--) {
         plugin->hook_refs[hook] = luaL_ref(lua, LUA_REGISTRYINDEX);

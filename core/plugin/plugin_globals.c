@@ -13,6 +13,7 @@
 #include "base/base.h"
 #include "script/readonly.h"
 #include "script/tables.h"
+#include "tm/luajson.h"
 #include "tm/tm.h"
 #include "tm/tm_modules.h"
 #include <lauxlib.h>
@@ -63,7 +64,7 @@ static int globals_rawset(lua_State *lua)
 static int globals_getmetatable(lua_State *lua)
 {
     luaL_checkany(lua, 1);
-    if (!lua_getmetatable(lua, 1)) {
+    if (!lua_getmetatable(lua, 1) || luajson_is_hidden_mark(lua, -1)) {
         lua_pushnil(lua);
     } else {
         luaL_getmetafield(lua, 1, "__metatable"); /* else the table itself */

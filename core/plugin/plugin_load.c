@@ -401,6 +401,9 @@ void plugin_load_run(lua_State *lua, struct plugin_load *load)
     load_check_kind(lua, load);
     load->host->plugin = load->manifest.name.ptr;
     load->host->needs = load->needs;
+    /* Other kinds write no records. A partitioner may hash tm.json.encode(),
+     * and then 1.50 and 1.5 must go to the same partition. */
+    load->host->spellings.is_off = load->manifest.kind_id != PLUGIN_SERIALIZER;
     if (load_lacks_options(load)) {
         load_finish(lua, table);
         return;
@@ -410,6 +413,8 @@ void plugin_load_run(lua_State *lua, struct plugin_load *load)
     } else {
         lua_getfield(lua, table, "options");
     }
+    /* Stored options must load whatever their digits are. */
+    load->host->spellings.is_lenient = true;
     load_push_given(lua, spec);
     options_push(lua, &options, table + 1, table + 2);
     load_stop(lua, load);

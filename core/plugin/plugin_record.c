@@ -45,16 +45,22 @@ const struct plugin_record_field plugin_record_fields[] = {
 
 static const char plugin_record_name[] = "record";
 
-/* The record that the script was called for. MAY_LJMP. */
-static struct plugin_record *plugin_record_check(lua_State *lua)
+/* Raises unless the record's call is still running. MAY_LJMP. */
+static struct plugin_record *plugin_record_present(lua_State *lua,
+                                                   struct plugin_record *it)
 {
-    struct plugin_record *it = luaL_checkudata(lua, 1, plugin_record_name);
-
     if (!it->is_there) {
         luaL_error(lua, "the record is gone: it can be read only during the "
                         "call that it was given to");
     }
     return it;
+}
+
+/* The record that a method was called for. MAY_LJMP. */
+static struct plugin_record *plugin_record_check(lua_State *lua)
+{
+    return plugin_record_present(lua,
+                                 luaL_checkudata(lua, 1, plugin_record_name));
 }
 
 static void plugin_push_str(lua_State *lua, struct str s)
@@ -131,9 +137,11 @@ static void plugin_push_field(lua_State *lua, const struct plugin_record *it,
     }
 }
 
+/* Scripts cannot reach this function, so its argument is always the record. */
 static int plugin_record_index(lua_State *lua)
 {
-    struct plugin_record *it = plugin_record_check(lua);
+    struct plugin_record *it =
+        plugin_record_present(lua, lua_touserdata(lua, 1));
 
     lua_settop(lua, 2);
     lua_rawget(lua, lua_upvalueindex(1));

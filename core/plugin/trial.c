@@ -296,6 +296,7 @@ static struct str trial_call(lua_State *lua)
 {
     luaL_checkstring(lua, 1);
     luaL_checktype(lua, 2, LUA_TFUNCTION);
+    spelling_end_call(&tm_host_of(lua)->spellings);
     lua_pushvalue(lua, 2);
     if (lua_pcall(lua, 0, 0, 0) == LUA_OK) {
         return STR_NULL;

@@ -5,6 +5,7 @@
  * at TM_DEPTH_MAX. */
 #include "tm/luajson.h"
 
+#include "base/text.h"
 #include "script/vm.h"
 #include "tm/tm.h"
 #include <lauxlib.h>
@@ -13,18 +14,6 @@
 #include <stdlib.h>
 
 enum { NUMBER_BYTES_MAX = 40 };
-
-static const char luajson_array_name[] = "an empty JSON array";
-
-void luajson_push_array(lua_State *lua)
-{
-    lua_newtable(lua);
-    if (luaL_newmetatable(lua, luajson_array_name)) {
-        lua_pushboolean(lua, 0);
-        lua_setfield(lua, -2, "__metatable");
-    }
-    lua_setmetatable(lua, -2);
-}
 
 static void luajson_encode_escape(lua_State *lua, unsigned char c)
 {
@@ -61,12 +50,14 @@ void luajson_encode_text(lua_State *lua, struct str text)
 
 /* The fewest digits that give the same number back; a whole one keeps its dot,
  * so that it stays a float. */
-static void luajson_encode_float(lua_State *lua, double number)
+static void luajson_encode_float(lua_State *lua, double number,
+                                 const struct spelling_field *field)
 {
     char text[NUMBER_BYTES_MAX];
 
     if (!isfinite(number)) {
-        luaL_error(lua, "JSON has no %s", isnan(number) ? "NaN" : "infinity");
+        spelling_refuse(lua, field, "JSON has no %s",
+                        isnan(number) ? "NaN" : "infinity");
     }
     for (int digits = 15; digits <= 17; digits++) {
         snprintf(text, sizeof(text), "%.*g", digits, number);
@@ -87,6 +78,13 @@ static int luajson_compare(const void *a, const void *b)
 
 const struct str *luajson_names(lua_State *lua, int index, size_t *count)
 {
+    return luajson_field_names(lua, index, NULL, count);
+}
+
+const struct str *luajson_field_names(lua_State *lua, int index,
+                                      const struct spelling_field *field,
+                                      size_t *count)
+{
     struct arena *scratch = &tm_host_of(lua)->scratch;
     struct str *names;
     size_t at = 0;
@@ -95,10 +93,10 @@ const struct str *luajson_names(lua_State *lua, int index, size_t *count)
     *count = 0;
     for (lua_pushnil(lua); lua_next(lua, index) != 0; lua_pop(lua, 1)) {
         if (lua_type(lua, -2) != LUA_TSTRING) {
-            luaL_error(lua,
-                       "a table has names, or the numbers 1 to n; this "
-                       "one has a key that is %s",
-                       luaL_typename(lua, -2));
+            spelling_refuse(lua, field,
+                            "a table has names, or the numbers 1 to n; this "
+                            "one has a key that is %s",
+                            luaL_typename(lua, -2));
         }
         ++*count;
     }
@@ -114,57 +112,6 @@ const struct str *luajson_names(lua_State *lua, int index, size_t *count)
     return names;
 }
 
-static void luajson_encode_value(lua_State *lua, int index, int depth);
-
-static void luajson_encode_array(lua_State *lua, int index, lua_Integer count,
-                                 int depth)
-{
-    tm_out_add(lua, STR_LIT("["));
-    for (lua_Integer i = 1; i <= count; i++) {
-        if (i > 1) {
-            tm_out_add(lua, STR_LIT(","));
-        }
-        lua_rawgeti(lua, index, i);
-        luajson_encode_value(lua, lua_gettop(lua), depth);
-        lua_pop(lua, 1);
-    }
-    tm_out_add(lua, STR_LIT("]"));
-}
-
-static void luajson_encode_object(lua_State *lua, int index, int depth)
-{
-    size_t count;
-    const struct str *names = luajson_names(lua, index, &count);
-
-    tm_out_add(lua, STR_LIT("{"));
-    for (size_t i = 0; i < count; i++) {
-        if (i > 0) {
-            tm_out_add(lua, STR_LIT(","));
-        }
-        luajson_encode_text(lua, names[i]);
-        tm_out_add(lua, STR_LIT(":"));
-        lua_pushlstring(lua, names[i].ptr, names[i].len);
-        lua_rawget(lua, index);
-        luajson_encode_value(lua, lua_gettop(lua), depth);
-        lua_pop(lua, 1);
-    }
-    tm_out_add(lua, STR_LIT("}"));
-}
-
-/* Whether an empty table is marked as an array. */
-static bool luajson_is_marked(lua_State *lua, int index)
-{
-    bool is_marked;
-
-    if (!lua_getmetatable(lua, index)) {
-        return false;
-    }
-    luaL_getmetatable(lua, luajson_array_name);
-    is_marked = lua_rawequal(lua, -1, -2);
-    lua_pop(lua, 2);
-    return is_marked;
-}
-
 bool luajson_is_array(lua_State *lua, int index, lua_Integer *size)
 {
     lua_Integer count = 0;
@@ -174,29 +121,29 @@ bool luajson_is_array(lua_State *lua, int index, lua_Integer *size)
         count++;
     }
     /* With as many entries as the last index a gap is found as a nil. */
-    return count == *size && (count > 0 || luajson_is_marked(lua, index));
+    return count == *size &&
+           (count > 0 || luajson_has_mark(lua, index, LUAJSON_EMPTY_ARRAY) ||
+            luajson_has_mark(lua, index, LUAJSON_ARRAY));
 }
 
-static void luajson_encode_table(lua_State *lua, int index, int depth)
+void luajson_check_utf8(lua_State *lua, struct str text, const char *what,
+                        const struct spelling_field *field)
 {
-    lua_Integer size;
+    size_t good = text_utf8(text);
 
-    if (depth >= TM_DEPTH_MAX) {
-        luaL_error(lua, "tables in tables, more than %d deep", TM_DEPTH_MAX);
-    }
-    luaL_checkstack(lua, 8, "JSON");
-    if (luajson_is_array(lua, index, &size)) {
-        luajson_encode_array(lua, index, size, depth + 1);
-    } else {
-        luajson_encode_object(lua, index, depth + 1);
+    if (good < text.len) {
+        spelling_refuse(lua, field,
+                        "the %s is not UTF-8 at byte %I; convert it to UTF-8, "
+                        "or pass raw bytes through tm.hex.encode",
+                        what, (lua_Integer)good + 1);
     }
 }
 
-static void luajson_encode_value(lua_State *lua, int index, int depth)
+void luajson_encode_plain(lua_State *lua, int index,
+                          const struct spelling_field *field)
 {
     struct str text;
 
-    vm_check_deadline(lua);
     switch (lua_type(lua, index)) {
     case LUA_TBOOLEAN:
         tm_out_add(lua, lua_toboolean(lua, index) ? STR_LIT("true")
@@ -204,7 +151,7 @@ static void luajson_encode_value(lua_State *lua, int index, int depth)
         return;
     case LUA_TNUMBER:
         if (!lua_isinteger(lua, index)) {
-            luajson_encode_float(lua, lua_tonumber(lua, index));
+            luajson_encode_float(lua, lua_tonumber(lua, index), field);
             return;
         }
         lua_pushvalue(lua, index); /* which becomes a text itself */
@@ -216,19 +163,114 @@ static void luajson_encode_value(lua_State *lua, int index, int depth)
         text.ptr = lua_tolstring(lua, index, &text.len);
         luajson_encode_text(lua, text);
         return;
-    case LUA_TTABLE:
-        luajson_encode_table(lua, index, depth);
-        return;
     default:
         if (lua_islightuserdata(lua, index)) {
             tm_out_add(lua, STR_LIT("null"));
             return;
         }
-        luaL_error(lua, "JSON has no %s", luaL_typename(lua, index));
+        spelling_refuse(lua, field, "JSON has no %s",
+                        luaL_typename(lua, index));
     }
+}
+
+/* Adds a string as the input wrote it, or else with the fewest escapes. */
+static void luajson_encode_string(lua_State *lua, struct str text,
+                                  struct spelling spelling)
+{
+    if (spelling.form != NOTE_JSON) {
+        luajson_encode_text(lua, text);
+        return;
+    }
+    tm_out_add(lua, STR_LIT("\""));
+    tm_out_add(lua, spelling.text);
+    tm_out_add(lua, STR_LIT("\""));
+}
+
+static void luajson_encode_value(lua_State *lua, int index,
+                                 const struct spelling_field *field,
+                                 bool checks_utf8);
+
+static void luajson_encode_array(lua_State *lua, int index, lua_Integer count,
+                                 struct spelling_field *item, bool checks_utf8)
+{
+    tm_out_add(lua, STR_LIT("["));
+    for (item->index = 1; item->index <= count; item->index++) {
+        if (item->index > 1) {
+            tm_out_add(lua, STR_LIT(","));
+        }
+        lua_rawgeti(lua, index, item->index);
+        luajson_encode_value(lua, lua_gettop(lua), item, checks_utf8);
+        lua_pop(lua, 1);
+    }
+    tm_out_add(lua, STR_LIT("]"));
+}
+
+static void luajson_encode_object(lua_State *lua, int index,
+                                  struct spelling_field *member,
+                                  bool checks_utf8)
+{
+    size_t count;
+    const struct str *names =
+        luajson_field_names(lua, index, member->parent, &count);
+
+    tm_out_add(lua, STR_LIT("{"));
+    for (size_t i = 0; i < count; i++) {
+        member->name = names[i];
+        if (i > 0) {
+            tm_out_add(lua, STR_LIT(","));
+        }
+        if (checks_utf8) {
+            luajson_check_utf8(lua, names[i], "name", member);
+        }
+        luajson_encode_string(lua, names[i], spelling_find_name(lua, member));
+        tm_out_add(lua, STR_LIT(":"));
+        lua_pushlstring(lua, names[i].ptr, names[i].len);
+        lua_rawget(lua, index);
+        luajson_encode_value(lua, lua_gettop(lua), member, checks_utf8);
+        lua_pop(lua, 1);
+    }
+    tm_out_add(lua, STR_LIT("}"));
+}
+
+static void luajson_encode_value(lua_State *lua, int index,
+                                 const struct spelling_field *field,
+                                 bool checks_utf8)
+{
+    struct spelling spelling = spelling_find(lua, index, field);
+    int type = lua_type(lua, index);
+
+    vm_check_deadline(lua);
+    if (type == LUA_TTABLE) {
+        struct spelling_field member = spelling_enter(lua, index, field);
+        lua_Integer size;
+
+        if (luajson_is_array(lua, index, &size)) {
+            luajson_encode_array(lua, index, size, &member, checks_utf8);
+        } else {
+            luajson_encode_object(lua, index, &member, checks_utf8);
+        }
+    } else if (type == LUA_TSTRING) {
+        struct str text = tm_check_str(lua, index);
+
+        if (checks_utf8) {
+            luajson_check_utf8(lua, text, "string", field);
+        }
+        luajson_encode_string(lua, text, spelling);
+    } else if (spelling.form == NOTE_JSON) {
+        tm_out_add(lua, spelling.text);
+    } else {
+        luajson_encode_plain(lua, index, field);
+    }
+}
+
+void luajson_encode_field(lua_State *lua, int index,
+                          const struct spelling_field *field)
+{
+    luajson_encode_value(lua, lua_absindex(lua, index), field, true);
 }
 
 void luajson_encode(lua_State *lua, int index)
 {
-    luajson_encode_value(lua, lua_absindex(lua, index), 0);
+    luajson_encode_value(lua, lua_absindex(lua, index),
+                         &(struct spelling_field){0}, false);
 }

@@ -14,6 +14,7 @@ struct tm_host *tm_host_of(lua_State *lua)
 
 void tm_host_trim(struct tm_host *host)
 {
+    spelling_end_call(&host->spellings);
     if (host->out.capacity > TM_KEPT_BYTES) {
         mem_free(host->out.ptr);
         host->out = (struct tm_out){0};
@@ -27,6 +28,7 @@ void tm_host_fini(struct tm_host *host)
 {
     mem_free(host->out.ptr);
     arena_reset(&host->scratch);
+    spelling_fini(&host->spellings);
     *host = (struct tm_host){0};
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/arena.h"
 #include "base/trace.h"
+#include "tm/spelling.h"
 #include <lua.h>
 
 struct tm_function {
@@ -75,6 +76,7 @@ struct tm_host {
     struct trace_gate gates[TM_LOG_GATES];
     struct tm_out out; /* kept here, so that an error does not lose it */
     struct arena scratch;
+    struct spellings spellings;
 };
 
 struct tm_host *tm_host_of(lua_State *lua);

@@ -6,6 +6,7 @@
 
 #include "base/jsonscan.h"
 #include "base/must.h"
+#include "base/text.h"
 #include "script/vm.h"
 #include "tm/luajson.h"
 #include <lauxlib.h>
@@ -35,11 +36,14 @@ static int tm_json_decode(lua_State *lua)
     return luajson_decode(lua, text, is_big_text);
 }
 
-/* Pushes the value at index as JSON. */
-static void tm_json_push_encoded(lua_State *lua, int index)
+/* Pushes the value at index as JSON. path: for errors; null if it has none. */
+static void tm_json_push_encoded(lua_State *lua, int index, struct str path)
 {
+    const struct spelling_field root = {0};
+    const struct spelling_field named = {.parent = &root, .name = path};
+
     tm_out_begin(lua);
-    luajson_encode(lua, index);
+    luajson_encode_field(lua, index, str_is_null(path) ? &root : &named);
     tm_out_push(lua);
 }
 
@@ -47,7 +51,7 @@ static int tm_json_encode(lua_State *lua)
 {
     luaL_checkany(lua, 1);
     arena_reset(&tm_host_of(lua)->scratch);
-    tm_json_push_encoded(lua, 1);
+    tm_json_push_encoded(lua, 1, STR_NULL);
     return 1;
 }
 
@@ -225,7 +229,11 @@ static void tm_json_remove_all(lua_State *lua)
     if (lua_rawget(lua, 2) != LUA_TNIL) {
         luaL_argcheck(lua, lua_istable(lua, -1), 2, "remove is not a list");
         paths = lua_gettop(lua);
-        count = (lua_Integer)lua_rawlen(lua, paths);
+        if (!luajson_is_array(lua, paths, &count)) {
+            lua_pushnil(lua);
+            luaL_argcheck(lua, lua_next(lua, paths) == 0, 2,
+                          "remove is not a list");
+        }
         lua_pushvalue(lua, paths - 1);
         for (lua_Integer i = 1; i <= count; i++) {
             vm_check_deadline(lua);
@@ -256,7 +264,7 @@ static void tm_json_set_all(lua_State *lua)
             vm_check_deadline(lua);
             lua_pushlstring(lua, names[i].ptr, names[i].len);
             lua_rawget(lua, values);
-            tm_json_push_encoded(lua, -1);
+            tm_json_push_encoded(lua, -1, names[i]);
             lua_replace(lua, -2);
             lua_pushvalue(lua, values - 1);
             tm_json_set(lua, names[i], tm_check_str(lua, -2));
@@ -265,6 +273,48 @@ static void tm_json_set_all(lua_State *lua)
         }
     }
     lua_pop(lua, 1);
+}
+
+/* Raises an error that names the first field whose bytes are not UTF-8. */
+static void tm_json_check_utf8(lua_State *lua,
+                               const struct jsonscan_value *value,
+                               const struct spelling_field *field)
+{
+    struct jsonscan scan = {.at = value->text.ptr,
+                            .end = value->text.ptr + value->text.len};
+    bool is_object = value->kind == JSONSCAN_OBJECT;
+    struct spelling_field member = {.parent = field};
+    struct jsonscan_value name = {0};
+    struct jsonscan_value inner;
+
+    if (!is_object && value->kind != JSONSCAN_ARRAY) {
+        luajson_check_utf8(lua, value->text, "string", field);
+        return;
+    }
+    while (jsonscan_next(&scan, is_object ? &name : NULL, &inner)) {
+        vm_check_deadline(lua);
+        member.name = name.text;
+        member.index++;
+        luajson_check_utf8(lua, name.text, "name", &member);
+        tm_json_check_utf8(lua, &inner, &member);
+    }
+}
+
+/* Raises unless the edited text at the top is UTF-8. */
+static void tm_json_check_result(lua_State *lua)
+{
+    const struct spelling_field root = {0};
+    struct str text = tm_check_str(lua, -1);
+    struct jsonscan_value value;
+    bool failed;
+
+    if (text_is_utf8(text)) {
+        return;
+    }
+    if (jsonscan_find(text, STR_LIT(""), &value, &failed)) {
+        tm_json_check_utf8(lua, &value, &root);
+    }
+    luajson_check_utf8(lua, text, "result", &root); /* too deep to scan */
 }
 
 static int tm_json_edit(lua_State *lua)
@@ -295,6 +345,7 @@ static int tm_json_edit(lua_State *lua)
     lua_pushvalue(lua, 1);
     tm_json_remove_all(lua);
     tm_json_set_all(lua);
+    tm_json_check_result(lua);
     return 1;
 }
 
@@ -305,7 +356,8 @@ static const struct tm_function functions[] = {
      "whole number above 64 bits becomes a float, or a text with big = "
      "\"string\"."},
     {"encode", tm_json_encode, "(value: any): string",
-     "A value as JSON, names sorted, so that equal values give equal texts."},
+     "A value as JSON, names sorted. Decoded numbers keep their digits; "
+     "strings must be UTF-8."},
     {"get", tm_json_get, "(text: string, path: string): any, string?",
      "The value at a path such as \"items.0.id\", without reading the rest."},
     {"edit", tm_json_edit,

@@ -5,6 +5,7 @@
  * value: empty, or ending in a dot. */
 #include "tm/tm_json.h"
 
+#include "base/text.h"
 #include "script/vm.h"
 #include "tm/luajson.h"
 #include <lauxlib.h>
@@ -16,6 +17,24 @@ struct rewrite {
 
 static void rewrite_value(lua_State *lua, struct rewrite *state,
                           const struct jsonscan_value *value);
+
+/* Returns the rule at the top, whose path is below it. Raises unless it is
+ * JSON. */
+static struct str rewrite_replacement(lua_State *lua)
+{
+    struct str text = tm_check_str(lua, -1);
+    struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
+    struct jsonscan_value value;
+
+    if (!jsonscan_read(&scan, &value) || !jsonscan_ends(&scan) ||
+        !text_is_utf8(text)) {
+        luaL_error(lua,
+                   "field \"%s\": the rule is not JSON text; make it with "
+                   "tm.json.encode",
+                   lua_tostring(lua, -2));
+    }
+    return text;
+}
 
 /* Writes a member of an object, unless it is removed. Returns whether it did.
  */
@@ -46,7 +65,7 @@ static bool rewrite_member(lua_State *lua, struct rewrite *state,
         rewrite_value(lua, state, value);
     } else {
         state->is_changed = true;
-        tm_out_add(lua, tm_check_str(lua, -1));
+        tm_out_add(lua, rewrite_replacement(lua));
     }
     return true;
 }

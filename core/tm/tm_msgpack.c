@@ -6,13 +6,20 @@
 #include "tm/tm_msgpack.h"
 
 #include "base/bytes.h"
+#include "base/must.h"
 #include "script/vm.h"
+#include "tm/decimal.h"
 #include "tm/luajson.h"
+#include <errno.h>
+#include <inttypes.h>
 #include <lauxlib.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 /* --- writing --- */
 
-static void msgpack_write(lua_State *lua, int index, int depth);
+static void msgpack_write(lua_State *lua, int index,
+                          const struct spelling_field *field);
 
 void msgpack_head(lua_State *lua, int first, uint64_t number, int bytes)
 {
@@ -67,40 +74,120 @@ void msgpack_write_text(lua_State *lua, struct str text)
     tm_out_add(lua, text);
 }
 
-static void msgpack_write_table(lua_State *lua, int index, int depth)
+static void msgpack_write_string(lua_State *lua, struct str text,
+                                 struct spelling spelling,
+                                 const struct spelling_field *field)
 {
-    lua_Integer size;
-    const struct str *names;
-    size_t count;
+    int bytes = text.len <= UINT8_MAX ? 1 : text.len <= UINT16_MAX ? 2 : 4;
 
-    if (depth >= TM_DEPTH_MAX) {
-        luaL_error(lua, "tables in tables, more than %d deep", TM_DEPTH_MAX);
+    if (spelling.form == NOTE_JSON) {
+        spelling_refuse(lua, field,
+                        "MessagePack cannot hold half a surrogate pair; use "
+                        "tm.msgpack.from_json");
     }
-    luaL_checkstack(lua, 8, "MessagePack");
-    if (luajson_is_array(lua, index, &size)) {
-        msgpack_size(lua, (size_t)size, 0x90, 16, 0xdc);
-        for (lua_Integer i = 1; i <= size; i++) {
-            lua_rawgeti(lua, index, i);
-            msgpack_write(lua, lua_gettop(lua), depth + 1);
-            lua_pop(lua, 1);
-        }
+    if (spelling.form != NOTE_BINARY) {
+        msgpack_write_text(lua, text);
         return;
     }
-    names = luajson_names(lua, index, &count);
-    msgpack_size(lua, count, 0x80, 16, 0xde);
-    for (size_t i = 0; i < count; i++) {
-        msgpack_write_text(lua, names[i]);
-        lua_pushlstring(lua, names[i].ptr, names[i].len);
-        lua_rawget(lua, index);
-        msgpack_write(lua, lua_gettop(lua), depth + 1);
+    msgpack_head(lua, 0xc4 + __builtin_ctz((unsigned)bytes), text.len, bytes);
+    tm_out_add(lua, text);
+}
+
+/* Writes a JSON number as a uint 64, and returns false if it is not one. */
+static bool msgpack_write_unsigned(lua_State *lua, const char *digits)
+{
+    uint64_t number;
+
+    if (digits[strspn(digits, "0123456789")] != '\0') {
+        return false;
+    }
+    errno = 0;
+    number = strtoull(digits, NULL, 10);
+    if (errno != 0) {
+        return false;
+    }
+    msgpack_head(lua, 0xcf, number, 8);
+    return true;
+}
+
+static void msgpack_write_float(lua_State *lua, double number,
+                                struct spelling spelling,
+                                const struct spelling_field *field)
+{
+    char digits[DECIMAL_BYTES_MAX];
+    uint64_t bits;
+
+    if (spelling.form == NOTE_FLOAT32) {
+        float small = (float)number;
+        uint32_t low;
+
+        memcpy(&low, &small, sizeof(low));
+        msgpack_head(lua, 0xca, low, 4);
+        return;
+    }
+    if (spelling.form == NOTE_JSON) {
+        must(str_copy(spelling.text, digits, sizeof(digits)));
+        if (msgpack_write_unsigned(lua, digits)) {
+            return;
+        }
+        if (!decimal_fits(spelling.text, number)) {
+            spelling_refuse(lua, field,
+                            "MessagePack cannot hold the number %s; use "
+                            "tm.msgpack.from_json",
+                            digits);
+        }
+    }
+    memcpy(&bits, &number, sizeof(bits));
+    msgpack_head(lua, 0xcb, bits, 8);
+}
+
+/* Writes a table with the keys 1 to size: an array, unless it was a map. */
+static void msgpack_write_items(lua_State *lua, int index, lua_Integer size,
+                                struct spelling_field *item)
+{
+    bool is_map = luajson_has_mark(lua, index, LUAJSON_MAP);
+
+    msgpack_size(lua, (size_t)size, is_map ? 0x80 : 0x90, 16,
+                 is_map ? 0xde : 0xdc);
+    for (item->index = 1; item->index <= size; item->index++) {
+        if (is_map) {
+            msgpack_write_integer(lua, item->index);
+        }
+        lua_rawgeti(lua, index, item->index);
+        msgpack_write(lua, lua_gettop(lua), item);
         lua_pop(lua, 1);
     }
 }
 
-static void msgpack_write(lua_State *lua, int index, int depth)
+static void msgpack_write_table(lua_State *lua, int index,
+                                const struct spelling_field *field)
 {
-    double number;
-    uint64_t bits;
+    struct spelling_field member = spelling_enter(lua, index, field);
+    lua_Integer size;
+    const struct str *names;
+    size_t count;
+
+    if (luajson_is_array(lua, index, &size)) {
+        msgpack_write_items(lua, index, size, &member);
+        return;
+    }
+    names = luajson_field_names(lua, index, field, &count);
+    msgpack_size(lua, count, 0x80, 16, 0xde);
+    for (size_t i = 0; i < count; i++) {
+        member.name = names[i];
+        msgpack_write_string(lua, names[i], spelling_find_name(lua, &member),
+                             &member);
+        lua_pushlstring(lua, names[i].ptr, names[i].len);
+        lua_rawget(lua, index);
+        msgpack_write(lua, lua_gettop(lua), &member);
+        lua_pop(lua, 1);
+    }
+}
+
+static void msgpack_write(lua_State *lua, int index,
+                          const struct spelling_field *field)
+{
+    struct spelling spelling = spelling_find(lua, index, field);
 
     vm_check_deadline(lua);
     switch (lua_type(lua, index)) {
@@ -110,21 +197,20 @@ static void msgpack_write(lua_State *lua, int index, int depth)
     case LUA_TNUMBER:
         if (lua_isinteger(lua, index)) {
             msgpack_write_integer(lua, lua_tointeger(lua, index));
-            return;
+        } else {
+            msgpack_write_float(lua, lua_tonumber(lua, index), spelling, field);
         }
-        number = lua_tonumber(lua, index);
-        memcpy(&bits, &number, sizeof(bits));
-        msgpack_head(lua, 0xcb, bits, 8);
         return;
     case LUA_TSTRING:
-        msgpack_write_text(lua, tm_check_str(lua, index));
+        msgpack_write_string(lua, tm_check_str(lua, index), spelling, field);
         return;
     case LUA_TTABLE:
-        msgpack_write_table(lua, index, depth);
+        msgpack_write_table(lua, index, field);
         return;
     default:
         if (!lua_islightuserdata(lua, index)) {
-            luaL_error(lua, "MessagePack has no %s", luaL_typename(lua, index));
+            spelling_refuse(lua, field, "MessagePack has no %s",
+                            luaL_typename(lua, index));
         }
         msgpack_head(lua, 0xc0, 0, 0);
     }
@@ -135,7 +221,7 @@ static int tm_msgpack_encode(lua_State *lua)
     luaL_checkany(lua, 1);
     arena_reset(&tm_host_of(lua)->scratch);
     tm_out_begin(lua);
-    msgpack_write(lua, 1, 0);
+    msgpack_write(lua, 1, &(struct spelling_field){0});
     tm_out_push(lua);
     return 1;
 }
@@ -164,36 +250,72 @@ static bool msgpack_text(lua_State *lua, struct msgpack *in, uint64_t bytes)
     return true;
 }
 
+/* Notes how the value at the top was written, if it needs that. table and
+ * index: as for spelling_note(). */
+static void msgpack_note(lua_State *lua, const struct msgpack *in,
+                         struct spelling_source *table, lua_Integer index)
+{
+    int type = lua_type(lua, -1);
+
+    if (type == LUA_TNUMBER ? !lua_isinteger(lua, -1)
+                            : type == LUA_TSTRING && in->form != NOTE_PLAIN) {
+        spelling_note(lua, table, index, in->form,
+                      in->form == NOTE_JSON ? str_of(in->digits) : STR_NULL);
+    }
+}
+
+/* Reads a key and its value into the table at the top. */
+static bool msgpack_member(lua_State *lua, struct msgpack *in,
+                           struct spelling_source *table)
+{
+    if (!msgpack_read(lua, in)) {
+        return false;
+    }
+    if (lua_isinteger(lua, -1)) {
+        lua_pushvalue(lua, -2);
+        luajson_mark(lua, LUAJSON_MAP);
+        lua_pop(lua, 1);
+    } else if (lua_type(lua, -1) == LUA_TSTRING) {
+        msgpack_note(lua, in, NULL, 0);
+    } else {
+        return false;
+    }
+    if (!msgpack_read(lua, in)) {
+        return false;
+    }
+    msgpack_note(lua, in, table, 0);
+    spelling_set(lua, table);
+    return true;
+}
+
 /* Each element takes a byte at least. */
 static bool msgpack_table(lua_State *lua, struct msgpack *in, uint64_t count,
                           bool is_map)
 {
+    struct spelling_source table;
+
     if ((uint64_t)(in->end - in->at) < count || in->depth >= TM_DEPTH_MAX) {
         return false;
     }
     in->depth++;
-    luaL_checkstack(lua, 4, "MessagePack");
-    if (count == 0 && !is_map) {
-        luajson_push_array(lua);
-    } else {
-        lua_newtable(lua);
-    }
+    luaL_checkstack(lua, 8, "MessagePack");
+    lua_newtable(lua);
+    table = spelling_begin(lua);
     for (uint64_t i = 1; i <= count; i++) {
         vm_check_deadline(lua);
-        if (!is_map) {
-            if (!msgpack_read(lua, in)) {
-                return false;
-            }
-            lua_rawseti(lua, -2, (lua_Integer)i);
-            continue;
-        }
-        if (!msgpack_read(lua, in) ||
-            (lua_type(lua, -1) != LUA_TSTRING && !lua_isinteger(lua, -1)) ||
-            !msgpack_read(lua, in)) {
+        if (is_map ? !msgpack_member(lua, in, &table)
+                   : !msgpack_read(lua, in)) {
             return false;
         }
-        lua_rawset(lua, -3);
+        if (!is_map) {
+            msgpack_note(lua, in, &table, (lua_Integer)i);
+            lua_rawseti(lua, -2, (lua_Integer)i);
+        }
     }
+    if (!is_map) {
+        luajson_mark(lua, count == 0 ? LUAJSON_EMPTY_ARRAY : LUAJSON_ARRAY);
+    }
+    spelling_end(lua, &table, !is_map);
     in->depth--;
     return true;
 }
@@ -211,13 +333,15 @@ static bool msgpack_float(lua_State *lua, uint64_t bits, bool is_double)
 }
 
 /* A whole number; one above 63 bits becomes a float. */
-static bool msgpack_integer(lua_State *lua, uint64_t bits, int shift,
-                            bool is_signed)
+static bool msgpack_integer(lua_State *lua, struct msgpack *in, uint64_t bits,
+                            int shift, bool is_signed)
 {
     if (is_signed) {
         lua_pushinteger(lua, (int64_t)(bits << shift) >> shift);
     } else if (bits > INT64_MAX) {
         lua_pushnumber(lua, (double)bits);
+        in->form = NOTE_JSON;
+        snprintf(in->digits, sizeof(in->digits), "%" PRIu64, bits);
     } else {
         lua_pushinteger(lua, (int64_t)bits);
     }
@@ -233,7 +357,7 @@ static bool msgpack_long(lua_State *lua, struct msgpack *in, int first)
         uint8_t bytes; /* of the first; each next one has twice as many */
         char kind;
     } forms[] = {
-        {0xc4, 0xc6, 1, 's'}, {0xca, 0xcb, 4, 'f'}, {0xcc, 0xcf, 1, 'u'},
+        {0xc4, 0xc6, 1, 'b'}, {0xca, 0xcb, 4, 'f'}, {0xcc, 0xcf, 1, 'u'},
         {0xd0, 0xd3, 1, 'i'}, {0xd9, 0xdb, 1, 's'}, {0xdc, 0xdd, 2, 'a'},
         {0xde, 0xdf, 2, 'm'},
     };
@@ -250,13 +374,17 @@ static bool msgpack_long(lua_State *lua, struct msgpack *in, int first)
             return false;
         }
         switch (forms[i].kind) {
+        case 'b':
+            in->form = NOTE_BINARY;
+            return msgpack_text(lua, in, number);
         case 's':
             return msgpack_text(lua, in, number);
         case 'f':
+            in->form = bytes == 8 ? NOTE_PLAIN : NOTE_FLOAT32;
             return msgpack_float(lua, number, bytes == 8);
         case 'u':
         case 'i':
-            return msgpack_integer(lua, number, 64 - 8 * (int)bytes,
+            return msgpack_integer(lua, in, number, 64 - 8 * (int)bytes,
                                    forms[i].kind == 'i');
         default:
             return msgpack_table(lua, in, number, forms[i].kind == 'm');
@@ -273,6 +401,7 @@ bool msgpack_read(lua_State *lua, struct msgpack *in)
         return false;
     }
     first = *in->at++;
+    in->form = NOTE_PLAIN;
     if (first <= 0x7f || first >= 0xe0) {
         lua_pushinteger(lua, (int8_t)first);
     } else if (first <= 0x9f) {
@@ -300,6 +429,7 @@ static int tm_msgpack_decode(lua_State *lua)
         lua_pushliteral(lua, "not MessagePack, or with extensions");
         return 2;
     }
+    msgpack_note(lua, &in, NULL, 0);
     return 1;
 }
 

@@ -9,6 +9,9 @@ struct msgpack {
     const uint8_t *at;
     const uint8_t *end;
     int depth;
+    /* How the last value was written. NOTE_JSON: a uint 64 above 63 bits. */
+    enum note_form form;
+    char digits[sizeof("18446744073709551615")]; /* of that number */
 };
 
 /* Writes the first byte, then a number of 0, 1, 2, 4 or 8 bytes. */

@@ -6,6 +6,7 @@
  * Topics store this format, so to_json() must always be able to read it. */
 #include "tm/tm_msgpack.h"
 
+#include "base/text.h"
 #include "script/vm.h"
 #include "tm/luajson.h"
 #include "tm/tm_json.h"
@@ -176,10 +177,15 @@ static bool unpack_value(lua_State *lua, struct msgpack *in)
                unpack_verbatim(lua, in, size);
     }
     in->at--;
-    if (!msgpack_read(lua, in)) {
+    if (!msgpack_read(lua, in) ||
+        (in->form == NOTE_BINARY && !text_is_utf8(tm_check_str(lua, -1)))) {
         return false;
     }
-    luajson_encode(lua, -1);
+    if (in->form == NOTE_JSON) {
+        tm_out_add(lua, str_of(in->digits));
+    } else {
+        luajson_encode_plain(lua, -1, NULL);
+    }
     lua_pop(lua, 1);
     return true;
 }

@@ -72,6 +72,7 @@
 ---@field node_id integer
 ---Counts the changes of plugin and options.
 ---@field generation integer
+---@field check boolean?
 
 ---The declaration of an option.
 ---@class tidemark.Option
@@ -282,7 +283,7 @@
 ---@class tidemark.tm.json
 ---The value of a JSON text, or nil and the reason. null is tm.NULL; a whole number above 64 bits becomes a float, or a text with big = "string".
 ---@field decode fun(text: string, options?: { big: "string" }): any, string?
----A value as JSON, names sorted, so that equal values give equal texts.
+---A value as JSON, names sorted. Decoded numbers keep their digits; strings must be UTF-8.
 ---@field encode fun(value: any): string
 ---The value at a path such as "items.0.id", without reading the rest.
 ---@field get fun(text: string, path: string): any, string?

@@ -171,10 +171,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     input.text = str_sub(line + 1, bytes - before - 1);
     must(vm_open(&vm, MEMORY_BYTES, LIMIT_MS, &why) == ERR_NONE);
     vm.host = &host;
-    /* It may refuse only depth, length, and numbers beyond a double. */
+    /* It may refuse only depth, length, and what a table cannot keep. */
     if (vm_run(&vm, run, &input, &why) != ERR_NONE) {
         must(strstr(why.text, "deep") != NULL ||
-             strstr(why.text, "no infinity") != NULL ||
+             strstr(why.text, "repeats this name") != NULL ||
+             strstr(why.text, "tell apart") != NULL ||
              strstr(why.text, "more than") != NULL);
     }
     vm_close(&vm);
