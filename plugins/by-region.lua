@@ -8,11 +8,31 @@
 local place = tm.hash.kafka
 local options
 
+-- Other notations for paths. They would match nothing, so no record would move.
+local MISTAKES = {
+  "%.%.", "^%.[$@#]%.", "^%.[#$@]?/", "/%.", "^%.[^.:]*/", "%->", "::",
+  "[*%[%]{},;|?\"`\\%c]", "%.'", "'%.", "%. ", " %.",
+}
+
+---@param path string
+---@return string # the path without its backslashes
+local function check_path(path)
+  local bare = "." .. path:gsub("\\[^%a.]", "_") .. "."
+  for _, mistake in ipairs(MISTAKES) do
+    if path ~= "" and bare:find(mistake) then
+      error(('field "%s" is not a path: write names and indexes with dots \z
+        between them, such as "address.country" or "stops.0.region". If a \z
+        sign is part of a name, put a backslash before it'):format(path), 0)
+    end
+  end
+  return (path:gsub("\\(.)", "%1"))
+end
+
 return {
   api = 1,
   kind = "partitioner",
   name = "by-region",
-  version = "1.0.0",
+  version = "1.1.0",
   doc = "Gives each region partitions of its own",
   deterministic = "record",
   options = {
@@ -23,7 +43,10 @@ return {
     other = { type = "partition[]", default = {},
       doc = "Partitions for all other records; without any they stay" },
   },
-  init = function(given) options = given end,
+  init = function(given)
+    options = given
+    options.field = check_path(given.field)
+  end,
   partition = function(key, _, _, record, ctx)
     local region = record:json(options.field)
     local homes = options.regions[region or ""] or options.other

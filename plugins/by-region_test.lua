@@ -21,3 +21,20 @@ t.fails("regions must be given", function() t.plugin {} end, "regions")
 t.fails("typing errors are named", function()
   t.plugin { regoins = {} }
 end, "did you mean \"regions\"")
+
+for _, field in ipairs {
+  "/region", "#/a/b", "a/b", "$.region", ".region", "a..b", "a[0].b", "*.b",
+  "region ", "'region'", "a->b", "a,b",
+} do
+  t.fails(("the field %q is refused"):format(field), function()
+    t.plugin { field = field, regions = {} }
+  end, "is not a path")
+end
+t.test("a field may have indexes, and signs behind a backslash", function()
+  for field, value in pairs {
+    ["a.0.b"] = '{"a":[{"b":"eu"}]}', ["a\\/b"] = '{"a/b":"eu"}', [""] = '"eu"',
+  } do
+    local q = t.plugin { field = field, regions = { eu = { 7 } } }
+    t.eq(q:partition(t.record { value = value }, 12), 7)
+  end
+end)

@@ -12,14 +12,36 @@
 local rewrite = tm.json.rewrite
 local rules = {} ---@type table<string, string|boolean>
 
+-- Other notations for paths. They would match nothing, and the field would leak.
+local MISTAKES = {
+  -- Between dots: no name, an index, a root or a pointer.
+  "%.%.", "%.%-?%d+%.", "%.%$%d*%.", "%.[@#]%.", "^%.[#$@]?/", "/%.",
+  -- Wildcards, brackets, quotes, operators, and several paths in one.
+  "[*%[%]{},;|=?\"`\\%c]", "%.'", "'%.", "%->", "::", "^%.[^.:]*/",
+  "%. ", "[ :]%.",
+  -- Typographic quotes and invisible characters, from copying and pasting.
+  "\xe2\x80[\x80-\x8f\x98\x9c-\x9f]", "\xc2\xa0", "\xef\xbb\xbf",
+}
+
 ---@param path string
----@param rule string|false the JSON to put there; false removes the field
-local function add_rule(path, rule)
-  -- Such a path would match nothing, and the field would leak.
-  if path:find "[*%[,]" or ("." .. path .. "."):find "%.%$?%d*%." then
-    error(('"%s" is not a path: write only names, such as "cards.number"; \z
-      it applies to every item of an array'):format(path), 0)
+---@return string # the path without its backslashes
+local function check_path(path)
+  local bare = "." .. path:gsub("\\[^%a.]", "_") .. "."
+  for _, mistake in ipairs(MISTAKES) do
+    if bare:find(mistake) then
+      error(('"%s" is not a path: write only names with dots between them, \z
+        such as "email" or "cards.number"; it applies to every item of an \z
+        array. If a sign is part of a name, put a backslash before it')
+        :format(path), 0)
+    end
   end
+  return (path:gsub("\\(.)", "%1"))
+end
+
+---@param given string
+---@param rule string|false the JSON to put there; false removes the field
+local function add_rule(given, rule)
+  local path = check_path(given)
   rules[path] = rule
   for dot in path:gmatch "()%." do
     local parent = path:sub(1, dot - 1)
@@ -32,7 +54,7 @@ local plugin = {
   api = 1,
   kind = "serializer",
   name = "redact",
-  version = "1.0.0",
+  version = "1.1.0",
   doc = "Masks or removes fields of JSON values",
   options = {
     mask = { type = "string[]", default = {}, doc = "Paths of fields to mask" },
@@ -55,7 +77,11 @@ local plugin = {
   end,
 }
 
-function plugin.init(options)
+function plugin.init(options, env)
+  if #options.mask + #options.remove == 0 and not env.check then
+    error('no field would be hidden: add mask = { "email" } or \z
+      remove = { "password" }', 0)
+  end
   local mask = tm.json.encode(options.with)
   for _, path in ipairs(options.mask) do add_rule(path, mask) end
   for _, path in ipairs(options.remove) do add_rule(path, false) end

@@ -40,8 +40,34 @@ t.test("a rule for an object wins over rules for its fields", function()
   t.eq(p:produce(t.record { value = '{"a":{"c":1}}' }).value, [[{"a":"\""}]])
 end)
 
-for _, path in ipairs { "", "a.", "a.0.b", "a[0]", "*.b", "$.a", "a,b" } do
-  t.fails('the path "' .. path .. '" is refused', function()
-    t.plugin { mask = { path } }
-  end, "is not a path")
+for _, path in ipairs {
+  "", "a.", ".a", "a..b", "a.0.b", "a[0]", "a[].b", "*.b", "$", "$.a", "$..a",
+  "$['a']", "@.a", "/a", "/a/b", "#/a", "a/b", "a/", "a,b", "a;b", "a|b",
+  "a->b", "a::b", "a\\b", "a\\.b", "a?.b", "${a}", "'a'", '"a"', "`a`", " a",
+  "a.-1.b", "a.#.b", "a=x", "a:",
+  "a ", "a. b", "a\n", "\u{201c}a\u{201d}", "a\u{200b}", "a\u{a0}",
+} do
+  for _, option in ipairs { "mask", "remove" } do
+    t.fails(("%s refuses the path %q"):format(option, path), function()
+      t.plugin { [option] = { "good", path } }
+    end, "is not a path")
+  end
 end
+
+t.test("unusual names are paths, some of them with a backslash", function()
+  local names = {
+    ["$ref"] = "$ref", ["@type"] = "@type", ["first name"] = "first name",
+    ["dc:title"] = "dc:title", ["e-mail"] = "e-mail", ["größe"] = "größe",
+    ["https://a.example/email"] = "https://a.example/email",
+    ["a.io/name"] = "a.io/name", ["o'clock"] = "o'clock", ["\\/a"] = "/a",
+    ["a\\/b"] = "a/b", ["\\0"] = "0", ["a\\[\\]"] = "a[]", ["a\\\\b"] = "a\\b",
+  }
+  local paths, sent = {}, {}
+  for path, name in pairs(names) do paths[#paths + 1], sent[name] = path, 1 end
+  t.eq(t.plugin { remove = paths }:produce(t.record { json = sent }).value, "{}")
+end)
+
+t.fails("no path is refused", function() t.plugin {} end, "add mask =")
+t.fails("empty lists are refused", function()
+  t.plugin { mask = {}, remove = {}, on = "fetch" }
+end, "add mask =")

@@ -80,6 +80,7 @@ enum err kit_load(struct kit *kit, struct str options, int32_t partitions,
                                .generation = 1,
                                .kind = PLUGIN_ANY_KIND,
                                .is_check = str_is_null(options),
+                               .splits_lists = true,
                                .complaints = &kit->complaints};
 
     kit->complaints.arena = &kit->arena;

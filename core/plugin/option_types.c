@@ -464,12 +464,41 @@ static bool option_is_list(lua_State *lua)
     return is_list;
 }
 
+/* Replaces the value at the top by a list: of the parts between the commas of a
+ * text, without the blanks after a comma, or else of the value alone. */
+static void option_split(lua_State *lua)
+{
+    struct str rest;
+
+    lua_newtable(lua);
+    lua_insert(lua, -2);
+    if (lua_type(lua, -1) != LUA_TSTRING) {
+        lua_rawseti(lua, -2, 1);
+        return;
+    }
+    rest.ptr = lua_tolstring(lua, -1, &rest.len);
+    for (lua_Integer i = 1; rest.len > 0; i++) {
+        const char *comma = memchr(rest.ptr, ',', rest.len);
+        size_t bytes = comma == NULL ? rest.len : (size_t)(comma - rest.ptr);
+        size_t blanks = i == 1 ? 0 : strspn(rest.ptr, " ");
+
+        lua_pushlstring(lua, rest.ptr + blanks, bytes - blanks);
+        lua_rawseti(lua, -3, i);
+        bytes += comma != NULL;
+        rest = str_sub(rest.ptr + bytes, rest.len - bytes);
+    }
+    lua_pop(lua, 1);
+}
+
 void option_type_convert(lua_State *lua, const struct option_type *type,
                          struct options *o, int declared, struct str path)
 {
     const char *given;
 
     luaL_checkstack(lua, 10, "options");
+    if (o->splits_lists && type->kind == OPTION_LIST && !lua_istable(lua, -1)) {
+        option_split(lua);
+    }
     if (type->kind == OPTION_TABLE || type->item != NULL) {
         bool is_list = lua_istable(lua, -1) && option_is_list(lua);
 

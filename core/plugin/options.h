@@ -20,6 +20,7 @@ struct options {
     const char *plugin;                /* "by-region" */
     struct str topic;                  /* for messages; null: unknown */
     int32_t partitions;                /* 0: unknown */
+    bool splits_lists;                 /* as in struct plugin_spec */
     const struct plugin_option *known; /* private from here on */
     size_t count;
     struct value_place place; /* of what is checked now */

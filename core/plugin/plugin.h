@@ -38,6 +38,8 @@ struct plugin_spec {
     /* Only a check, before anybody has chosen options: where some are required
      * and none are given, init() does not run. */
     bool is_check;
+    /* The options come from a command line: "a" and "a,b" are lists too. */
+    bool splits_lists;
     /* Out: all that is wrong, where one thing at a time is not enough; with a
      * path and no place where it is an option ("regions.eu[2]"). NULL: none. */
     struct complaints *complaints;

@@ -239,6 +239,10 @@ static void load_push_env(lua_State *lua, const struct plugin_spec *spec)
     lua_setfield(lua, -2, "node_id");
     lua_pushinteger(lua, spec->generation);
     lua_setfield(lua, -2, "generation");
+    if (spec->is_check) {
+        lua_pushboolean(lua, 1);
+        lua_setfield(lua, -2, "check");
+    }
 }
 
 /* Lua's message handler: "FILE:LINE: init failed: the message". */
@@ -416,6 +420,7 @@ void plugin_load_run(lua_State *lua, struct plugin_load *load)
     /* Stored options must load whatever their digits are. */
     load->host->spellings.is_lenient = true;
     load_push_given(lua, spec);
+    options.splits_lists = spec->splits_lists;
     options_push(lua, &options, table + 1, table + 2);
     load_stop(lua, load);
     lua_replace(lua, table + 1);

@@ -72,6 +72,7 @@
 ---@field node_id integer
 ---Counts the changes of plugin and options.
 ---@field generation integer
+---True in `plugin check` without any options.
 ---@field check boolean?
 
 ---The declaration of an option.
