@@ -78,7 +78,8 @@ def make_packed(luck: random.Random, depth: int = 0) -> bytes:
     number = luck.choice([1.5, 0.1, -0.0, 2.0 ** 64, luck.random()])
     return luck.choice([
         b"\xcf" + struct.pack(">Q", 2 ** 64 - luck.randrange(1, 4)),
-        b"\xca" + struct.pack(">f", number), b"\xcb" + struct.pack(">d", number),
+        b"\xca" + struct.pack(">f", number),
+        b"\xcb" + struct.pack(">d", number),
         b"\xc4\2\xff\0", b"\xc4\1a", b"\xa1a", b"\xc0", b"\xc3", b"\7"])
 
 
@@ -154,7 +155,8 @@ def test_a_table_keeps_its_digits_and_a_record_does_not_affect_the_next(
     ("p.b = 0.1 " + SAME, '{"a":0.10000000000000000001}', "b", "apart"),
     (SAME, '{"x":[{"a":1,"a":2}]}', "x.0.a", "repeats this name"),
     (SAME, f'{{"a":{A},"\\u0061":{B}}}', "a", "repeats this name"),
-    ('return M.encode(M.decode "\\x82\\xa1a\\1\\xa1a\\2")', "1", "a", "repeats"),
+    ('return M.encode(M.decode "\\x82\\xa1a\\1\\xa1a\\2")', "1", "a",
+     "repeats this name"),
     ("return M.encode(p)", '{"a":[0.123456789012345678]}', "a.0",
      "cannot hold the number 0.123456789012345678"),
     ("return M.encode(p)", '{"a":18446744073709551616}', "a", "cannot hold"),
