@@ -9,8 +9,7 @@ import subprocess
 import threading
 import time
 
-import chaos_topics
-from chaos_topics import ALL_PARTITIONS, LINEUPS, topic_of
+from chaos_topics import ALL_PARTITIONS, LINEUPS, config, topic_of
 from node import Closed
 
 SECONDS = (0.1, 1, 2, 3, 4, 6)  # that a fault lasts
@@ -242,9 +241,9 @@ class Faults:
 
         def apply(node):
             path = node.folder / name
-            path.write_text(chaos_topics.config(LINEUPS[lineup]))
-            done = node.cli("apply", "--yes", "--config", path, "--data",
-                            node.data, status=None)
+            path.write_text((node.folder / "config.lua").read_text().replace(
+                config(), config(LINEUPS[lineup])))
+            done = node.cli("apply", "--yes", "--config", path, status=None)
             path.unlink()
             return done.returncode and done.stderr.strip()[-200:]
 

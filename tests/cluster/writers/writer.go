@@ -34,6 +34,8 @@ func main() {
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProduceRequestTimeout(timeout),
 		kgo.UnknownTopicRetries(-1),
+		// Otherwise a broker that closes a new connection fails records.
+		kgo.AlwaysRetryEOF(),
 		kgo.MetadataMinAge(500*time.Millisecond),
 		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, now)))
 	must(err)
