@@ -4,7 +4,8 @@
  * on that partition's loop; wait until what acks asks for is reached (on disk
  * with flush = "commit"); answer. Partitions fail one by one: an error of one
  * is a field of the answer. With acks=0 there is no answer, and an error closes
- * the connection: the only way to say so.
+ * the connection: the only way to say so. The error of a batch can depend on
+ * the connection's earlier answers (route/answer_order_core.h).
  *
  * Source: protocol guide, "Produce"; KIP-98 (idempotence), KIP-467 (record
  *         errors), KIP-516 (topic ids). */
@@ -12,7 +13,9 @@
 #include "api/hints.h"
 #include "api/lookup.h"
 #include "attach/plugin_manager.h"
+#include "base/mem.h"
 #include "replica/replica.h"
+#include "route/answer_order_core.h"
 #include "route/route.h"
 #include "wire/produce.h"
 #include "wire/validate.h"
@@ -61,11 +64,13 @@ struct produce {
 
 static enum flow_verdict produce_check(struct flow *flow);
 static enum flow_verdict produce_append(struct flow *flow);
+static enum flow_verdict produce_order(struct flow *flow);
 static enum flow_verdict produce_respond(struct flow *flow);
 
 static const struct flow_step produce_steps[] = {
     {"check", produce_check, NULL},     /* batch, CRC, records, clock */
     {"append", produce_append, NULL},   /* waits for every log and its disk */
+    {"order", produce_order, NULL},     /* errors wait for earlier answers */
     {"respond", produce_respond, NULL}, /* always runs, exactly once */
 };
 
@@ -344,6 +349,124 @@ static int16_t produce_wire_err(enum err err)
     return code == ERR_KAFKA_STORAGE_ERROR ? ERR_NOT_LEADER_OR_FOLLOWER : code;
 }
 
+static bool produce_has_failed(const struct produce *p)
+{
+    for (uint32_t i = 0; i < p->part_count; i++) {
+        if (p->parts[i].err != ERR_NONE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void produce_free_order(void *order)
+{
+    answer_order_fini(order);
+    mem_free(order);
+}
+
+/* A connection gets its state with its first error. */
+static struct answer_order *produce_find_or_create_order(struct conn *conn)
+{
+    struct answer_order *order = conn_state(conn);
+
+    if (order == NULL) {
+        order = MEM_NEW(struct answer_order);
+        order->is_librdkafka = conn_mark(conn) == API_CLIENT_LIBRDKAFKA;
+        conn_set_state(conn, order, produce_free_order);
+    }
+    return order;
+}
+
+/* This broker may not know the topic yet, so a hash of its name stands in for
+ * the id in requests that have none. */
+static struct uuid produce_topic_key(const struct produce *p,
+                                     const struct produce_request_topic *topic)
+{
+    struct uuid key = topic->topic_id;
+
+    if (p->r->version < 13) {
+        uint64_t hash = map_hash(topic->name);
+
+        memcpy(key.bytes, &hash, sizeof(hash));
+    }
+    return key;
+}
+
+/* Reads the header again: a batch may have failed before it was checked. */
+static void produce_order_part(struct answer_order *order, struct uuid topic,
+                               const struct produce_request_partition *in,
+                               struct produce_part *part)
+{
+    enum err own = (enum err)produce_wire_err(part->err);
+    struct batch_header header;
+    enum err err;
+
+    if (batch_header_parse(in->records.ptr, (size_t)MAX(in->records.bytes, 0),
+                           &header) != ERR_NONE) {
+        return;
+    }
+    err = answer_order_apply(
+        order,
+        &(struct answer_order_batch){.topic = topic,
+                                     .partition = in->index,
+                                     .producer_id = header.producer_id,
+                                     .epoch = header.producer_epoch,
+                                     .base_sequence = header.base_sequence},
+        own);
+    if (err != own) {
+        part->err = err;
+        part->checked.text = "an earlier batch of this producer failed: send "
+                             "this batch again";
+        part->checked.errors_count = 0;
+    }
+}
+
+static void produce_order_parts(struct produce *p)
+{
+    struct answer_order *order =
+        produce_find_or_create_order(p->r->request->conn);
+    struct produce_part *part = p->parts;
+
+    for (int32_t i = 0; i < p->body.topic_data_count; i++) {
+        const struct produce_request_topic *topic = &p->body.topic_data[i];
+        struct uuid key = produce_topic_key(p, topic);
+
+        for (int32_t j = 0; j < topic->partition_data_count; j++, part++) {
+            produce_order_part(order, key, &topic->partition_data[j], part);
+        }
+    }
+}
+
+static void produce_take_turn(struct request *request)
+{
+    struct api_request *r = request->context;
+
+    flow_resume(&r->flow, ERR_NONE);
+}
+
+/* A success never waits. If it is ready before an earlier answer, an error may
+ * stay remembered, which costs the client at most one needless retry. */
+static enum flow_verdict produce_order(struct flow *flow)
+{
+    struct produce *p = api_own(flow);
+    struct request *request = p->r->request;
+    const struct answer_order *order = conn_state(request->conn);
+    bool has_failed = produce_has_failed(p);
+
+    if (p->body.acks == 0 ||
+        (!has_failed && (order == NULL || answer_order_is_empty(order)))) {
+        return FLOW_NEXT;
+    }
+    if (conn_has_turn(request)) {
+        produce_order_parts(p);
+    } else if (has_failed) {
+        conn_await_turn(request, produce_take_turn);
+        return FLOW_AGAIN;
+    }
+    return FLOW_NEXT;
+}
+
 static void produce_answer_part(struct produce *p,
                                 const struct produce_part *part, int32_t index,
                                 struct produce_response_partition *out)
@@ -411,7 +534,6 @@ static void produce_answer(struct produce *p)
 static enum flow_verdict produce_respond(struct flow *flow)
 {
     struct produce *p = api_own(flow);
-    bool failed = false;
 
     for (uint32_t i = 0; i < p->part_count; i++) {
         if (p->parts[i].lane != NULL) {
@@ -420,12 +542,7 @@ static enum flow_verdict produce_respond(struct flow *flow)
     }
     if (p->body.acks != 0) {
         produce_answer(p);
-        return FLOW_NEXT;
-    }
-    for (uint32_t i = 0; i < p->part_count; i++) {
-        failed = failed || p->parts[i].err != ERR_NONE;
-    }
-    if (failed) {
+    } else if (produce_has_failed(p)) {
         api_close(p->r);
     } else {
         api_answer_nothing(p->r);

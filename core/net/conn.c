@@ -74,6 +74,9 @@ void conn_maybe_free(struct conn *conn)
     list_remove(&conn->node);
     roster_remove(&net_loop->roster, conn->number);
     conn_forget_client(conn);
+    if (conn->state != NULL) {
+        conn->free_state(conn->state);
+    }
     if (conn->is_counted) {
         conn->gone_mail.deliver = conn_uncount;
         mail_send(loops_at(conn_options(conn)->loops, 0), &conn->gone_mail);
@@ -90,6 +93,15 @@ static void conn_handle_closed(uv_handle_t *handle)
     close(conn->fd);
     conn->handle_closed = true;
     conn_maybe_free(conn);
+}
+
+static void conn_give_turn(struct request *request)
+{
+    void (*turn)(struct request *) = request->turn;
+
+    request->turn = NULL;
+    request->conn->awaiting_turn--;
+    turn(request);
 }
 
 void conn_close(struct conn *conn)
@@ -111,6 +123,9 @@ void conn_close(struct conn *conn)
         if (request->answered) {
             list_remove(&request->node);
             conn_out_free(request);
+        } else if (request->turn != NULL) {
+            conn_give_turn(request);
+            node_next = conn->requests.next;
         } else if (request->gone != NULL) {
             void (*gone)(struct request *) = request->gone;
 
@@ -209,11 +224,33 @@ static bool conn_lets_others(const struct conn *conn)
            budget_is_over(conn_options(conn)->budget);
 }
 
+/* Resumes the requests that waited for earlier answers. Returns false if one
+ * of them closed the connection. */
+static bool conn_give_turns(struct conn *conn)
+{
+    for (struct list *node = conn->requests.next;
+         conn->awaiting_turn > 0 && node != &conn->requests;
+         node = node->next) {
+        struct request *request = container_of(node, struct request, node);
+
+        if (request->turn != NULL) {
+            conn_give_turn(request);
+        }
+        if (conn->closing) {
+            return false;
+        }
+        if (!request->answered) {
+            break;
+        }
+    }
+    return true;
+}
+
 void conn_flush(struct conn *conn)
 {
     struct net_loop *net_loop = conn->net_loop;
 
-    if (!conn_out_send(conn)) {
+    if (!conn_give_turns(conn) || !conn_out_send(conn)) {
         return;
     }
     must(conn->unsent > 0 || conn->output_bytes == 0); /* invariant 2 */
@@ -240,6 +277,7 @@ static void conn_finish(struct request *request)
 
     must(loop_is_current(conn->net_loop->loop));
     must(!request->answered && conn->running > 0); /* invariant 1 */
+    must(request->turn == NULL);
     if (handler->answered != NULL) {
         handler->answered(handler->arg, request);
     }
@@ -255,6 +293,27 @@ void conn_run_alone(struct request *request)
     must(!request->answered);
     request->conn->running_alone += request->overlaps ? 1 : 0;
     request->overlaps = false;
+}
+
+bool conn_has_turn(const struct request *request)
+{
+    const struct conn *conn = request->conn;
+
+    for (const struct list *node = request->node.prev;
+         !conn->closing && node != &conn->requests; node = node->prev) {
+        if (!container_of(node, struct request, node)->answered) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void conn_await_turn(struct request *request,
+                     void (*turn)(struct request *request))
+{
+    must(request->turn == NULL && !conn_has_turn(request));
+    request->turn = turn;
+    request->conn->awaiting_turn++;
 }
 
 void conn_respond(struct request *request, struct part *parts, uint32_t count)
@@ -371,6 +430,19 @@ void conn_set_mark(struct conn *conn, uint32_t mark)
 uint32_t conn_mark(const struct conn *conn)
 {
     return conn->mark;
+}
+
+void conn_set_state(struct conn *conn, void *state,
+                    void (*free_state)(void *state))
+{
+    must(conn->state == NULL);
+    conn->state = state;
+    conn->free_state = free_state;
+}
+
+void *conn_state(const struct conn *conn)
+{
+    return conn->state;
 }
 
 uint32_t conn_listener(const struct conn *conn)

@@ -53,6 +53,7 @@ struct request {
 
     struct block *block; /* private from here on */
     struct list node;
+    void (*turn)(struct request *request); /* see conn_await_turn() */
     struct part *parts;
     uint32_t parts_count;
     uint32_t parts_sent;
@@ -92,6 +93,13 @@ void conn_respond(struct request *request, struct part *parts, uint32_t count);
 /* Nothing more of its connection is started before the answer, whatever
  * overlaps() said; so what a client sends on stays in the kernel. */
 void conn_run_alone(struct request *request);
+/* True if all earlier requests of the connection are answered, or if it is
+ * closed. */
+bool conn_has_turn(const struct request *request);
+/* For an answer that depends on the earlier ones. Calls turn() once, later,
+ * when conn_has_turn() has become true; it must be false now. */
+void conn_await_turn(struct request *request,
+                     void (*turn)(struct request *request));
 /* Closes instead of answering; request is void afterwards. */
 void conn_refuse(struct request *request);
 
@@ -106,6 +114,11 @@ uint32_t conn_listener(const struct conn *conn);
 /* A number of the handler's own for as long as the connection; 0 at first. */
 void conn_set_mark(struct conn *conn, uint32_t mark);
 uint32_t conn_mark(const struct conn *conn);
+/* An object of the handler's own; NULL at first, and set at most once.
+ * free_state() is called when the connection is closed and has no request. */
+void conn_set_state(struct conn *conn, void *state,
+                    void (*free_state)(void *state));
+void *conn_state(const struct conn *conn);
 /* What the client says of itself, for reports: copied, and cut to some hundred
  * bytes; null texts are accepted. Cheap where it is the same again. */
 void conn_set_client_id(struct conn *conn, struct str client_id);

@@ -58,9 +58,9 @@ struct net {
     struct listener *listeners; /* owned */
     int reserve_fd;     /* given up for a moment when descriptors run out */
     struct peers peers; /* loop 0 */
-    uint64_t accepted; /* connections; loop 0, as the next */
+    uint64_t accepted;  /* connections; loop 0, as the next */
     uint64_t refused;
-    bool turns_away; /* see net_turn_away() */
+    bool turns_away;              /* see net_turn_away() */
     _Atomic uint32_t connections; /* admitted and not gone, of all loops */
     int64_t grace_ms;
     void (*closed)(void *arg); /* not NULL: it is closing */
@@ -80,6 +80,7 @@ struct conn {
     struct list requests; /* oldest first: running, or answered and unsent */
     uint32_t running;
     uint32_t running_alone; /* of them, those that allow no other */
+    uint32_t awaiting_turn; /* of them, those in conn_await_turn() */
     uint32_t unsent;        /* answered requests that are still here */
     uint64_t output_bytes;  /* of answers, that have not left */
     int64_t active_ms;      /* something came or left */
@@ -91,6 +92,8 @@ struct conn {
     int64_t requested_ms;   /* when the last request came */
     uint64_t request_count; /* so many requests have come */
     uint64_t id;
+    void *state; /* the handler's */
+    void (*free_state)(void *state);
     struct str client_id; /* owned, as these; null: not told */
     struct str software;
     struct str software_version;
