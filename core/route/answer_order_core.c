@@ -15,8 +15,10 @@ struct answer_order_key {
 struct answer_order_entry {
     int16_t epoch;
     int32_t base_sequence;
+    int32_t highest;   /* sequence that has got a retriable error */
     enum err err;      /* for later batches, in place of their final errors */
     uint32_t replaced; /* errors in a row, this one included */
+    bool has_failed;   /* for good, and no retriable error has followed */
 };
 
 static void answer_order_clear(struct map *entries)
@@ -75,14 +77,44 @@ static bool answer_order_is_final(enum err err)
 }
 
 /* Sequences wrap around from INT32_MAX to 0. */
+static bool answer_order_is_later(int32_t sequence, int32_t other)
+{
+    uint32_t distance = ((uint32_t)sequence - (uint32_t)other) & INT32_MAX;
+
+    return distance > 0 && distance < 1U << 30;
+}
+
 static bool answer_order_is_behind(const struct answer_order_batch *batch,
                                    const struct answer_order_entry *last)
 {
-    uint32_t distance =
-        ((uint32_t)batch->base_sequence - (uint32_t)last->base_sequence) &
-        INT32_MAX;
+    return batch->epoch == last->epoch &&
+           answer_order_is_later(batch->base_sequence, last->base_sequence);
+}
 
-    return batch->epoch == last->epoch && distance > 0 && distance < 1U << 30;
+/* Java repeats a batch while later ones are in flight. The success of that
+ * retry does not settle a later batch that has had a retriable error. */
+static void answer_order_keep_highest(struct answer_order_entry *next,
+                                      const struct answer_order_entry *last)
+{
+    if (last == NULL || last->has_failed || last->epoch != next->epoch ||
+        !answer_order_is_later(last->highest, next->base_sequence)) {
+        return;
+    }
+    next->highest = last->highest;
+    if (next->err == ERR_NONE) {
+        next->base_sequence = last->highest;
+        next->err = last->err;
+    }
+}
+
+static bool answer_order_replaces(const struct answer_order_batch *batch,
+                                  const struct answer_order_entry *last,
+                                  enum err err)
+{
+    return answer_order_is_behind(batch, last) &&
+           last->replaced < ANSWER_ORDER_REPLACED_MAX &&
+           (err == ERR_NONE ? batch->has_lane && !last->has_failed
+                            : answer_order_is_final(err));
 }
 
 enum err answer_order_apply(struct answer_order *order,
@@ -93,25 +125,29 @@ enum err answer_order_apply(struct answer_order *order,
                                      batch->producer_id};
     struct str key = str_sub(&names, sizeof(names));
     struct answer_order_entry next = {.epoch = batch->epoch,
-                                      .base_sequence = batch->base_sequence};
+                                      .base_sequence = batch->base_sequence,
+                                      .highest = batch->base_sequence};
     struct answer_order_entry *last;
 
     if (batch->producer_id < 0) {
         return err;
     }
     last = answer_order_take(order, key);
-    if (last != NULL && answer_order_is_final(err) &&
-        answer_order_is_behind(batch, last) &&
-        last->replaced < ANSWER_ORDER_REPLACED_MAX) {
+    if (last != NULL && answer_order_replaces(batch, last, err)) {
         err = last->err;
         next.replaced = last->replaced + 1;
     }
-    mem_free(last);
-    if (!answer_order_is_final(err)) {
+    if (answer_order_is_final(err)) {
+        next.err = order->is_librdkafka ? ERR_NOT_LEADER_OR_FOLLOWER : ERR_NONE;
+        next.has_failed = true;
+    } else if (last != NULL && last->has_failed && err == ERR_NONE &&
+               batch->has_lane && answer_order_is_behind(batch, last)) {
+        next = *last; /* a sequence error may still follow */
+    } else {
         next.err = err;
-    } else if (order->is_librdkafka) {
-        next.err = ERR_NOT_LEADER_OR_FOLLOWER;
+        answer_order_keep_highest(&next, last);
     }
+    mem_free(last);
     if (next.err != ERR_NONE) {
         answer_order_put(order, key, next);
     }

@@ -42,10 +42,13 @@ struct answer_order_batch {
     int64_t producer_id; /* -1: not idempotent; its errors stay as they are */
     int16_t epoch;
     int32_t base_sequence;
+    /* A lane can store a batch behind one that has failed for good, so its
+     * success proves nothing about the earlier batch and is replaced too. */
+    bool has_lane;
 };
 
-/* Returns the error to send in place of err; a success stays a success. Call it
- * for each answer, in the order in which the answers leave the connection. */
+/* Returns the error to send in place of err. Call it for each answer, in the
+ * order in which the answers leave the connection. */
 MUST_USE enum err answer_order_apply(struct answer_order *order,
                                      const struct answer_order_batch *batch,
                                      enum err err);

@@ -50,6 +50,48 @@ static void a_success_ends_the_replacing(void **state)
     assert_int_equal(answer(6, OUT_OF_ORDER), OUT_OF_ORDER);
 }
 
+static void the_success_of_a_retry_leaves_later_batches_open(void **state)
+{
+    (void)state;
+    assert_int_equal(answer(0, TIMED_OUT), TIMED_OUT);
+    assert_int_equal(answer(3, TIMED_OUT), TIMED_OUT);
+    assert_int_equal(answer(0, NOT_LEADER), NOT_LEADER);
+    assert_int_equal(answer(0, ERR_NONE), ERR_NONE);
+    assert_int_equal(answer(5, REJECTED), NOT_LEADER);
+    assert_int_equal(answer(3, ERR_NONE), ERR_NONE);
+    assert_int_equal(answer(5, ERR_NONE), ERR_NONE);
+    assert_true(answer_order_is_empty(&order));
+}
+
+static enum err answer_of_lane(int32_t sequence, enum err err)
+{
+    struct answer_order_batch batch = {.base_sequence = sequence,
+                                       .has_lane = true};
+
+    return answer_order_apply(&order, &batch, err);
+}
+
+static void a_success_of_a_lane_does_not_follow_a_retriable_error(void **state)
+{
+    (void)state;
+    assert_int_equal(answer_of_lane(0, TIMED_OUT), TIMED_OUT);
+    assert_int_equal(answer_of_lane(3, ERR_NONE), TIMED_OUT);
+    assert_int_equal(answer_of_lane(0, ERR_NONE), ERR_NONE);
+    assert_int_equal(answer_of_lane(3, ERR_NONE), ERR_NONE);
+    assert_true(answer_order_is_empty(&order));
+}
+
+/* After that success, OUT_OF_ORDER_SEQUENCE_NUMBER would end the producer. */
+static void librdkafka_hears_a_success_behind_a_failed_batch(void **state)
+{
+    (void)state;
+    order.is_librdkafka = true;
+    assert_int_equal(answer_of_lane(0, REJECTED), REJECTED);
+    assert_int_equal(answer_of_lane(3, ERR_NONE), ERR_NONE);
+    assert_int_equal(answer_of_lane(5, OUT_OF_ORDER), NOT_LEADER);
+    assert_int_equal(answer_of_lane(6, ERR_NONE), NOT_LEADER);
+}
+
 static void a_retry_gets_its_true_error(void **state)
 {
     (void)state;
@@ -126,6 +168,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(later_batches_get_the_retriable_error),
         TEST(a_success_ends_the_replacing),
+        TEST(the_success_of_a_retry_leaves_later_batches_open),
+        TEST(a_success_of_a_lane_does_not_follow_a_retriable_error),
+        TEST(librdkafka_hears_a_success_behind_a_failed_batch),
         TEST(a_retry_gets_its_true_error),
         TEST(a_client_that_never_retries_gets_the_true_error),
         TEST(other_producers_and_partitions_keep_their_errors),
