@@ -14,7 +14,7 @@
 enum {
     HOSTED_TICK_MS = 1000,
     HOSTED_FORGET_MS = 60000, /* between two looks at silent clients */
-    HOSTED_WARY_MS = 1000,    /* see hosted_may_overtake() */
+    HOSTED_WARY_MS = 1000,    /* see lane_request.follows_refusal */
 };
 
 void hosted_report(struct hosted *hosted, struct job_result *result,
@@ -66,19 +66,6 @@ void hosted_refuse_waiting(struct hosted *hosted, enum err err)
     }
 }
 
-/* An unknown client may begin with any sequence, but not right after batches
- * were refused: its first batch may be among them, and would be out of order
- * for ever if the second one were taken. */
-static bool hosted_may_overtake(const struct hosted *hosted,
-                                const struct route_append *asker)
-{
-    const struct batch_header *batch = &asker->source.header;
-
-    return asker->arrived_ms <= hosted->wary_until_ms &&
-           batch->producer_id >= 0 && batch->base_sequence > 0 &&
-           !lane_knows(hosted->lane, batch->producer_id);
-}
-
 /* The job for a batch, or NULL if it has to wait. The topic is read after the
  * plugins, so it is not the older one. A new codec comes with a new leader
  * epoch, so the plugins must be those of the lane's own epoch. */
@@ -107,7 +94,7 @@ static struct job *hosted_new_job(struct hosted *hosted,
     return NULL;
 }
 
-/* Lets the first waiting batch in, or refuses it. False: none can go on. */
+/* Lets the first waiting batch in. Returns false if no batch can go on. */
 static bool hosted_admit(struct hosted *hosted)
 {
     struct route_append *asker;
@@ -118,10 +105,6 @@ static bool hosted_admit(struct hosted *hosted)
         return false;
     }
     asker = container_of(hosted->waiting.next, struct route_append, node);
-    if (hosted_may_overtake(hosted, asker)) {
-        hosted_refuse(asker, ERR_NOT_LEADER_OR_FOLLOWER);
-        return true;
-    }
     job = hosted_new_job(hosted, asker);
     if (job == NULL) {
         return false;
@@ -130,6 +113,7 @@ static bool hosted_admit(struct hosted *hosted)
     hosted->waited_ms = 0;
     hosted->jobs_count++;
     job->now_ms = env_now_ms(hosted->env);
+    job->request.follows_refusal = asker->arrived_ms <= hosted->wary_until_ms;
     job->result.report = hosted_arrived;
     list_push(&hosted->results, &job->result.node);
     return true;

@@ -147,8 +147,10 @@ static void lane_answer_batch(struct lane *lane, struct lane_batch *batch,
         lane_answer_all(lane, batch, ERR_NONE, out);
     } else if (progress == LANE_PROGRESS_WRITTEN) {
         lane_answer_written(lane, batch, out);
-    } else if (progress == LANE_PROGRESS_STALLED && batch->is_stored) {
-        /* Clients repeat the earlier batch only after this answer. */
+    } else if (batch->is_stored && (progress == LANE_PROGRESS_STALLED ||
+                                    batch->epoch != batch->client->epoch)) {
+        /* Clients repeat the earlier batch only after this answer. In an old
+         * epoch, no probe may ever end the wait. */
         lane_answer_all(lane, batch, ERR_REQUEST_TIMED_OUT, out);
     }
     if (batch->source != NULL && !lane_batch_needs_source(batch)) {

@@ -10,11 +10,6 @@ struct lane_client *lane_client_find(const struct lane *lane, int64_t id)
     return map_find(&lane->clients, str_sub(&id, sizeof(id)));
 }
 
-bool lane_knows(const struct lane *lane, int64_t producer_id)
-{
-    return lane_client_find(lane, producer_id) != NULL;
-}
-
 struct lane_client *lane_client_add(struct lane *lane, int64_t id)
 {
     struct lane_client *client = MEM_NEW(struct lane_client);
@@ -193,6 +188,7 @@ void lane_client_begin(struct lane *lane, struct lane_client *client,
                               ERR_INVALID_PRODUCER_EPOCH, out);
     lane_client_begin_parts(client);
     client->epoch = epoch;
+    client->is_resuming = false;
     client->next_sequence = 0;
     list_each(node, &client->batches)
     {

@@ -161,6 +161,7 @@ static void lane_join(struct lane *lane, struct lane_batch *batch,
 
     batch->was_repeated = true;
     batch->has_failed = false;
+    lane_probe_count_retry(lane, batch);
     lane_wait(batch, request);
     if (batch->source != NULL) {
         if (lacks_parts) { /* parts that were given up still have their bytes */
@@ -190,6 +191,45 @@ static enum err lane_try_skip(struct lane_client *client, uint32_t crc)
     return has_tried ? ERR_NONE : ERR_NOT_LEADER_OR_FOLLOWER;
 }
 
+/* An unknown client may have been forgotten, so it may go on with any sequence.
+ * But its earlier batches may also have been lost with another leader, and a
+ * success would acknowledge them. Clients retry from their oldest open batch,
+ * so the lane refuses all batches until the lowest sequence comes again. */
+static enum err lane_try_resume(struct lane_client *client,
+                                const struct lane_request *request)
+{
+    int32_t sequence = request->base_sequence;
+    bool is_lowest = !lane_is_before(client->next_sequence, sequence);
+
+    if (is_lowest && (!request->follows_refusal || sequence == 0)) {
+        client->is_resuming = false;
+        return ERR_NONE;
+    }
+    /* A client that starts again higher up has given the lower batches up. */
+    if (!lane_is_before(client->last_tried, sequence)) {
+        client->next_sequence = sequence;
+    }
+    client->last_tried = sequence;
+    return ERR_NOT_LEADER_OR_FOLLOWER;
+}
+
+/* Adds the client of a request. Errors: as lane_try_resume(). */
+static enum err lane_meet_client(struct lane *lane,
+                                 const struct lane_request *request,
+                                 struct lane_client **out)
+{
+    struct lane_client *client;
+
+    lane_client_make_room(lane, lane->options.clients_max - 1);
+    client = lane_client_add(lane, request->producer_id);
+    client->epoch = request->producer_epoch;
+    client->is_resuming = request->base_sequence != 0;
+    client->next_sequence = request->base_sequence;
+    client->last_tried = request->base_sequence;
+    *out = client;
+    return client->is_resuming ? ERR_NOT_LEADER_OR_FOLLOWER : ERR_NONE;
+}
+
 /* Kafka's rules. *batch: what the request repeats; NULL: nothing. */
 static enum err lane_check_sequence(struct lane *lane,
                                     struct lane_client *client,
@@ -208,6 +248,9 @@ static enum err lane_check_sequence(struct lane *lane,
         }
         lane_client_begin(lane, client, request->producer_epoch, out);
         return ERR_NONE;
+    }
+    if (client->is_resuming) {
+        return lane_try_resume(client, request);
     }
     if (request->base_sequence == client->next_sequence) {
         /* Behind a batch that lacks parts and is not sent again: the client
@@ -246,10 +289,7 @@ void lane_arrive(struct lane *lane, struct lane_request *request,
     }
     client = lane_client_find(lane, request->producer_id);
     if (client == NULL) {
-        /* An unknown client may begin with any sequence. */
-        lane_client_make_room(lane, lane->options.clients_max - 1);
-        client = lane_client_add(lane, request->producer_id);
-        client->epoch = request->producer_epoch;
+        err = lane_meet_client(lane, request, &client);
     } else {
         err = lane_check_sequence(lane, client, request, &batch, out);
     }

@@ -103,8 +103,11 @@ struct lane_request {
     uint32_t crc;        /* of the batch as it was sent */
     bool answer_written; /* acks 0 or 1: answer when all is written, not when it
                             is below the high watermarks */
-    bool may_skip;    /* its client may skip the numbers of a rejected batch */
-    bool is_answered; /* private from here on */
+    bool may_skip; /* its client may skip the numbers of a rejected batch */
+    bool follows_refusal; /* the caller has just refused batches that the lane
+                             never saw; one may be an earlier one of this client
+                           */
+    bool is_answered;     /* private from here on */
     struct lane_batch *batch;
     struct list node;
     struct list waiting;
@@ -244,7 +247,8 @@ void lane_seeded(struct lane *lane, int64_t now_ms);
 /* A batch has come from a client. now_ms: wall clock.
  * Answers: OUT_OF_ORDER_SEQUENCE_NUMBER and INVALID_PRODUCER_EPOCH as Kafka,
  * INVALID_RECORD to a producer id without epoch or sequence, and to an id of a
- * lane; NOT_LEADER_OR_FOLLOWER to the first try to skip a rejected batch. */
+ * lane; NOT_LEADER_OR_FOLLOWER to the first try to skip a rejected batch, and
+ * to the first try of an unknown client that does not begin with sequence 0. */
 void lane_arrive(struct lane *lane, struct lane_request *request,
                  int64_t now_ms, struct lane_effects *out);
 /* The result of LANE_ASK and LANE_CUT; they may come in any order. */
@@ -288,8 +292,6 @@ void lane_abandon(struct lane *lane, enum err err, struct lane_effects *out);
 /* bytes_max are held: the caller does not read from connections that produce to
  * this lane until a LANE_RELEASE has brought it below. */
 bool lane_is_full(const struct lane *lane);
-/* Whether the lane remembers this client. */
-bool lane_knows(const struct lane *lane, int64_t producer_id);
 /* Aborts where an invariant does not hold. For tests. */
 void lane_check(const struct lane *lane);
 

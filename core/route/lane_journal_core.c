@@ -155,8 +155,14 @@ void lane_journal_note(struct lane *lane, struct lane_effects *out)
     }
     while (bytes < lane->options.note_bytes && !list_is_empty(&lane->unnoted)) {
         struct list *node = list_pop(&lane->unnoted);
+        const struct lane_client *client =
+            container_of(node, struct lane_client, note);
         struct receipt_client *clients = entry.note.clients;
 
+        list_push(&lane->noted, node);
+        if (client->is_resuming) {
+            continue; /* the next leader must not trust its sequence */
+        }
         if ((size_t)entry.note.clients_count == capacity) {
             capacity = MAX(16, 2 * capacity);
             clients = arena_array(&arena, capacity, sizeof(*clients));
@@ -165,9 +171,8 @@ void lane_journal_note(struct lane *lane, struct lane_effects *out)
             }
             entry.note.clients = clients;
         }
-        bytes += lane_note_client(container_of(node, struct lane_client, note),
-                                  &arena, &clients[entry.note.clients_count++]);
-        list_push(&lane->noted, node);
+        bytes += lane_note_client(client, &arena,
+                                  &clients[entry.note.clients_count++]);
     }
     entry.note.index = lane->note_index++;
     entry.note.is_last = list_is_empty(&lane->unnoted);

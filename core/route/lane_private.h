@@ -40,7 +40,8 @@ enum lane_part_state {
 enum lane_presumed {
     LANE_PRESUMED_NOT,
     LANE_PRESUMED_UNASKED,   /* the home's broker is too old to answer */
-    LANE_PRESUMED_FORGOTTEN, /* the home has forgotten the client, or is gone */
+    LANE_PRESUMED_FORGOTTEN, /* by the home or the client; or the home is gone
+                              */
 };
 
 struct lane_part {
@@ -72,6 +73,7 @@ struct lane_batch {
     bool is_cutting;    /* for a retry */
     bool is_decided;    /* stands in lane->asked behind one that is not */
     bool is_taken_back; /* waits in lane->asked to be forgotten */
+    int32_t retries;    /* since the last retry of an earlier batch */
     enum lane_verdict verdict;
     enum err err;
     int64_t offset;
@@ -118,8 +120,12 @@ struct lane_client {
     int16_t epoch; /* -1: none yet */
     int32_t next_sequence;
     enum lane_skip skip;
-    int32_t skip_to;    /* the sequence behind the rejected batch */
-    uint32_t skip_crc;  /* of the batch that has tried */
+    int32_t skip_to;   /* the sequence behind the rejected batch */
+    uint32_t skip_crc; /* of the batch that has tried */
+    /* The client was unknown and did not begin with sequence 0. No batch of it
+     * is accepted yet; next_sequence is the lowest that it has tried. */
+    bool is_resuming;
+    int32_t last_tried; /* the sequence of its last request, while it resumes */
     int16_t part_epoch; /* the highest in use */
     bool has_parts;     /* homes may remember its id */
     int64_t seen_ms;
@@ -326,6 +332,9 @@ void lane_stream_restarted(struct lane *lane, struct lane_client *client,
  * unknown again. */
 void lane_probe_again(struct lane *lane, struct lane_client *client,
                       const struct lane_request *request);
+/* A retry of the batch has arrived. Gives up earlier batches that the client
+ * does not repeat any more. */
+void lane_probe_count_retry(struct lane *lane, struct lane_batch *batch);
 /* Asks about the unknown parts that hold up a request of the client. */
 void lane_probe_client(struct lane *lane, struct lane_client *client,
                        struct lane_effects *out);

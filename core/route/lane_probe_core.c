@@ -10,6 +10,9 @@
 
 #include "wire/lane_id.h"
 
+/* Retries of a batch with none of an earlier batch between them. */
+enum { LANE_RETRIES_ALONE = 5 };
+
 static bool lane_part_is_unknown(const struct lane_part *part)
 {
     return part->state == LANE_PART_IDLE && !part->is_missing &&
@@ -44,6 +47,42 @@ void lane_probe_again(struct lane *lane, struct lane_client *client,
             if (stream->probe == LANE_PROBE_UNDER_WAY) {
                 stream->probe = LANE_PROBE_OUTDATED;
             }
+        }
+    }
+}
+
+static void lane_probe_give_up(struct lane *lane, struct lane_batch *batch)
+{
+    for (int32_t i = 0; i < batch->parts_count; i++) {
+        if (batch->states[i].state == LANE_PART_IDLE && !batch->is_cutting) {
+            lane_part_presume(lane, &batch->states[i], LANE_PRESUMED_FORGOTTEN);
+        }
+    }
+}
+
+/* Clients retry from their oldest open batch. A batch that is left out has
+ * failed at the client, or its home has lost a committed part. Either way no
+ * retry brings its parts, and clients without a time-out would wait for ever.
+ */
+void lane_probe_count_retry(struct lane *lane, struct lane_batch *batch)
+{
+    struct list *batches = &batch->client->batches;
+    bool is_earlier = true;
+
+    if (batch->phase != LANE_KNOWN) {
+        return;
+    }
+    batch->retries = MIN(batch->retries + 1, (int32_t)LANE_RETRIES_ALONE);
+    list_each(node, batches)
+    {
+        struct lane_batch *other = lane_batch_of(node);
+
+        if (other == batch) {
+            is_earlier = false;
+        } else if (!is_earlier) {
+            other->retries = 0;
+        } else if (batch->retries == LANE_RETRIES_ALONE) {
+            lane_probe_give_up(lane, other);
         }
     }
 }

@@ -80,6 +80,8 @@ static void other_clients_and_new_epochs_do_not_wait(void **state)
                                    "    release c\n"
                                    "arrive d id=7 epoch=1\n"
                                    "    ask about d\n"
+                                   "    b: REQUEST_TIMED_OUT\n"
+                                   "    release b\n"
                                    "stays d\n"
                                    "    write d\n"
                                    "stored d at=12\n"

@@ -7,6 +7,7 @@
  *   lane [clients=N] [expiration=MS] [journal=BYTES] [note=BYTES] [full=BYTES]
  *                             before the first event; the partition is 0
  *   arrive r [id=7] [epoch=0] [seq=0] [n=1] [early]   r names the request
+ *            [wary]           it follows a refusal
  *   stays r    rejected r     what the plugin says, or:
  *   split r 1:0-2 2:3,5 x:4   records of each home; x: of another topic
  *   hopeless r                a retry can never be cut
@@ -245,6 +246,7 @@ static void transcript_arrive(struct transcript *t, const char *line)
         .base_sequence = (int32_t)transcript_number(line, "seq", 0),
         .count = (int32_t)transcript_number(line, "n", 1),
         .bytes = 100,
+        .follows_refusal = strstr(line, " wary") != NULL,
         .answer_written = strstr(line, " early") != NULL};
     lane_arrive(t->lane, request, t->now_ms, &t->effects);
 }
