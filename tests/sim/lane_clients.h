@@ -1,321 +1,358 @@
-/* lane_clients.h - the clients of lane_world.c: as Kafka's, with little
- * patience. */
+/* lane_clients.h - the clients of lane_world.c and their connections. A broker
+ * reads the requests of a connection in order and answers them in order. */
 #ifndef SIM_LANE_CLIENTS_H
 #define SIM_LANE_CLIENTS_H
 
-#include "sim/lane_shell.h"
+#include "sim/lane_brokers.h"
+#include "sim/lane_families.h"
 
-/* Client's side: what was sent on this connection will not be answered. */
-static void connection_end(struct sender *sender)
+/* ---- the broker's side ---- */
+
+static void refuse(struct request *request, enum err err)
 {
-    for (int i = 0; i < sender->flying_count; i++) {
-        struct request *request = sender->flying[i];
-        struct batch *batch = &sender->batches[request->batch];
+    say("%s is refused: %s", text_of(request->batch), err_name(err));
+    request->is_read = true;
+    answer(request, err);
+}
 
-        batch->fate = WAITING;
-        batch->is_uncertain = true;
+/* The request waits while the lane has not begun.
+ *
+ * A broker cannot tell that a request is late. This one can, because a lane
+ * could take it for the retry that lets an unknown client resume. */
+static void broker_take(int broker, struct request *request)
+{
+    int lane = request->batch->stream->lane;
+    struct partition *partition = &w.partitions[lane];
+    struct leader *leader = leader_of(lane);
+    struct lane_effects effects = {0};
+
+    if (leader->broker != broker) {
+        leader = &partition->leaders[(partition->elections + 1) % 2];
+    }
+    request->elections = leader->is_deposed ? -1 : partition->elections;
+    if (leader->broker != broker ||
+        (leader->is_deposed && leader->lane == NULL)) {
+        refuse(request, ERR_NOT_LEADER_OR_FOLLOWER);
+    } else if (fault(FAULT_REFUSAL, 100)) {
+        leader->wary_step = w.steps + 200;
+        refuse(request, ERR_REQUEST_TIMED_OUT);
+    } else if (leader->lane != NULL) {
+        say("lane %d%s gets %s%s, id %lld epoch %d sequence %d", lane,
+            leader->is_deposed ? " (old)" : "", text_of(request->batch),
+            request->is_late ? " late" : "",
+            (long long)request->lane.producer_id, request->lane.producer_epoch,
+            request->lane.base_sequence);
+        request->is_read = true;
+        request->leader = leader;
+        request->lane.follows_refusal =
+            w.steps < leader->wary_step || request->is_late;
+        request->batch->stream->is_disturbed |=
+            request->is_late || leader->is_deposed;
+        list_push(&leader->requests, &request->node);
+        lane_arrive(leader->lane, &request->lane, w.now_ms, &effects);
+        carry_out(leader, &effects);
+    }
+}
+
+static void broker_read(struct connection *connection)
+{
+    for (int i = 0; i < connection->count; i++) {
+        if (!connection->requests[i]->is_read) {
+            broker_take(connection->broker, connection->requests[i]);
+            return;
+        }
+    }
+}
+
+/* Answers in place of the lane, if the lane still owes an answer. */
+static void broker_time_out(struct request *request)
+{
+    struct lane_effects effects = {0};
+    struct leader *leader = request->leader;
+
+    if (leader != NULL && !request->is_answered && !w.has_crashed) {
+        say("%s times out", text_of(request->batch));
+        answer(request, ERR_REQUEST_TIMED_OUT);
+        lane_leave(leader->lane, &request->lane, &effects);
+        carry_out(leader, &effects);
+    }
+}
+
+/* The broker notices that the client has closed the connection. */
+static void broker_close(struct connection *connection)
+{
+    for (int i = 0; i < connection->count; i++) {
+        struct request *request = connection->requests[i];
+
+        broker_time_out(request);
         request->is_left = true;
-        request->is_released = request->is_released || !request->is_delivered;
-        free_request(request);
+        free_request_maybe(request);
     }
-    sender->flying_count = 0;
+    connection->count = 0;
 }
 
-static int first_open(const struct sender *sender)
+static bool lies_about_writes(void)
 {
-    int i = 0;
-
-    while (i < sender->made && (sender->batches[i].fate == DONE ||
-                                sender->batches[i].fate == GONE)) {
-        i++;
-    }
-    return i;
+    return lies_about_journal() || w.bug == BUG_WHOLE;
 }
 
-static void client_make(struct sender *sender)
+static bool is_from_old_leader(const struct request *request)
 {
-    struct batch *batch = &sender->batches[sender->made];
-    int32_t count = 1 + (int32_t)below(BATCH_RECORDS);
-
-    *batch = (struct batch){
-        .sequence = sender->next_sequence,
-        .records = {.sender = (int)(sender - w.senders), .count = count}};
-    for (int32_t i = 0; i < count; i++) {
-        batch->records.list[i] = sender->records_made++;
-    }
-    sender->next_sequence = batch_sequence_add(sender->next_sequence, count);
-    sender->made++;
+    return request->elections !=
+           w.partitions[request->batch->stream->lane].elections;
 }
 
-/* Takes a new epoch; what is certainly not stored goes on in it. */
-static void client_begin(struct sender *sender)
+/* A caller that lies about writes holds answers back until the lie is true, so
+ * that only the broken order shows. */
+static bool is_held_back(const struct request *request)
 {
-    sender->must_begin = false;
-    sender->has_gap = false;
-    sender->epoch++;
-    sender->next_sequence = 0;
-    say("sender %d takes epoch %d", (int)(sender - w.senders), sender->epoch);
-    for (int i = 0; i < sender->made; i++) {
-        struct batch *batch = &sender->batches[i];
+    int lane = request->batch->stream->lane;
 
-        if (batch->fate != WAITING) {
-            continue;
-        }
-        if (batch->is_uncertain) {
-            batch->fate = GONE;
-            continue;
-        }
-        batch->sequence = sender->next_sequence;
-        batch->was_sent = false;
-        sender->next_sequence =
-            batch_sequence_add(batch->sequence, batch->records.count);
+    return lies_about_writes() && !is_from_old_leader(request) &&
+           (w.logs[lane].committed < request->after[0] ||
+            w.partitions[lane].journal.committed < request->after[1]);
+}
+
+/* The answer as it leaves the broker. */
+static enum err broker_respond(struct connection *connection,
+                               const struct request *request)
+{
+    const struct batch *batch = request->batch;
+    struct answer_order_batch named = {.partition = batch->stream->lane,
+                                       .producer_id = request->lane.producer_id,
+                                       .epoch = request->lane.producer_epoch,
+                                       .base_sequence =
+                                           request->lane.base_sequence,
+                                       .has_lane = w.bug != BUG_ORDER};
+    enum err err = request->err;
+
+    if (w.bug == BUG_ORDER && err == ERR_REQUEST_TIMED_OUT &&
+        is_stored(batch)) {
+        return ERR_NONE;
+    }
+    if (lies_about_writes() && is_from_old_leader(request)) {
+        err = ERR_NOT_LEADER_OR_FOLLOWER;
+    }
+    return w.bug == BUG_ERRORS
+               ? err
+               : answer_order_apply(&connection->order, &named, err);
+}
+
+/* ---- the client's side ---- */
+
+/* A retry that can never be cut gets a final error, although later batches may
+ * be stored. Clients send those again in a new epoch. */
+static void excuse_later_batches(struct batch *batch)
+{
+    const struct batch *end = &batch->stream->batches[batch->stream->made];
+
+    for (struct batch *it = batch + 1; it < end; it++) {
+        it->may_double = true;
     }
 }
 
-static void client_send(struct sender *sender)
+static void client_hear(const struct request *request, enum err err)
 {
-    int first = first_open(sender);
-    struct request *request;
-    struct batch *batch;
-    int i = first;
+    struct batch *batch = request->batch;
+    struct stream *stream = batch->stream;
 
-    if (sender->must_begin && (sender->flying_count == 0 && chance(20))) {
-        client_begin(sender);
+    say("%s hears %s", text_of(batch), err_name(err));
+    stream->flying--;
+    if (batch->fate == FLYING) {
+        batch->fate = QUEUED;
+        batch->is_retry = true;
+    }
+    if (err == ERR_NONE) {
+        stream->is_disturbed = false;
+    } else if (err == ERR_POLICY_VIOLATION && is_open(batch)) {
+        excuse_later_batches(batch);
+    }
+    stream->client->family->hear(batch, numbers_of(request), err);
+}
+
+static void client_read(struct connection *connection)
+{
+    struct request *request = connection->requests[0];
+
+    if (!request->is_answered || is_held_back(request)) {
         return;
     }
-    while (i < sender->made && sender->batches[i].fate != WAITING) {
-        i++;
+    connection->count--;
+    for (int i = 0; i < connection->count; i++) {
+        connection->requests[i] = connection->requests[i + 1];
     }
-    if (i == sender->made && i < BATCHES && !w.is_quiet &&
-        !sender->must_begin) {
-        client_make(sender);
+    client_hear(request, broker_respond(connection, request));
+    request->is_left = true;
+    free_request_maybe(request);
+}
+
+static void client_disconnect(struct client *client, int broker)
+{
+    struct connection *open = &client->open[broker];
+    struct connection *closed = &client->closed[broker];
+
+    broker_close(closed);
+    answer_order_fini(&open->order);
+    *closed = *open;
+    open->count = 0;
+    open->order.is_librdkafka = client->family == &families[RDKAFKA];
+    for (int i = 0; i < closed->count; i++) {
+        closed->requests[i]->is_late = true;
+        client_hear(closed->requests[i], ERR_NETWORK_EXCEPTION);
     }
-    batch = &sender->batches[i];
-    if (i == sender->made || i >= first + IN_FLIGHT ||
-        sender->flying_count == IN_FLIGHT ||
-        (sender->must_begin && !batch->was_sent)) {
+}
+
+/* A partition moves to the client's new epoch when it has no open batches. */
+static struct batch *client_make_batch(struct stream *stream)
+{
+    struct batch *batch = &stream->batches[stream->made];
+
+    if (stream->made == stream->limit || w.is_silent ||
+        (is_stale(stream) && !is_idle(stream))) {
+        return NULL;
+    }
+    if (is_stale(stream)) {
+        renumber(stream);
+    }
+    batch->stream = stream;
+    batch->first = stream->made > 0 ? batch[-1].first + batch[-1].count : 0;
+    batch->count = 1 + (int32_t)below(BATCH_RECORDS);
+    batch->numbers = stream->next;
+    stream->next.sequence = sequence_behind(batch);
+    stream->made++;
+    return batch;
+}
+
+static struct batch *first_queued(struct stream *stream)
+{
+    for (int i = stream->open; i < stream->made; i++) {
+        if (stream->batches[i].fate == QUEUED) {
+            return &stream->batches[i];
+        }
+    }
+    return NULL;
+}
+
+static void client_send(struct stream *stream)
+{
+    const struct family *family = stream->client->family;
+    struct connection *connection = &stream->client->open[stream->broker];
+    struct batch *batch = first_queued(stream);
+    struct request *request;
+
+    if (stream->flying == family->in_flight ||
+        !family->may_send(stream, batch)) {
+        return;
+    }
+    batch = batch != NULL ? batch : client_make_batch(stream);
+    if (batch == NULL) {
         return;
     }
     request = MEM_NEW(struct request);
-    request->records = batch->records;
-    request->batch = i;
-    request->lane = (struct lane_request){.producer_id = sender->id,
-                                          .producer_epoch = sender->epoch,
-                                          .base_sequence = batch->sequence,
-                                          .count = batch->records.count,
-                                          .may_skip = true,
-                                          .crc = (uint32_t)i,
-                                          .bytes = 100};
+    request->batch = batch;
+    request->lane =
+        (struct lane_request){.producer_id = batch->numbers.id,
+                              .producer_epoch = batch->numbers.epoch,
+                              .base_sequence = batch->numbers.sequence,
+                              .count = batch->count,
+                              .may_skip = family->may_skip,
+                              .crc = (uint32_t)batch->first,
+                              .bytes = 100};
+    for (struct batch *it = &stream->batches[stream->open]; it < batch; it++) {
+        it->is_overtaken |= it->broker != stream->broker;
+    }
+    batch->broker = stream->broker;
     batch->fate = FLYING;
-    batch->was_sent = true;
-    sender->flying[sender->flying_count++] = request;
+    batch->is_renumbered = false;
+    stream->flying++;
+    connection->requests[connection->count++] = request;
 }
 
-static void deliver(struct sender *sender)
+/* Whether the oldest batch may expire although the faults have ended. A batch
+ * behind a failed one cannot succeed. Java also lets five batches overtake a
+ * batch, whose retry is then out of order, as with Kafka (KAFKA-9199). */
+static bool is_doomed(const struct stream *stream)
 {
-    struct lane_effects effects = {0};
-    struct leader *leader = &w.leaders[sender->lane];
+    return stream->has_gap ||
+           (stream->batches[stream->open].is_overtaken &&
+            stream->made - stream->open > IN_FLIGHT) ||
+           (w.has_lost && stream->client->family == &families[JAVA]);
+}
 
-    for (int i = 0; i < sender->flying_count; i++) {
-        struct request *request = sender->flying[i];
+static void stream_step(struct stream *stream)
+{
+    const struct family *family = stream->client->family;
+    struct batch *oldest = &stream->batches[stream->open];
 
-        if (!request->is_delivered) {
-            say("lane %d gets %s, epoch %d sequence %d", sender->lane,
-                text_of(&request->records), request->lane.producer_epoch,
-                request->lane.base_sequence);
-            request->is_delivered = true;
-            request->generation = leader->generation;
-            lane_arrive(leader->lane, &request->lane, w.now_ms, &effects);
-            carry_out(sender->lane, &effects);
-            return;
-        }
+    if ((stream->flying == 0 || family->switches_at_once) && chance(20)) {
+        stream->broker = leader_of(stream->lane)->broker;
+    }
+    if (chance(50)) {
+        client_send(stream);
+    }
+    if (family->expire != NULL && !is_idle(stream) &&
+        (fault(FAULT_EXPIRY, 400) || (is_doomed(stream) && below(100) == 0))) {
+        family->expire(oldest);
     }
 }
 
-/* Everything of the batch is where it must be, on disk. */
-static void check_acked(const struct batch *batch)
+static void connection_step(struct client *client, int broker)
 {
-    for (int32_t i = 0; i < batch->records.count; i++) {
-        const struct place *place =
-            &w.places[batch->records.sender][batch->records.list[i]];
+    struct connection *open = &client->open[broker];
+    struct connection *closed = &client->closed[broker];
 
-        if (place->copies == 0 && !place->may_be_dropped && !batch->is_early) {
-            wrong("G1: %s was acknowledged, record %d is lost",
-                  text_of(&batch->records), batch->records.list[i]);
-        }
-        if (place->copies > 0 && place->entry >= w.logs[place->home].flushed &&
-            w.senders[batch->records.sender].id >= 0) {
-            wrong("G1: %s is acknowledged and not on disk",
-                  text_of(&batch->records));
+    if (closed->count > 0 && chance(15)) {
+        if (chance(75)) {
+            broker_read(closed);
+        } else {
+            broker_close(closed);
         }
     }
-}
-
-static void client_refused(struct sender *sender, int which)
-{
-    struct batch *batch = &sender->batches[which];
-
-    batch->fate = GONE;
-    for (int32_t i = 0; i < batch->records.count; i++) {
-        w.places[batch->records.sender][batch->records.list[i]].is_refused =
-            true;
-    }
-    if (sender->id < 0) {
+    if (open->count == 0 || w.has_crashed) {
         return;
     }
-    if (!sender->reuses) {
-        sender->must_begin = true;
-        return;
-    }
-    for (int i = which + 1; i < sender->made; i++) {
-        sender->batches[i].sequence =
-            (sender->batches[i].sequence - batch->records.count) & INT32_MAX;
-        if (sender->batches[i].fate == DONE) {
-            wrong("%s is done behind a refused one",
-                  text_of(&sender->batches[i].records));
-        }
-    }
-    sender->next_sequence =
-        (sender->next_sequence - batch->records.count) & INT32_MAX;
-}
-
-static void client_answer(struct sender *sender, const struct request *request)
-{
-    struct batch *batch = &sender->batches[request->batch];
-
-    batch->fate = WAITING;
-    batch->is_early = request->lane.answer_written;
-    switch (request->err) {
-    case ERR_NONE:
-        batch->fate = DONE;
-        check_acked(batch);
-        if (sender->id >= 0 && batch->sequence != request->lane.base_sequence) {
-            wrong("%s is taken behind a refused one", text_of(&batch->records));
-        }
-        break;
-    case ERR_REQUEST_TIMED_OUT:
-        batch->is_uncertain = true;
-        break;
-    case ERR_OUT_OF_ORDER_SEQUENCE_NUMBER:
-        batch->is_uncertain = false;
-        if (request->batch == first_open(sender) &&
-            batch->sequence == request->lane.base_sequence) {
-            if (!sender->has_gap && !sender->must_begin) {
-                wrong("%s is out of order, and all before it is done",
-                      text_of(&batch->records));
-            }
-            sender->must_begin = true;
-        }
-        break;
-    case ERR_NOT_LEADER_OR_FOLLOWER:
-    case ERR_KAFKA_STORAGE_ERROR:
-        batch->is_uncertain = false;
-        break;
-    case ERR_POLICY_VIOLATION: /* a retry has failed for good */
-        batch->fate = GONE;
-        sender->must_begin = true;
-        sender->has_gap = true;
-        break;
-    case ERR_INVALID_RECORD:
-        client_refused(sender, request->batch);
-        break;
-    default:
-        wrong("%s is answered with %s", text_of(&batch->records),
-              err_name(request->err));
-    }
-}
-
-/* The client reads its answers in the order of its requests. */
-static void client_read(struct sender *sender)
-{
-    struct request *request = sender->flying[0];
-
-    if (sender->flying_count == 0 || !request->is_answered ||
-        (w.bug != BUG_NONE &&
-         (w.logs[sender->lane].flushed < request->after[0] ||
-          w.leaders[sender->lane].journal.flushed < request->after[1]))) {
-        return;
-    }
-    sender->flying_count--;
-    memmove(sender->flying, sender->flying + 1,
-            sizeof(sender->flying[0]) * (size_t)sender->flying_count);
-    client_answer(sender, request);
-    request->is_left = true;
-    free_request(request);
-}
-
-static void leave(struct sender *sender, struct request *request)
-{
-    struct lane_effects effects = {0};
-
-    lane_leave(w.leaders[sender->lane].lane, &request->lane, &effects);
-    carry_out(sender->lane, &effects);
-}
-
-/* What the lane has not read is lost, or read all the same. */
-static void client_disconnect(struct sender *sender)
-{
-    say("sender %d loses its connection", (int)(sender - w.senders));
-    for (int i = 0; i < sender->flying_count && chance(50); i++) {
-        deliver(sender);
-    }
-    for (int i = 0; i < sender->flying_count && !w.has_crashed; i++) {
-        struct request *request = sender->flying[i];
-
-        if (request->is_delivered && !request->is_answered) {
-            leave(sender, request);
-        }
-    }
-    if (!w.has_crashed) {
-        connection_end(sender);
-    }
-}
-
-/* The time of a request is over: the caller answers. */
-static void time_out(struct sender *sender)
-{
-    for (int i = 0; i < sender->flying_count; i++) {
-        struct request *request = sender->flying[i];
-
-        if (request->is_delivered && !request->is_answered && chance(40)) {
-            request->is_answered = true;
-            request->err = ERR_REQUEST_TIMED_OUT;
-            leave(sender, request);
-            return;
-        }
-    }
-}
-
-static void client_give_up(struct sender *sender)
-{
-    int first = first_open(sender);
-
-    if (first < sender->made && sender->batches[first].fate == WAITING) {
-        say("sender %d gives up %s", (int)(sender - w.senders),
-            text_of(&sender->batches[first].records));
-        sender->batches[first].fate = GONE;
-        sender->must_begin = true;
-        sender->has_gap = true;
-    }
-}
-
-static void client_step(struct sender *sender)
-{
-    uint64_t what = below(100);
-
-    if (what < 40) {
-        client_send(sender);
-    } else if (what < 70) {
-        deliver(sender);
+    if (fault(FAULT_DISCONNECT, 300)) {
+        client_disconnect(client, broker);
+    } else if (fault(FAULT_TIMEOUT, 100)) {
+        broker_time_out(open->requests[below((uint64_t)open->count)]);
+    } else if (chance(50)) {
+        broker_read(open);
     } else {
-        client_read(sender);
+        client_read(open);
     }
-    if (fault(400) && !w.has_crashed) {
-        client_disconnect(sender);
-    } else if (fault(100) && !w.has_crashed) {
-        time_out(sender);
-    } else if (fault(300)) {
-        client_give_up(sender);
+}
+
+static void client_step(struct client *client)
+{
+    stream_step(client->streams[below((uint64_t)client->streams_count)]);
+    for (int broker = 0; broker < BROKERS && !w.has_crashed; broker++) {
+        connection_step(client, broker);
+    }
+}
+
+/* Some streams begin just before their sequences wrap around. */
+static void client_init(int index, const struct family *family)
+{
+    struct client *client = &w.clients[index];
+    int lane = (int)below(LANES);
+
+    client->family = family;
+    client->id = family == &families[PLAIN] ? -1 : ++w.last_id;
+    client->streams_count = 1 + (int)below(2);
+    for (int i = 0; i < client->streams_count; i++, lane = (lane + 1) % LANES) {
+        struct stream *stream = &w.streams[index * LANES + lane];
+
+        client->streams[i] = stream;
+        stream->client = client;
+        stream->lane = lane;
+        stream->limit = BATCHES - IN_FLIGHT;
+        renumber(stream);
+        stream->next.sequence = chance(10) ? INT32_MAX - 20 : 0;
+        stream->next_ack = stream->next_error = stream->next.sequence;
+    }
+    for (int broker = 0; broker < BROKERS; broker++) {
+        client->open[broker].broker = broker;
+        client_disconnect(client, broker);
     }
 }
 

@@ -1,11 +1,12 @@
-/* lane_model.h - what lane_world.c is made of: logs that lose what was not
- * flushed, journals, queues of what lanes will hear, and luck. */
+/* lane_model.h - the state of lane_world.c, its random numbers and its trace.
+ */
 #ifndef SIM_LANE_MODEL_H
 #define SIM_LANE_MODEL_H
 
 #include "base/mem.h"
 #include "base/must.h"
 #include "log/producer_state_core.h"
+#include "route/answer_order_core.h"
 #include "route/lane_core.h"
 #include "wire/lane_id.h"
 
@@ -16,140 +17,243 @@
 #include <unistd.h>
 
 enum {
+    BROKERS = 3,
     LANES = 3,
-    HOMES = LANES + 1, /* the last one is of a topic that is deleted */
-    SENDERS = 3 * LANES,
+    HOMES = LANES + 1, /* the last home is in a topic that may be deleted */
+    DROPPED = HOMES,   /* in place of a home */
+    CLIENTS = 5,
+    STREAMS = CLIENTS * LANES,
     IN_FLIGHT = 5,
-    BATCHES = 60,
+    BATCHES = 200, /* of a stream */
     BATCH_RECORDS = 4,
-    RECORDS = BATCHES * BATCH_RECORDS,
-    ENTRIES_MAX = 1 << 14,
+    DECISIONS = 625, /* ways to place a batch: (HOMES + 1) ^ BATCH_RECORDS */
+    ENTRIES_MAX = 1 << 13,
+    QUEUE_MAX = 1 << 9,
     EXPIRATION_MS = 1000000,
-    STEPS = 6000,
-    PATIENCE = 60000,
 };
 
-enum bug { BUG_NONE, BUG_RECEIPT, BUG_JOURNAL, BUG_OWN, BUG_WHOLE };
+#define BUGS(X)                                                                \
+    X(BUG_NONE, "")                                                            \
+    X(BUG_RECEIPT, "receipt")                                                  \
+    X(BUG_JOURNAL, "journal")                                                  \
+    X(BUG_OWN, "own")                                                          \
+    X(BUG_WHOLE, "whole")                                                      \
+    X(BUG_ORDER, "order")                                                      \
+    X(BUG_PROBE, "probe")                                                      \
+    X(BUG_PRESUME, "presume")                                                  \
+    X(BUG_ERRORS, "errors")                                                    \
+    X(BUG_FRESH, "fresh")                                                      \
+    X(BUG_TAIL, "tail")
 
-static const char *const bug_names[] = {"", "receipt", "journal", "own",
-                                        "whole"};
+#define BUG_CONSTANT(constant, name) constant,
+enum bug { BUGS(BUG_CONSTANT) BUG_COUNT };
 
-/* Records that belong together, by their numbers with their sender. */
-struct records {
-    int sender;
-    int32_t count;
-    int32_t list[BATCH_RECORDS];
+/* Each seed gives each kind of fault its own rate, which may be zero. */
+enum fault {
+    FAULT_REJECTION,  /* the plugin rejects a batch */
+    FAULT_CUT,        /* a retry cannot be cut now */
+    FAULT_FAILURE,    /* a retry can never be cut */
+    FAULT_REFUSAL,    /* a retriable error that the lane never sees */
+    FAULT_TIMEOUT,    /* of a request, at the broker */
+    FAULT_EXPIRY,     /* the delivery time-out of a client */
+    FAULT_DISCONNECT, /* unread requests may still arrive */
+    FAULT_FULL,       /* a log or a journal takes no writes for a while */
+    FAULT_ELECTION,
+    FAULT_CRASH,   /* of all brokers */
+    FAULT_SILENCE, /* clients pause until ids may have expired */
+    FAULT_DELETION,
+    FAULT_LOSS, /* an election loses committed entries */
+    FAULT_COUNT,
 };
 
-/* A batch that a client sent, once. */
-struct request {
-    struct lane_request lane; /* first */
-    struct records records;
-    int batch;          /* of its sender */
-    int32_t generation; /* of the lane's leader */
-    bool is_delivered;
-    bool is_answered;
-    bool is_released; /* by the lane */
-    bool is_left;     /* by the client */
-    enum err err;
-    int64_t after[2]; /* of log and journal must be flushed: for planted bugs */
-    struct records cut[HOMES];
+/* ---- clients ---- */
+
+enum fate { QUEUED, FLYING, DELIVERED, FAILED };
+
+struct numbers {
+    int64_t id; /* -1: not idempotent */
+    int16_t epoch;
+    int32_t sequence;
 };
 
-enum fate { WAITING, FLYING, DONE, GONE };
+/* The copies of a record in each home. */
+struct place {
+    uint8_t written[HOMES];
+    uint8_t committed[HOMES];
+};
 
 struct batch {
+    struct stream *stream;
+    int32_t first; /* number of its first record in the stream */
+    int32_t count;
+    struct numbers numbers;
     enum fate fate;
-    bool was_sent;
-    bool is_uncertain; /* it may be stored */
-    bool is_early;     /* acks=1: acknowledged before it was on disk */
-    int32_t sequence;
-    struct records records;
+    int broker; /* of its last request */
+    bool is_retry;
+    bool is_renumbered; /* since it was last sent */
+
+    /* For the checks; clients do not know these. */
+    struct place places[BATCH_RECORDS];
+    uint8_t decisions[(DECISIONS + 7) / 8]; /* a bit for each of the plugin's */
+    bool was_rejected;                      /* by the plugin, at least once */
+    bool is_refused;                        /* the client reported that */
+    bool is_overtaken; /* a later batch went to another broker */
+    bool may_double;
+    bool may_be_lost;
 };
 
-struct sender {
+/* The batches of one client for one partition. */
+struct stream {
+    struct client *client; /* NULL: the client does not use the partition */
     int lane;
-    int64_t id; /* -1: none */
-    int16_t epoch;
-    int32_t next_sequence;
-    bool reuses; /* the numbers of a refused batch; else takes a new epoch */
-    bool must_begin; /* a new epoch, when nothing is in flight */
-    bool has_gap;    /* in this epoch a batch was given up */
+    int broker; /* the leader, as far as the client knows */
+    struct numbers next;
     struct batch batches[BATCHES];
     int made;
-    int32_t records_made;
-    struct request *flying[IN_FLIGHT]; /* in their order */
-    int flying_count;
+    int limit; /* of made */
+    int open;  /* the first batch without a delivery report */
+    int flying;
+    bool has_gap; /* a batch of this epoch failed and may lack parts */
+
+    /* Since its last success, it had a late request or its lane an election. */
+    bool is_disturbed;
+
+    /* Each family uses some of these. */
+    bool must_drain;
+    bool had_final_error; /* in this epoch */
+    bool had_expiry;      /* in this epoch */
+    int32_t next_ack;     /* sequence */
+    int32_t next_error;   /* sequence */
+    int32_t acked_records;
+    int32_t unresolved; /* the sequence behind an expired batch; -1: none */
 };
 
-/* Where a record is. */
-struct place {
-    int32_t copies;
-    int home;
-    int64_t entry;
-    bool may_be_dropped;
-    bool is_acked;
-    bool is_refused;
+/* One attempt to send a batch. */
+struct request {
+    struct lane_request lane; /* first */
+    struct batch *batch;
+    struct leader *leader; /* whose lane has it; NULL: none, or released */
+    struct list node;      /* in leader->requests */
+    bool is_read;          /* by the broker */
+    bool is_late;          /* the client has closed its connection */
+    bool is_answered;
+    bool is_left; /* by its connection */
+    enum err err;
+    int32_t elections;  /* that its lane had seen; -1: an old leader read it */
+    int64_t after[2];   /* ends of log and journal at its answer */
+    uint8_t cut[HOMES]; /* for each part, a bit for each of its records */
 };
+
+struct connection {
+    struct request *requests[LANES * IN_FLIGHT]; /* oldest first */
+    int count;
+    int broker;
+    struct answer_order order;
+};
+
+struct client {
+    const struct family *family;
+    int64_t id;
+    int16_t epoch;
+    bool must_bump; /* its epoch, when no request is in flight */
+    struct stream *streams[LANES];
+    int streams_count;
+    struct connection open[BROKERS];
+    struct connection closed[BROKERS]; /* the broker has not noticed yet */
+};
+
+/* The behaviour of one client library. */
+struct family {
+    const char *name;
+    int in_flight; /* batches of one partition */
+    /* Whether the client sends `next` now; NULL stands for a new batch. */
+    bool (*may_send)(struct stream *stream, const struct batch *next);
+    /* Handles an answer or a lost connection. The batch is queued again, unless
+     * it has its delivery report. `sent` are the numbers of the request. */
+    void (*hear)(struct batch *batch, struct numbers sent, enum err err);
+    /* Handles the delivery time-out of the oldest batch; NULL: it has none. */
+    void (*expire)(struct batch *batch);
+    bool switches_at_once; /* to a new leader, with requests in flight */
+    bool survives_failure; /* takes a new epoch after LANE_FAILED */
+    bool may_skip;         /* sends Produce below version 8 */
+};
+
+/* ---- brokers ---- */
 
 struct entry {
     struct batch_header header;
-    struct records records;
+    struct batch *batch;
+    uint8_t records;       /* a bit for each record of the batch */
+    struct numbers client; /* of the request that brought them */
     int64_t at_ms;
 };
 
-/* Somebody waits for the log to be flushed. */
+/* The receiver of the result of a write. */
 struct waiter {
-    int lane;
+    struct leader *leader;
     int32_t generation;
     struct request *request;
     int32_t index; /* of the part; -1: a whole batch */
     int64_t offset;
 };
 
-struct part_log {
-    struct entry entries[ENTRIES_MAX];
-    int64_t end;
-    int64_t flushed;
-    struct producer_state state;
-    int32_t last[SENDERS]; /* record of each sender */
-    struct waiter waiters[4096];
-    int waiters_count;
-    bool is_full;
-    bool is_deleted;
-};
-
-struct journal {
-    struct str values[ENTRIES_MAX];
-    uint64_t writes[ENTRIES_MAX];
-    int64_t start;
-    int64_t end;
-    int64_t flushed;
-    bool is_full;
-    bool has_failed;
-    uint64_t failed_write;
-};
-
-/* A part on its way. */
-struct sending {
-    struct waiter to;
-    struct batch_header header;
-    struct records records;
-    int64_t after; /* of the journal must be flushed: for planted bugs */
-};
-
-struct channel {
-    struct sending list[4096];
-    int first;
+/* The uncommitted tail of an earlier leader, which an in-sync follower still
+ * has. It returns if that follower is elected before it has cut the tail. */
+struct tail {
+    int64_t from;
     int count;
 };
 
-enum event_kind { DECIDED, WROTE, JOURNALED, SENT };
+struct part_log {
+    int64_t start; /* retention has deleted the entries below */
+    int64_t committed;
+    int64_t end;
+    struct producer_state state;
+    int64_t expired_ms; /* when a copy last forgot ids */
+    bool is_full;
+    bool is_deleted;
+    struct tail stale;
+    int waiters_count;
+    struct waiter waiters[QUEUE_MAX];
+    struct entry stale_entries[QUEUE_MAX];
+    struct entry entries[ENTRIES_MAX];
+};
 
+struct journal {
+    int64_t start;
+    int64_t committed;
+    int64_t end;
+    bool is_full;
+    bool has_failed;
+    uint64_t failed_write; /* plus one; 0: the failure was reported */
+    struct tail stale;
+    struct str stale_values[QUEUE_MAX];
+    struct str values[ENTRIES_MAX];
+    uint64_t writes[ENTRIES_MAX];
+};
+
+/* A part or a probe on its way to a home. */
+struct sending {
+    struct waiter to;
+    struct entry entry; /* a probe has only header.producer_id */
+    int64_t after;      /* end of the journal when it was sent */
+};
+
+struct channel {
+    int first;
+    int count;
+    struct sending list[QUEUE_MAX];
+};
+
+enum event_kind { DECIDED, WROTE, JOURNALED, SENT, PROBED };
+
+/* A result that a lane has not received yet. */
 struct event {
     enum event_kind kind;
     struct request *request;
     struct lane_wrote wrote;
+    struct lane_probe probe;
+    int64_t producer_id;
     int32_t index;
     int home;
     enum lane_part_result result;
@@ -160,21 +264,33 @@ struct event {
 };
 
 struct queue {
-    struct event list[8192];
     int first;
     int count;
+    struct event list[QUEUE_MAX];
 };
 
+/* Each home has a queue too. */
 enum { QUEUE_LOG = HOMES, QUEUE_JOURNAL, QUEUE_PLUGIN, QUEUES };
 
+/* A broker in one leader epoch of a partition. */
 struct leader {
-    struct lane *lane;
+    struct lane *lane; /* NULL: has not begun, or has ended */
+    int partition;
+    int broker;
     int32_t generation;
-    struct journal journal;
-    struct queue queues[QUEUES];     /* of results: the first of each home */
-    struct channel channels[HOMES];  /* to each home */
-    struct channel leftovers[HOMES]; /* of the leader before */
+    bool is_deposed; /* and does not know it; it commits nothing */
+    int64_t log_end; /* at its election */
+    long wary_step;  /* until then, requests follow a refusal */
+    struct list requests;
     bool is_busy[HOMES];
+    struct queue queues[QUEUES];
+    struct channel channels[HOMES];
+};
+
+struct partition {
+    int32_t elections;
+    struct journal journal;
+    struct leader leaders[2]; /* the present one and the one before, in turn */
 };
 
 static struct world {
@@ -182,16 +298,21 @@ static struct world {
     uint64_t seed;
     bool loud;
     enum bug bug;
-    uint64_t badness; /* of luck */
-    bool is_calm;     /* no more faults */
-    bool is_quiet;    /* clients make nothing new: time is to pass */
+    uint64_t rates[FAULT_COUNT];
+    uint64_t stay_percent;   /* of batches; others are likely to move */
+    uint64_t commit_percent; /* of steps */
+    bool is_calm;            /* no more faults */
+    bool is_silent;          /* clients make no new batches */
     bool has_crashed;
+    bool has_lost;     /* committed entries: only hangs and crashes count */
+    long upgrade_step; /* homes cannot answer probes before it */
     int64_t now_ms;
     long steps;
+    int64_t last_id;
+    struct client clients[CLIENTS];
+    struct stream streams[STREAMS];
     struct part_log logs[HOMES];
-    struct leader leaders[LANES];
-    struct sender senders[SENDERS];
-    struct place places[SENDERS][RECORDS];
+    struct partition partitions[LANES];
 } w;
 
 __attribute__((noreturn)) static void wrong(const char *format, ...)
@@ -210,21 +331,10 @@ static void wrong(const char *format, ...)
     _exit(1);
 }
 
-static void say(const char *format, ...) PRINTF_LIKE(1, 2);
-
-static void say(const char *format, ...)
-{
-    va_list args;
-
-    if (!w.loud) {
-        return;
-    }
-    va_start(args, format);
-    printf("%6ld ", w.steps);
-    vprintf(format, args);
-    printf("\n");
-    va_end(args);
-}
+/* Adds a line to the trace. The arguments cost nothing without a trace. */
+#define say(...)                                                               \
+    ((void)(w.loud && printf("%6ld ", w.steps) && printf(__VA_ARGS__) &&       \
+            printf("\n")))
 
 /* xorshift64*. */
 static uint64_t below(uint64_t limit)
@@ -240,26 +350,48 @@ static bool chance(uint64_t percent)
     return below(100) < percent;
 }
 
-/* One in so many, while there are faults. */
-static bool fault(uint64_t among)
+/* True once in `among` calls at rate 1, and never after the faults end. */
+static bool fault(enum fault kind, uint64_t among)
 {
-    return !w.is_calm && below(among) < w.badness;
+    return !w.is_calm && w.rates[kind] > 0 && below(among) < w.rates[kind];
 }
 
-/* "3.12-14": the sender and its records. */
-static const char *text_of(const struct records *records)
+static int stream_index(const struct stream *stream)
 {
-    static char text[4][32];
-    static int next;
-    char *out = text[next++ % 4];
+    return (int)(stream - w.streams);
+}
 
-    if (records->count == 0) {
-        snprintf(out, sizeof(text[0]), "nothing");
-    } else {
-        snprintf(out, sizeof(text[0]), "%d.%d-%d", records->sender,
-                 records->list[0], records->list[records->count - 1]);
-    }
+/* "java1/2#7": family and number of the client, partition, batch. */
+static const char *text_of(const struct batch *batch)
+{
+    static char text[2][40];
+    static unsigned next;
+    const struct stream *stream = batch->stream;
+    char *out = text[next++ % 2];
+
+    snprintf(out, sizeof(text[0]), "%s%d/%d#%d", stream->client->family->name,
+             stream_index(stream) / LANES, stream->lane,
+             (int)(batch - stream->batches));
     return out;
+}
+
+static struct numbers numbers_of(const struct request *request)
+{
+    return (struct numbers){request->lane.producer_id,
+                            request->lane.producer_epoch,
+                            request->lane.base_sequence};
+}
+
+static bool is_same_epoch(struct numbers a, struct numbers b)
+{
+    return a.id == b.id && a.epoch == b.epoch;
+}
+
+static struct leader *leader_of(int partition)
+{
+    struct partition *it = &w.partitions[partition];
+
+    return &it->leaders[it->elections % 2];
 }
 
 static struct receipt_home home_of(int home)
@@ -276,162 +408,6 @@ static struct receipt_home home_of(int home)
 static int home_index(struct receipt_home home)
 {
     return uuid_is_zero(home.topic) ? home.partition : LANES;
-}
-
-/* ---- logs ---- */
-
-static void log_put(int home, const struct batch_header *header,
-                    const struct records *records)
-{
-    struct part_log *log = &w.logs[home];
-    struct entry *entry = &log->entries[log->end];
-    bool is_plain = w.senders[records->sender].id < 0;
-
-    must(log->end < ENTRIES_MAX);
-    *entry = (struct entry){*header, *records, w.now_ms};
-    for (int32_t i = 0; i < records->count; i++) {
-        int32_t record = records->list[i];
-        struct place *place = &w.places[records->sender][record];
-
-        if (!is_plain && place->copies > 0) {
-            wrong("G1: %s: record %d is in log %d and comes to log %d",
-                  text_of(records), record, place->home, home);
-        }
-        if (!is_plain && place->is_refused) {
-            wrong("G1: %s was refused and is stored", text_of(records));
-        }
-        if (!is_plain && record <= log->last[records->sender]) {
-            wrong("G2: %s comes to log %d behind record %d", text_of(records),
-                  home, log->last[records->sender]);
-        }
-        log->last[records->sender] = MAX(log->last[records->sender], record);
-        place->copies++;
-        place->home = home;
-        place->entry = log->end;
-    }
-    producer_state_note(&log->state, header, w.now_ms);
-    log->end++;
-}
-
-/* Offsets are entries: each batch header says that it has one record more. */
-static struct batch_header header_of(int64_t id, int16_t epoch,
-                                     int32_t sequence, int32_t count)
-{
-    return (struct batch_header){.producer_id = id,
-                                 .producer_epoch = epoch,
-                                 .base_sequence = sequence,
-                                 .record_count = count,
-                                 .last_offset_delta = count - 1};
-}
-
-/* Keeps what lies below end. */
-static void log_cut(int home, int64_t end)
-{
-    struct part_log *log = &w.logs[home];
-
-    for (int64_t i = end; i < log->end; i++) {
-        const struct records *records = &log->entries[i].records;
-
-        for (int32_t k = 0; k < records->count; k++) {
-            w.places[records->sender][records->list[k]].copies--;
-        }
-    }
-    log->end = end;
-    log->flushed = end;
-    producer_state_clear(&log->state);
-    memset(log->last, -1, sizeof(log->last));
-    for (int64_t i = 0; i < end; i++) {
-        const struct entry *entry = &log->entries[i];
-
-        producer_state_note(&log->state, &entry->header, entry->at_ms);
-        for (int32_t k = 0; k < entry->records.count; k++) {
-            int32_t *last = &log->last[entry->records.sender];
-
-            *last = MAX(*last, entry->records.list[k]);
-        }
-    }
-}
-
-/* ---- results for lanes ---- */
-
-static void report(int lane, int queue, struct event event)
-{
-    struct queue *q = &w.leaders[lane].queues[queue];
-
-    if (q->first == q->count) {
-        q->first = q->count = 0;
-    }
-    must(q->count < (int)ARRAY_COUNT(q->list));
-    q->list[q->count++] = event;
-}
-
-static void report_waiter(int home, const struct waiter *waiter,
-                          enum lane_part_result result)
-{
-    struct leader *leader = &w.leaders[waiter->lane];
-    struct event event = {.request = waiter->request,
-                          .index = waiter->index,
-                          .home = home,
-                          .kind = SENT,
-                          .result = result};
-
-    if (waiter->generation != leader->generation) {
-        return;
-    }
-    if (waiter->index >= 0) {
-        report(waiter->lane, home, event);
-        return;
-    }
-    event.kind = WROTE;
-    event.wrote = (struct lane_wrote){.is_stored = result != LANE_PART_WRITTEN,
-                                      .offset = waiter->offset,
-                                      .append_time_ms = w.now_ms};
-    report(waiter->lane, QUEUE_LOG, event);
-}
-
-static void wait_for_flush(int home, struct waiter waiter)
-{
-    struct part_log *log = &w.logs[home];
-
-    must(log->waiters_count < (int)ARRAY_COUNT(log->waiters));
-    log->waiters[log->waiters_count++] = waiter;
-}
-
-static void flush_log(int home)
-{
-    struct part_log *log = &w.logs[home];
-    int kept = 0;
-
-    log->flushed = log->end;
-    for (int i = 0; i < log->waiters_count; i++) {
-        if (log->waiters[i].offset < log->flushed) {
-            report_waiter(home, &log->waiters[i], LANE_PART_STORED);
-        } else {
-            log->waiters[kept++] = log->waiters[i];
-        }
-    }
-    log->waiters_count = kept;
-}
-
-static void flush_journal(int lane)
-{
-    struct journal *journal = &w.leaders[lane].journal;
-
-    for (; journal->flushed < journal->end; journal->flushed++) {
-        if (w.bug != BUG_RECEIPT && w.bug != BUG_JOURNAL) {
-            report(lane, QUEUE_JOURNAL,
-                   (struct event){.kind = JOURNALED,
-                                  .write = journal->writes[journal->flushed],
-                                  .offset = journal->flushed});
-        }
-    }
-    if (journal->has_failed && journal->failed_write != 0) {
-        report(lane, QUEUE_JOURNAL,
-               (struct event){.kind = JOURNALED,
-                              .write = journal->failed_write - 1,
-                              .err = ERR_KAFKA_STORAGE_ERROR});
-        journal->failed_write = 0;
-    }
 }
 
 #endif

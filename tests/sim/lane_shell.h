@@ -1,58 +1,79 @@
-/* lane_shell.h - the caller of the lanes of lane_world.c: it carries out their
- * effects, and lies where a bug is planted. */
+/* lane_shell.h - the caller of the lanes of lane_world.c. It plays the plugin,
+ * carries out the effects, and reports their results. */
 #ifndef SIM_LANE_SHELL_H
 #define SIM_LANE_SHELL_H
 
-#include "sim/lane_model.h"
+#include "sim/lane_logs.h"
 
-/* Half of the clients have memos, so journals mix both versions. */
+/* Half of the streams have memos, so journals mix both versions. */
 static struct str memo_of(const struct request *request)
 {
-    return str_of(request->records.sender % 2 ? text_of(&request->records)
-                                              : "");
+    const struct batch *batch = request->batch;
+
+    return str_sub(&batch->first,
+                   stream_index(batch->stream) % 2 ? sizeof(batch->first) : 0);
 }
 
-static void decide(struct request *request, struct lane_decision *decision,
-                   struct receipt_part *parts, struct receipt_run *runs)
+/* Adds a record to the part for its home. */
+static void decide_record(struct request *request, int32_t record, int home,
+                          struct lane_decision *decision,
+                          struct receipt_part *parts)
 {
-    int lane = w.senders[request->records.sender].lane;
-    int common = chance(60) ? lane : (int)below(HOMES);
-    uint64_t spread = chance(50) ? 0 : 60;
-    bool stays = true;
+    int32_t k = 0;
 
-    memset(request->cut, 0, sizeof(request->cut));
-    for (int32_t i = 0; i < request->records.count; i++) {
-        int home = chance(spread) ? (int)below(HOMES + 1) : common;
-        int32_t record = request->records.list[i];
-        struct place *place = &w.places[request->records.sender][record];
-
-        stays = stays && home == lane;
-        if (home >= LANES) {
-            place->may_be_dropped = true;
-        }
-        for (int32_t k = 0; home < HOMES && k <= decision->parts_count; k++) {
-            struct receipt_part *part = &parts[k];
-
-            if (k == decision->parts_count) {
-                *part = (struct receipt_part){.home = home_of(home),
-                                              .runs = runs + k * BATCH_RECORDS};
-                decision->parts_count++;
-            }
-            if (home_index(part->home) == home) {
-                struct records *cut = &request->cut[k];
-
-                cut->sender = request->records.sender;
-                cut->list[cut->count++] = record;
-                part->runs[part->runs_count++] = (struct receipt_run){i, 1};
-                break;
-            }
-        }
+    while (k < decision->parts_count && home_index(parts[k].home) != home) {
+        k++;
     }
-    decision->memo = memo_of(request);
-    decision->verdict = stays ? LANE_STAYS : LANE_SPLIT;
-    if (fault(25)) {
+    decision->parts_count = MAX(decision->parts_count, k + 1);
+    parts[k].home = home_of(home);
+    parts[k].runs[parts[k].runs_count++] = (struct receipt_run){record, 1};
+    request->cut[k] |= (uint8_t)(1 << record);
+}
+
+/* The plugin decides anew each time. Only a late request never overturns a
+ * rejection, which the client may already have reported. */
+static void decide(struct request *request, struct lane_decision *decision,
+                   struct receipt_part *parts)
+{
+    struct batch *batch = request->batch;
+    int lane = batch->stream->lane;
+    bool stays = chance(w.stay_percent);
+    int common = stays ? lane : (int)below(HOMES);
+    uint64_t spread = stays || chance(30) ? 0 : 60;
+    int homes[BATCH_RECORDS];
+
+    if (fault(FAULT_REJECTION, 40) ||
+        (request->is_late && batch->was_rejected)) {
+        batch->was_rejected = true;
         decision->verdict = LANE_REJECTED;
         decision->err = ERR_INVALID_RECORD;
+        return;
+    }
+    decision->verdict = LANE_STAYS;
+    decision->memo = memo_of(request);
+    for (int32_t i = 0; i < batch->count; i++) {
+        homes[i] = chance(spread) ? (int)below(HOMES + 1) : common;
+        if (homes[i] != lane) {
+            decision->verdict = LANE_SPLIT;
+        }
+        if (homes[i] != DROPPED) {
+            decide_record(request, i, homes[i], decision, parts);
+        }
+    }
+    note_decision(batch, homes);
+}
+
+static void decide_cut(const struct request *request,
+                       struct lane_decision *decision)
+{
+    decision->verdict = LANE_SPLIT;
+    if (fault(FAULT_CUT, 20)) {
+        decision->verdict = LANE_REJECTED;
+    } else if (request->batch->stream->client->family->survives_failure &&
+               fault(FAULT_FAILURE, 40)) {
+        say("%s can never be cut", text_of(request->batch));
+        decision->verdict = LANE_FAILED;
+        decision->err = ERR_POLICY_VIOLATION;
     }
 }
 
@@ -61,205 +82,305 @@ static void effect_cut(struct request *request,
 {
     struct str memo = memo_of(request);
 
-    if (effect->value.len != memo.len ||
-        (memo.len > 0 && !str_eq(effect->value, memo))) {
-        wrong("%s is cut without its memo", text_of(&request->records));
+    if (!w.has_lost && (effect->value.len != memo.len ||
+                        (memo.len > 0 && !str_eq(effect->value, memo)))) {
+        wrong("%s is cut without its memo", text_of(request->batch));
     }
     must(effect->parts_count <= HOMES);
-    memset(request->cut, 0, sizeof(request->cut));
     for (int32_t i = 0; i < effect->parts_count; i++) {
         const struct receipt_part *part = &effect->parts[i];
-        struct records *cut = &request->cut[i];
 
-        cut->sender = request->records.sender;
         for (int32_t k = 0; k < part->runs_count; k++) {
-            for (int32_t r = 0; r < part->runs[k].count; r++) {
-                cut->list[cut->count++] =
-                    request->records.list[part->runs[k].first + r];
-            }
+            request->cut[i] |= (uint8_t)(((1 << part->runs[k].count) - 1)
+                                         << part->runs[k].first);
         }
     }
 }
 
-static void effect_ask(int lane, struct request *request, bool is_cut)
+static struct waiter waiter_of(struct leader *leader, struct request *request,
+                               int32_t index)
 {
-    for (int32_t i = 0; i < request->records.count && !is_cut; i++) {
-        if (request->lane.producer_id >= 0 &&
-            w.places[request->records.sender][request->records.list[i]].copies >
-                0) {
-            wrong("G3: the plugin is asked about %s, which is stored",
-                  text_of(&request->records));
-        }
-    }
-    report(
-        lane, QUEUE_PLUGIN,
-        (struct event){.kind = DECIDED, .request = request, .is_cut = is_cut});
+    return (struct waiter){.leader = leader,
+                           .generation = leader->generation,
+                           .request = request,
+                           .index = index};
 }
 
-static void effect_write(int lane, struct request *request)
+static void effect_write(struct leader *leader, struct request *request)
 {
-    struct part_log *log = &w.logs[lane];
-    struct batch_header header =
-        header_of(request->lane.producer_id, request->lane.producer_epoch,
-                  request->lane.base_sequence, request->lane.count);
-    struct waiter waiter = {.lane = lane,
-                            .generation = request->generation,
-                            .request = request,
-                            .index = -1,
-                            .offset = log->end};
+    int home = leader->partition;
+    struct waiter waiter = waiter_of(leader, request, -1);
+    struct numbers numbers = numbers_of(request);
 
-    if (log->is_full) {
-        report(lane, QUEUE_LOG,
+    waiter.offset = w.logs[home].end;
+    if (leader->is_deposed) {
+        report_waiter(home, &waiter, LANE_PART_WRITTEN);
+        return;
+    }
+    if (w.logs[home].is_full) {
+        report(leader, QUEUE_LOG,
                (struct event){.kind = WROTE,
                               .request = request,
                               .wrote = {.err = ERR_KAFKA_STORAGE_ERROR}});
         return;
     }
-    header.base_offset = log->end * BATCH_RECORDS;
-    log_put(lane, &header, &request->records);
+    log_put(home,
+            (struct entry){.header = header_of(numbers, request->lane.count),
+                           .batch = request->batch,
+                           .records = (1 << BATCH_RECORDS) - 1,
+                           .client = numbers,
+                           .at_ms = w.now_ms});
     if (w.bug == BUG_WHOLE) {
-        report_waiter(lane, &waiter, LANE_PART_STORED);
+        report_waiter(home, &waiter, LANE_PART_STORED);
         return;
     }
     if (chance(80)) {
-        report_waiter(lane, &waiter, LANE_PART_WRITTEN);
+        report_waiter(home, &waiter, LANE_PART_WRITTEN);
     }
-    wait_for_flush(lane, waiter);
+    wait_for_commit(home, waiter);
 }
 
-static void effect_journal(int lane, const struct lane_effect *effect)
+static void say_entry(const struct leader *leader, struct str value)
 {
-    struct journal *journal = &w.leaders[lane].journal;
+    struct arena arena = {0};
+    struct receipt_entry entry;
+    struct str text;
 
-    if (journal->has_failed) {
-        return; /* as the one before it */
+    must(receipt_decode(value, &arena, &entry, NULL) == ERR_NONE);
+    text = receipt_explain(&entry, &arena);
+    say("lane %d journals %.*s", leader->partition, STR_ARG(text));
+    arena_reset(&arena);
+}
+
+/* After a failed write, all writes fail until the lane has heard of it. */
+static void effect_journal(struct leader *leader,
+                           const struct lane_effect *effect)
+{
+    struct journal *journal = &w.partitions[leader->partition].journal;
+
+    if (leader->is_deposed || journal->has_failed) {
+        return;
     }
     if (journal->is_full) {
         journal->has_failed = true;
         journal->failed_write = effect->write + 1;
         return;
     }
-    must(journal->end < ENTRIES_MAX);
-    journal->writes[journal->end] = effect->write;
-    journal->values[journal->end] = (struct str){
-        mem_dup(effect->value.ptr, effect->value.len), effect->value.len};
-    if (w.bug == BUG_RECEIPT || w.bug == BUG_JOURNAL) {
-        report(lane, QUEUE_JOURNAL,
+    if (w.loud) {
+        say_entry(leader, effect->value);
+    }
+    if (lies_about_journal()) {
+        report(leader, QUEUE_JOURNAL,
                (struct event){.kind = JOURNALED,
                               .write = effect->write,
                               .offset = journal->end});
     }
-    journal->end++;
+    journal_put(journal, effect->value, effect->write);
 }
 
-static void effect_send(int lane, struct request *request,
+static void send_to_home(struct leader *leader, int home,
+                         struct sending sending)
+{
+    struct channel *channel = &leader->channels[home];
+
+    if (channel->first > channel->count / 2) {
+        channel->count -= channel->first;
+        memmove(channel->list, channel->list + channel->first,
+                sizeof(sending) * (size_t)channel->count);
+        channel->first = 0;
+    }
+    must(channel->count < QUEUE_MAX);
+    channel->list[channel->count++] = sending;
+}
+
+static void effect_send(struct leader *leader, struct request *request,
                         const struct lane_effect *effect)
 {
     const struct receipt_part *part = &effect->parts[effect->index];
+    struct numbers numbers = {effect->producer_id, part->epoch, part->sequence};
     int home = home_index(part->home);
-    struct channel *channel = &w.leaders[lane].channels[home];
-    struct sending *sending;
+    struct sending sending = {
+        .to = waiter_of(leader, request, effect->index),
+        .entry = {.header = header_of(numbers, part->count),
+                  .batch = request->batch,
+                  .records = request->cut[effect->index],
+                  .client = numbers_of(request)},
+        .after = w.partitions[leader->partition].journal.end};
 
-    if (channel->first == channel->count) {
-        channel->first = channel->count = 0;
-    }
-    must(channel->count < (int)ARRAY_COUNT(channel->list));
-    must(part->count == request->cut[effect->index].count);
-    sending = &channel->list[channel->count++];
-    *sending = (struct sending){
-        .to = {.lane = lane,
-               .generation = request->generation,
-               .request = request,
-               .index = effect->index},
-        .header = header_of(effect->producer_id, part->epoch, part->sequence,
-                            part->count),
-        .records = request->cut[effect->index],
-        .after = w.bug == BUG_JOURNAL ? w.leaders[lane].journal.end : 0};
-    if (w.bug == BUG_OWN && home == lane) {
-        report_waiter(home, &sending->to, LANE_PART_WRITTEN);
+    must(part->count == __builtin_popcount(sending.entry.records));
+    send_to_home(leader, home, sending);
+    if (w.bug == BUG_OWN && home == leader->partition) {
+        report_waiter(home, &sending.to, LANE_PART_WRITTEN);
     }
 }
 
-static void free_request(struct request *request)
+static void effect_probe(struct leader *leader,
+                         const struct lane_effect *effect)
 {
-    if (request->is_released && request->is_left) {
+    if (w.bug != BUG_PROBE) {
+        send_to_home(
+            leader, home_index(effect->home),
+            (struct sending){.to = waiter_of(leader, NULL, 0),
+                             .entry.header.producer_id = effect->producer_id});
+    }
+}
+
+static void answer(struct request *request, enum err err)
+{
+    int lane = request->batch->stream->lane;
+
+    must(!request->is_answered);
+    request->is_answered = true;
+    request->err = err;
+    request->after[0] = w.logs[lane].end;
+    request->after[1] = w.partitions[lane].journal.end;
+}
+
+static void free_request_maybe(struct request *request)
+{
+    if (request->leader == NULL && request->is_left) {
         mem_free(request);
     }
 }
 
-static void effect_answer(int lane, struct request *request,
-                          const struct lane_effect *effect)
+static void release(struct request *request)
 {
-    must(!request->is_answered);
-    request->is_answered = true;
-    request->err = effect->err;
-    request->after[0] = w.logs[lane].end;
-    request->after[1] = w.leaders[lane].journal.end;
-    say("lane %d answers %s: %s%s", lane, text_of(&request->records),
-        err_name(effect->err), effect->moved ? ", moved" : "");
+    list_remove(&request->node);
+    request->leader = NULL;
+    free_request_maybe(request);
 }
 
-static void perform(int lane, const struct lane_effect *effect)
+static void perform(struct leader *leader, const struct lane_effect *effect)
 {
     struct request *request = (struct request *)effect->request;
+    struct event decided = {.kind = DECIDED, .request = request};
 
     switch (effect->kind) {
     case LANE_ASK:
-        effect_ask(lane, request, false);
+        if (!leader->is_deposed) {
+            check_asked(request->batch);
+        }
+        report(leader, QUEUE_PLUGIN, decided);
         break;
     case LANE_CUT:
-        say("lane %d cuts %s again", lane, text_of(&request->records));
+        say("lane %d cuts %s", leader->partition, text_of(request->batch));
         effect_cut(request, effect);
-        effect_ask(lane, request, true);
+        decided.is_cut = true;
+        report(leader, QUEUE_PLUGIN, decided);
         break;
     case LANE_WRITE:
-        say("lane %d writes %s", lane, text_of(&request->records));
-        effect_write(lane, request);
+        say("lane %d writes %s", leader->partition, text_of(request->batch));
+        effect_write(leader, request);
         break;
     case LANE_JOURNAL:
-        if (w.loud) {
-            struct arena arena = {0};
-            struct receipt_entry entry;
-
-            must(receipt_decode(effect->value, &arena, &entry, NULL) ==
-                 ERR_NONE);
-            say("lane %d journal %llu: %.*s", lane,
-                (unsigned long long)effect->write,
-                STR_ARG(receipt_explain(&entry, &arena)));
-            arena_reset(&arena);
-        }
-        effect_journal(lane, effect);
+        effect_journal(leader, effect);
         break;
     case LANE_SEND:
-        effect_send(lane, request, effect);
+        effect_send(leader, request, effect);
+        break;
+    case LANE_PROBE:
+        effect_probe(leader, effect);
         break;
     case LANE_ANSWER:
-        effect_answer(lane, request, effect);
+        say("lane %d answers %s: %s", leader->partition,
+            text_of(request->batch), err_name(effect->err));
+        answer(request, effect->err);
         break;
     case LANE_RELEASE:
-        request->is_released = true;
-        free_request(request);
+        release(request);
         break;
     case LANE_TRIM:
-        say("lane %d trims its journal to %lld", lane,
-            (long long)effect->offset);
-        must(effect->offset <= w.leaders[lane].journal.end);
-        w.leaders[lane].journal.start = effect->offset;
+        if (!leader->is_deposed) {
+            struct journal *journal = &w.partitions[leader->partition].journal;
+
+            must(effect->offset <= journal->end);
+            journal->start = MIN(effect->offset, journal->committed);
+        }
         break;
     }
 }
 
-/* Carries out the effects; a crash may come after each of them. */
-static void carry_out(int lane, struct lane_effects *effects)
+/* Carries out the effects. A crash may follow each of them. */
+static void carry_out(struct leader *leader, struct lane_effects *effects)
 {
     for (uint32_t i = 0; i < effects->count && !w.has_crashed; i++) {
-        perform(lane, &effects->list[i]);
-        w.has_crashed = fault(2000);
+        perform(leader, &effects->list[i]);
+        w.has_crashed = fault(FAULT_CRASH, 4000);
     }
     lane_effects_fini(effects);
     if (!w.has_crashed) {
-        lane_check(w.leaders[lane].lane);
+        lane_check(leader->lane);
     }
+}
+
+static void report_decision(struct leader *leader, const struct event *event,
+                            struct lane_effects *effects)
+{
+    struct receipt_run runs[HOMES][BATCH_RECORDS];
+    struct receipt_part parts[HOMES];
+    struct lane_decision decision = {
+        .now_ms = w.now_ms, .generation = w.steps, .parts = parts};
+
+    for (int i = 0; i < HOMES; i++) {
+        parts[i] = (struct receipt_part){.runs = runs[i]};
+    }
+    if (event->is_cut) {
+        decide_cut(event->request, &decision);
+    } else {
+        decide(event->request, &decision, parts);
+    }
+    lane_decided(leader->lane, &event->request->lane, &decision, effects);
+}
+
+static void report_to_lane(struct leader *leader, const struct event *event)
+{
+    struct lane_effects effects = {0};
+    struct lane *lane = leader->lane;
+
+    switch (event->kind) {
+    case DECIDED:
+        report_decision(leader, event, &effects);
+        break;
+    case WROTE:
+        lane_wrote(lane, &event->request->lane, &event->wrote, &effects);
+        break;
+    case JOURNALED:
+        if (event->err != ERR_NONE && !leader->is_deposed) {
+            w.partitions[leader->partition].journal.has_failed = false;
+        }
+        lane_journaled(lane, event->write, event->err, event->offset, &effects);
+        break;
+    case SENT:
+        leader->is_busy[event->home] |= event->result == LANE_PART_BUSY;
+        lane_sent(lane, &event->request->lane, event->index, event->result,
+                  &effects);
+        break;
+    case PROBED:
+        leader->is_busy[event->home] |= event->probe.result == LANE_PROBE_BUSY;
+        lane_probed(lane, event->producer_id, home_of(event->home),
+                    &event->probe, &effects);
+        break;
+    }
+    carry_out(leader, &effects);
+}
+
+/* Reports the oldest result of one queue, or any result of the plugin. */
+static void lane_step(struct leader *leader)
+{
+    int which = (int)below(QUEUES);
+    struct queue *queue = &leader->queues[which];
+    int chosen = queue->first;
+    struct event event;
+
+    if (queue->first == queue->count) {
+        return;
+    }
+    if (which == QUEUE_PLUGIN) {
+        chosen += (int)below((uint64_t)(queue->count - queue->first));
+    }
+    event = queue->list[chosen];
+    queue->list[chosen] = queue->list[queue->first++];
+    report_to_lane(leader, &event);
 }
 
 #endif
