@@ -10,8 +10,8 @@ local options
 
 -- Other notations for paths. They would match nothing, so no record would move.
 local MISTAKES = {
-  "%.%.", "^%.[$@#]%.", "^%.[#$@]?/", "/%.", "^%.[^.:]*/", "%->", "::",
-  "[*%[%]{},;|?\"`\\%c]", "%.'", "'%.", "%. ", " %.",
+  "%.%.", "^%.[$@#]%.", "^%.[#$@]?/", "/%.",
+  "[*%[%]{},\"`\\%c]", "%.'", "'%.", "%. ", " %.",
 }
 
 ---@param path string

@@ -23,8 +23,8 @@ t.fails("typing errors are named", function()
 end, "did you mean \"regions\"")
 
 for _, field in ipairs {
-  "/region", "#/a/b", "a/b", "$.region", ".region", "a..b", "a[0].b", "*.b",
-  "region ", "'region'", "a->b", "a,b",
+  "/region", "#/a/b", "$.region", ".region", "a..b", "a[0].b", "*.b",
+  "region ", "'region'", "a,b",
 } do
   t.fails(("the field %q is refused"):format(field), function()
     t.plugin { field = field, regions = {} }
@@ -33,6 +33,7 @@ end
 t.test("a field may have indexes, and signs behind a backslash", function()
   for field, value in pairs {
     ["a.0.b"] = '{"a":[{"b":"eu"}]}', ["a\\/b"] = '{"a/b":"eu"}', [""] = '"eu"',
+    ["a/b"] = '{"a/b":"eu"}',
   } do
     local q = t.plugin { field = field, regions = { eu = { 7 } } }
     t.eq(q:partition(t.record { value = value }, 12), 7)

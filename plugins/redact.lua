@@ -17,31 +17,31 @@ local MISTAKES = {
   -- Between dots: no name, an index, a root or a pointer.
   "%.%.", "%.%-?%d+%.", "%.%$%d*%.", "%.[@#]%.", "^%.[#$@]?/", "/%.",
   -- Wildcards, brackets, quotes, operators, and several paths in one.
-  "[*%[%]{},;|=?\"`\\%c]", "%.'", "'%.", "%->", "::", "^%.[^.:]*/",
+  "[*%[%]{},=\"`\\%c]", "%.'", "'%.", "%?%..",
   "%. ", "[ :]%.",
   -- Typographic quotes and invisible characters, from copying and pasting.
   "\xe2\x80[\x80-\x8f\x98\x9c-\x9f]", "\xc2\xa0", "\xef\xbb\xbf",
 }
 
 ---@param path string
+---@param given? string the user's spelling of the path, for the error
 ---@return string # the path without its backslashes
-local function check_path(path)
+local function check_path(path, given)
   local bare = "." .. path:gsub("\\[^%a.]", "_") .. "."
   for _, mistake in ipairs(MISTAKES) do
     if bare:find(mistake) then
       error(('"%s" is not a path: write only names with dots between them, \z
         such as "email" or "cards.number"; it applies to every item of an \z
         array. If a sign is part of a name, put a backslash before it')
-        :format(path), 0)
+        :format(given or path), 0)
     end
   end
   return (path:gsub("\\(.)", "%1"))
 end
 
----@param given string
+---@param path string
 ---@param rule string|false the JSON to put there; false removes the field
-local function add_rule(given, rule)
-  local path = check_path(given)
+local function add_rule(path, rule)
   rules[path] = rule
   for dot in path:gmatch "()%." do
     local parent = path:sub(1, dot - 1)
@@ -50,6 +50,18 @@ local function add_rule(given, rule)
 end
 
 ---@type tidemark.Serializer
+-- "user/email" may be one name, or a path with the wrong sign: hides both.
+---@param given string
+---@param rule string|false
+local function add_path(given, rule)
+  add_rule(check_path(given), rule)
+  if given:find "\\" or given:find "://" then return end
+  for one in given:gmatch "[^;|]+" do
+    local dotted = one:gsub("/", "."):gsub("%->", "."):gsub("::", ".")
+    if dotted ~= given then add_rule(check_path(dotted, given), rule) end
+  end
+end
+
 local plugin = {
   api = 1,
   kind = "serializer",
@@ -83,8 +95,8 @@ function plugin.init(options, env)
       remove = { "password" }', 0)
   end
   local mask = tm.json.encode(options.with)
-  for _, path in ipairs(options.mask) do add_rule(path, mask) end
-  for _, path in ipairs(options.remove) do add_rule(path, false) end
+  for _, path in ipairs(options.mask) do add_path(path, mask) end
+  for _, path in ipairs(options.remove) do add_path(path, false) end
   plugin[options.on == "fetch" and "on_produce" or "on_fetch"] = nil
 end
 

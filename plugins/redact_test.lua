@@ -42,8 +42,8 @@ end)
 
 for _, path in ipairs {
   "", "a.", ".a", "a..b", "a.0.b", "a[0]", "a[].b", "*.b", "$", "$.a", "$..a",
-  "$['a']", "@.a", "/a", "/a/b", "#/a", "a/b", "a/", "a,b", "a;b", "a|b",
-  "a->b", "a::b", "a\\b", "a\\.b", "a?.b", "${a}", "'a'", '"a"', "`a`", " a",
+  "$['a']", "@.a", "/a", "/a/b", "#/a", "a/0/b", "a/", "a,b", "a; b",
+  "a\\b", "a\\.b", "a?.b", "${a}", "'a'", '"a"', "`a`", " a",
   "a.-1.b", "a.#.b", "a=x", "a:",
   "a ", "a. b", "a\n", "\u{201c}a\u{201d}", "a\u{200b}", "a\u{a0}",
 } do
@@ -65,6 +65,17 @@ t.test("unusual names are paths, some of them with a backslash", function()
   local paths, sent = {}, {}
   for path, name in pairs(names) do paths[#paths + 1], sent[name] = path, 1 end
   t.eq(t.plugin { remove = paths }:produce(t.record { json = sent }).value, "{}")
+end)
+
+t.test("a sign that may be part of a name is read in both ways", function()
+  for path, sent in pairs {
+    ["a/b"] = '{"a/b":1,"a":{"b":1}}', ["a->b"] = '{"a->b":1,"a":{"b":1}}',
+    ["a::b"] = '{"a::b":1,"a":{"b":1}}', ["a;b"] = '{"a;b":1,"a":1,"b":1}',
+    ["a|b"] = '{"a|b":1,"a":1,"b":1}', ["ok?"] = '{"ok?":1}',
+  } do
+    local masked = t.plugin { mask = { path } }:produce(t.record { value = sent })
+    t.eq(masked.value, (sent:gsub("1", '"***"')))
+  end
 end)
 
 t.fails("no path is refused", function() t.plugin {} end, "add mask =")
