@@ -6,6 +6,7 @@
 #include "plugin/plugin_record.h"
 
 #include "base/bytes.h"
+#include "plugin/plugin_private.h"
 #include "tm/luajson.h"
 #include <lauxlib.h>
 
@@ -59,8 +60,13 @@ static struct plugin_record *plugin_record_present(lua_State *lua,
 /* The record that a method was called for. MAY_LJMP. */
 static struct plugin_record *plugin_record_check(lua_State *lua)
 {
-    return plugin_record_present(lua,
-                                 luaL_checkudata(lua, 1, plugin_record_name));
+    struct plugin_record *it =
+        container_of(vm_of(lua), struct plugin, vm)->record;
+
+    /* A state has one record. Its address is much cheaper to check than its
+     * metatable. */
+    luaL_argexpected(lua, lua_touserdata(lua, 1) == it, 1, plugin_record_name);
+    return plugin_record_present(lua, it);
 }
 
 static void plugin_push_str(lua_State *lua, struct str s)
