@@ -179,6 +179,11 @@ struct plugin *runner_enter(struct runner *runner, struct runner_call *call,
     if (!call->is_admitted) {
         return NULL;
     }
+    /* A cache full of one client's huge keys must not fail all later calls. */
+    if (*state != NULL && plugin_is_clogged(*state)) {
+        plugin_close(*state);
+        *state = NULL;
+    }
     if (*state == NULL) {
         call->is_load_over_limit =
             plugin_open(runner->program, state, why) == ERR_LIMIT;

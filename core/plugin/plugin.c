@@ -47,6 +47,7 @@ static int plugin_fill(lua_State *lua)
     plugin->record = plugin_record_new(lua);
     plugin->record_ref = luaL_ref(lua, LUA_REGISTRYINDEX);
     vm_end_loading(&plugin->vm);
+    plugin->loaded_bytes = plugin_memory_bytes(plugin);
     return 0;
 }
 
@@ -322,6 +323,7 @@ enum err plugin_call(struct plugin *plugin, lua_CFunction body, void *arg,
 {
     enum err err = vm_run_watched(&plugin->vm, body, arg, allowance, why);
 
+    plugin->ran_out_of_memory |= plugin->vm.was_full;
     plugin->record->is_there = false;
     tm_host_trim(&plugin->host);
     return err;
@@ -370,6 +372,19 @@ bool plugin_loop(struct plugin *plugin, struct plugin_loop *loop)
         (void)loop->fail(loop->arg, str_of(loop->why.text));
     }
     return false;
+}
+
+bool plugin_is_clogged(struct plugin *plugin)
+{
+    size_t limit_bytes = plugin->vm.limit_bytes;
+
+    if (!plugin->ran_out_of_memory) {
+        return false;
+    }
+    plugin->ran_out_of_memory = false;
+    vm_collect(&plugin->vm);
+    return plugin_memory_bytes(plugin) >
+           (plugin->loaded_bytes + limit_bytes) / 2;
 }
 
 size_t plugin_memory_bytes(const struct plugin *plugin)

@@ -182,6 +182,9 @@ void plugin_batch_note(struct plugin_batch *batch, int32_t index, int32_t home,
  * failed, and the others get time once more; then the rest has failed. */
 void plugin_partition(struct plugin *plugin, struct plugin_batch *batch);
 
+/* Whether it ran out of memory since the last check, and data that it kept from
+ * its calls takes over half of the room that init() left. */
+bool plugin_is_clogged(struct plugin *plugin);
 /* What its state takes now. */
 size_t plugin_memory_bytes(const struct plugin *plugin);
 

@@ -15,7 +15,9 @@ struct plugin {
     int hook_refs[PLUGIN_HOOKS];  /* functions, in the registry */
     int close_ref;
     int record_ref;
-    int all_ref; /* the list of partitions */
+    int all_ref;            /* the list of partitions */
+    size_t loaded_bytes;    /* of the state after init() */
+    bool ran_out_of_memory; /* since plugin_is_clogged() */
 };
 
 /* The processor time for a call with so many records and bytes. An assignor's

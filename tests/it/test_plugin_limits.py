@@ -77,6 +77,15 @@ end }""",
 return function(key, all, available, record)
   return record.value:find("%w+@") and 1
 end""",
+    "caches": """\
+local homes, count = {}, 0
+return function(key)
+  if not homes[key] then
+    if count == 1000 then homes, count = {}, 0 end
+    homes[key], count = 1, count + 1
+  end
+  return homes[key]
+end""",
     "greedy": """\
 return function(key)
   local kept = {}
@@ -217,6 +226,17 @@ def test_long_words_affect_no_other_record(served, raw, topic):
     send(served, topic, [b"ada@example.com"])
     assert stored(raw, topic, 1) == [b"ada@example.com"]
     assert stats(served, topic)["timeouts"] == 4
+
+
+def test_huge_keys_in_a_cache_do_not_stay(served, raw, topic):
+    declare(served, topic, 'partitions = 2, partitioner = "caches"')
+    for n in range(6):
+        append(raw, topic, batch([b"huge"], key=b"%d" % n * 810_000))
+    assert stats(served, topic)["timeouts"] == 1
+    for n in range(10):
+        append(raw, topic, batch([b"good"] * 200, key=[
+            b"%d-%0999d" % (n, i) for i in range(200)]))
+    assert b"good" not in stored(raw, topic, 0)
 
 
 def test_huge_batches_affect_no_other_batch(served, raw, topic):
