@@ -88,8 +88,8 @@ return function(key)
 end""",
     "greedy": """\
 return function(key)
-  local kept = {}
-  for i = 1, 50 do kept[i] = ("x"):rep(100000) end
+  local kept, chunk = {}, ("x"):rep(1000)
+  for i = 1, 50 do kept[i] = chunk:rep(100) end
   return 1
 end""",
     "works": """\
@@ -251,7 +251,8 @@ def test_huge_batches_affect_no_other_batch(served, raw, topic):
 
 def compacted(served, topic, on_error):
     declare(served, topic, 'partitions = 4, config = { ["cleanup.policy"] = '
-            f'"compact" }}, partitioner = {{ "users", on_error = "{on_error}" }}')
+            '"compact" }, partitioner = { "users", '
+            f'on_error = "{on_error}" }}')
 
 
 def test_bad_keys_do_not_split_a_good_key(served, raw, topic):
