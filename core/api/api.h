@@ -89,6 +89,9 @@ enum api_client {
     /* Gives -1 to the program for an offset that the broker does not tell;
      * others count up from what they get. */
     API_CLIENT_KEEPS_NO_OFFSET,
+    /* As API_CLIENT_KEEPS_NO_OFFSET. A version of kafka-python that survives a
+     * rejection if it looks like a sequence error (produce.c). */
+    API_CLIENT_KAFKA_PYTHON_3,
     /* librdkafka, or a library on top of it. */
     API_CLIENT_LIBRDKAFKA,
 };

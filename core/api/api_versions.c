@@ -89,11 +89,24 @@ static bool api_versions_is_librdkafka(struct str name)
             memmem(name.ptr, name.len, "confluent-kafka", 15) != NULL);
 }
 
-static enum api_client api_versions_client(struct str name)
+/* Only the versions of tests/it/test_python_rejections.py. A later version may
+ * retry a sequence error, as Java does, and would never report the rejection.
+ */
+static bool api_versions_is_tested_python(struct str name, struct str version)
+{
+    return str_eq(name, str_of("kafka-python")) &&
+           (str_eq(version, str_of("3.0.12")) ||
+            str_eq(version, str_of("3.0.13")));
+}
+
+static enum api_client api_versions_client(struct str name, struct str version)
 {
     static const char *const keeping[] = {"apache-kafka-java", "kafka-python",
                                           "kgo"};
 
+    if (api_versions_is_tested_python(name, version)) {
+        return API_CLIENT_KAFKA_PYTHON_3;
+    }
     for (size_t i = 0; i < ARRAY_COUNT(keeping); i++) {
         if (str_eq(name, str_of(keeping[i]))) {
             return API_CLIENT_KEEPS_NO_OFFSET;
@@ -126,7 +139,8 @@ void handle_api_versions(struct api_request *r)
             response.error_code = err_wire(ERR_INVALID_REQUEST);
         } else {
             conn_set_mark(r->request->conn,
-                          api_versions_client(body.client_software_name));
+                          api_versions_client(body.client_software_name,
+                                              body.client_software_version));
             if (r->version >= 3) {
                 conn_set_software(r->request->conn, body.client_software_name,
                                   body.client_software_version);

@@ -29,6 +29,9 @@ enum {
     UNPACKED_FACTOR = 64,
 };
 
+/* The records of a refused batch that kafka-python is told about, at most. */
+enum { BLAMED_RECORDS_MAX = 4096 };
+
 struct produce;
 
 /* Offsets that no client has when the broker does not tell one: what a client
@@ -467,19 +470,71 @@ static enum flow_verdict produce_order(struct flow *flow)
     return FLOW_NEXT;
 }
 
+/* Whether the plugins of its topic refused the batch. */
+static bool produce_is_rejection(const struct produce_part *part)
+{
+    return part->err == ERR_POLICY_VIOLATION ||
+           (part->err == ERR_INVALID_RECORD && part->lane != NULL &&
+            part->lane->refusal.errors_count > 0);
+}
+
+/* An idempotent producer of kafka-python 3 ends at any final error except a
+ * sequence error, after which it fails the batch, takes a new producer id and
+ * goes on. It sends no batch again under that id, so nothing is doubled. With
+ * two or more record errors it raises InvalidRecordError for the listed
+ * records, whatever the code; a record error without a text shows the batch's
+ * message. */
+static void
+produce_disguise_rejection(struct arena *arena,
+                           const struct produce_request_partition *in,
+                           struct produce_response_partition *out)
+{
+    struct produce_response_record_error *errors;
+    struct batch_header header;
+    int32_t count;
+
+    if (batch_header_parse(in->records.ptr, (size_t)MAX(in->records.bytes, 0),
+                           &header) != ERR_NONE ||
+        header.producer_id < 0) {
+        return;
+    }
+    out->error_code = ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    if (out->record_errors_count >= 2) {
+        return;
+    }
+    count = out->record_errors_count == 1
+                ? 1
+                : MIN(header.last_offset_delta, BLAMED_RECORDS_MAX - 1) + 1;
+    errors = arena_array(arena, (size_t)count + 1, sizeof(*errors));
+    for (int32_t i = 0; i < count; i++) {
+        errors[i] = (struct produce_response_record_error){
+            .batch_index = i, .batch_index_error_message = STR_NULL};
+    }
+    if (out->record_errors_count == 1) {
+        errors[0] = out->record_errors[0];
+    }
+    errors[count] = errors[count - 1];
+    out->record_errors = errors;
+    out->record_errors_count = count + 1;
+}
+
 static void produce_answer_part(struct produce *p,
-                                const struct produce_part *part, int32_t index,
+                                const struct produce_part *part,
+                                const struct produce_request_partition *in,
                                 struct produce_response_partition *out)
 {
+    uint32_t client = conn_mark(p->r->request->conn);
+
     produce_response_partition_init(out);
-    out->index = index;
+    out->index = in->index;
     out->error_code = produce_wire_err(part->err);
     out->base_offset = -1;
     out->log_append_time_ms = -1;
     if (part->err == ERR_NONE) {
         out->base_offset = part->append.base_offset;
         if (out->base_offset == PRODUCE_NO_OFFSET &&
-            conn_mark(p->r->request->conn) == API_CLIENT_KEEPS_NO_OFFSET) {
+            (client == API_CLIENT_KEEPS_NO_OFFSET ||
+             client == API_CLIENT_KAFKA_PYTHON_3)) {
             out->base_offset = -1;
         }
         out->log_append_time_ms = part->append_time_ms;
@@ -496,6 +551,9 @@ static void produce_answer_part(struct produce *p,
         out->record_errors[i] = (struct produce_response_record_error){
             .batch_index = part->checked.errors[i].index,
             .batch_index_error_message = str_of(part->checked.errors[i].text)};
+    }
+    if (client == API_CLIENT_KAFKA_PYTHON_3 && produce_is_rejection(part)) {
+        produce_disguise_rejection(p->r->arena, in, out);
     }
 }
 
@@ -520,7 +578,7 @@ static void produce_answer(struct produce *p)
             arena_array(r->arena, (size_t)in->partition_data_count,
                         sizeof(*out->partition_responses));
         for (int32_t j = 0; j < in->partition_data_count; j++, part++) {
-            produce_answer_part(p, part, in->partition_data[j].index,
+            produce_answer_part(p, part, &in->partition_data[j],
                                 &out->partition_responses[j]);
         }
     }

@@ -6,6 +6,8 @@ import subprocess
 import confluent_kafka
 import pytest
 
+import calls
+import records
 from cluster import until
 from proxy import Proxy
 from sifting import OBEY, write_plugins
@@ -192,3 +194,36 @@ def test_a_waiting_lane_doubles_nothing_in_a_topic_without_plugins(cluster):
     assert read(cluster, index, "plain").replace(b" -", b"") == (
         b"1 2 3 4 5 6 7 8"), proxy.codes
     assert (read(cluster, 0), read(cluster, 1)) == (b"a c", b"b d")
+
+
+def test_a_success_behind_a_timed_out_batch_does_not_end_the_producer(cluster):
+    """librdkafka would take the second batch's success as proof of the first.
+    The third is then the oldest batch, for which a sequence error is fatal."""
+    home = cluster.leader(TOPIC, 1)
+    with producing(cluster, 500) as (proxy, producer):
+        home.stop()
+        proxy.hooks = [lambda _: (proxy.wait_sent(2), producer.send(b"g h"),
+                                  proxy.wait_sent(3))]
+        producer.send(b"c d", b"01")
+        producer.send(b"e f")
+        until("all batches are answered", lambda: len(proxy.codes) > 2)
+        cluster.start(home)
+        assert producer.finish() == []
+    assert (read(cluster, 0), read(cluster, 1)) == (b"a c e f g h", b"b d")
+
+
+@pytest.mark.slow
+def test_a_client_hangs_up_while_its_errors_wait_for_their_turn(cluster):
+    """The broker ends those requests, and stops in order."""
+    lane = cluster.leader(TOPIC, 0)
+    cluster.leader(TOPIC, 1).stop()
+    with lane.connect() as connection:
+        producer_id = calls.producer_id(connection)
+        for index, value in enumerate([b"a", b"bad", b"b"]):
+            data = records.batch([value] * 2, key=[b"0", b"1"],
+                                 producer=(producer_id, 0, 2 * index))
+            connection.send("Produce", 9, **calls.to_produce(
+                TOPIC, data, timeout_ms=3000))
+        until("the bad batch is rejected", lambda: "it is bad" in lane.told())
+    lane.stop()
+    assert lane.process.returncode == 0

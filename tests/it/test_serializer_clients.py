@@ -41,7 +41,7 @@ REPORTS = {
 SENDERS = [*((client, 1) for client in clients.ALL),
            (clients.KAFKA_PYTHON_3, 0)]
 # After any final error these fail the records in their buffers too.
-GIVE_UP = ((clients.KAFKA_PYTHON_3, 1), (clients.FRANZ, 1))
+GIVE_UP = ((clients.FRANZ, 1),)
 
 
 @pytest.fixture(scope="module")
