@@ -327,6 +327,19 @@ static void lane_fail_retry(struct lane *lane, struct lane_batch *batch,
     lane_answer_all(lane, batch, batch->err, out);
 }
 
+/* Parts may be stored, so the client must not use the numbers again. But it has
+ * repeated the batch, so parts that only counted as stored do so no longer. */
+static void lane_defer_retry(struct lane *lane, struct lane_batch *batch,
+                             struct lane_effects *out)
+{
+    for (int32_t i = 0; i < batch->parts_count; i++) {
+        if (batch->states[i].presumed != LANE_PRESUMED_NOT) {
+            lane_part_miss(lane, &batch->states[i]);
+        }
+    }
+    lane_answer_all(lane, batch, ERR_REQUEST_TIMED_OUT, out);
+}
+
 /* The bytes of a retry are cut, or cannot be. */
 static void lane_place_retry(struct lane *lane, struct lane_batch *batch,
                              struct lane_effects *out)
@@ -338,8 +351,7 @@ static void lane_place_retry(struct lane *lane, struct lane_batch *batch,
     if (batch->epoch != client->epoch) {
         lane_answer_all(lane, batch, ERR_INVALID_PRODUCER_EPOCH, out);
     } else if (batch->verdict == LANE_REJECTED) {
-        /* Parts may be stored: the client must not use the numbers again. */
-        lane_answer_all(lane, batch, ERR_REQUEST_TIMED_OUT, out);
+        lane_defer_retry(lane, batch, out);
     } else if (batch->verdict == LANE_FAILED) {
         lane_fail_retry(lane, batch, out);
     } else {

@@ -193,6 +193,56 @@ static void a_busy_home_is_asked_only_while_a_request_waits(void **state)
                                        "    probe 1 for 7\n");
 }
 
+/* It fills the lane, so no retry can arrive and cause the probe. */
+static void a_home_is_asked_for_a_new_batch_whose_client_has_left(void **state)
+{
+    replay("lane full=100\n"
+           "arrive a id=7\n"
+           "    ask about a\n"
+           "    the lane is full\n"
+           "split a 1:0\n"
+           "    journal 0: receipt of 7 for 0 1@0.0\n"
+           "    the lane is full\n"
+           "journaled 0\n"
+           "    send part 0 of a to 1@0.0\n"
+           "    the lane is full\n"
+           "restart\n"
+           "seeded\n"
+           "arrive b id=7 seq=1\n"
+           "    ask about b\n"
+           "    probe 1 for 7\n"
+           "    the lane is full\n"
+           "stays b\n"
+           "    the lane is full\n"
+           "probed 1 id=7 busy\n"
+           "    the lane is full\n"
+           "leave b\n"
+           "    the lane is full\n"
+           "ready 1\n"
+           "    probe 1 for 7\n"
+           "    the lane is full\n"
+           "probed 1 id=7 last=0\n"
+           "    write b\n"
+           "    the lane is full\n"
+           "stored b at=10\n"
+           "    release b\n");
+}
+
+static void a_retry_that_cannot_be_cut_ends_the_presumption(void **state)
+{
+    replay(A_NEW_LEADER_IS_ASKED_FOR_B "leave c\n"
+                                       "    release c\n"
+                                       "probed 1 id=7 unsupported\n"
+                                       "arrive d id=7\n"
+                                       "    cut d: 1 gets 1\n"
+                                       "arrive e id=7 seq=1\n"
+                                       "rejected d\n"
+                                       "    d: REQUEST_TIMED_OUT\n"
+                                       "    release d\n"
+                                       "    e: REQUEST_TIMED_OUT\n"
+                                       "    release e\n");
+}
+
 static void
 a_part_at_an_old_broker_counts_as_stored_until_it_is_repeated(void **state)
 {
@@ -304,6 +354,8 @@ int main(void)
             a_new_leader_asks_the_home_before_a_later_batch_succeeds),
         cmocka_unit_test(a_missing_part_is_asked_for_again),
         cmocka_unit_test(a_busy_home_is_asked_only_while_a_request_waits),
+        cmocka_unit_test(a_home_is_asked_for_a_new_batch_whose_client_has_left),
+        cmocka_unit_test(a_retry_that_cannot_be_cut_ends_the_presumption),
         cmocka_unit_test(
             a_part_at_an_old_broker_counts_as_stored_until_it_is_repeated),
         cmocka_unit_test(
