@@ -48,7 +48,10 @@ struct api_options {
     /* Control loop. False: the topic cannot be auto-created yet, so its client
      * gets a retriable error. NULL: it always can. */
     bool (*prepare_auto_create)(void *arg, struct str topic);
-    void *arg; /* of prepare_auto_create */
+    /* Control loop. Returns the call when the auto-created topic has its
+     * declared plugins. NULL: topics have none. */
+    void (*await_auto_create)(void *arg, struct str topic, struct call *call);
+    void *arg; /* of these two */
     /* Of this broker, sorted by name; see configs.h. */
     const struct api_setting *broker_settings;
     size_t broker_settings_count;

@@ -23,6 +23,7 @@ struct metadata_create {
     struct metadata *metadata;
     struct topic_create create;
     struct topic_create_spec spec;
+    struct call plugins; /* waits for the topic's declared partitioner */
     enum err err;
 };
 
@@ -155,20 +156,42 @@ static enum flow_verdict metadata_gather(struct flow *flow)
     return FLOW_NEXT;
 }
 
+static void metadata_await_plugins(struct call *call)
+{
+    const struct metadata_create *make =
+        container_of(call, struct metadata_create, plugins);
+    const struct api_options *options = &make->metadata->r->api->options;
+
+    if (make->err == ERR_NONE && options->await_auto_create != NULL) {
+        options->await_auto_create(options->arg, make->spec.name, call);
+    } else {
+        call_return(call);
+    }
+}
+
+static void metadata_create_done(struct call *call)
+{
+    struct metadata *m =
+        container_of(call, struct metadata_create, plugins)->metadata;
+
+    if (--m->pending == 0) {
+        flow_resume(&m->r->flow, ERR_NONE);
+    }
+}
+
 static void metadata_made(struct controller_change *change)
 {
     struct metadata_create *make =
         container_of(change, struct metadata_create, create.change);
-    struct metadata *m = make->metadata;
+    struct controller *controller = change->controller;
 
-    /* Two clients that ask at once make one topic: the other one's is as good.
-     */
+    /* If two clients ask at once, both get the topic of the first. */
     make->err =
         change->err == ERR_TOPIC_ALREADY_EXISTS ? ERR_NONE : change->err;
     controller_change_end(change);
-    if (--m->pending == 0) {
-        flow_resume(&m->r->flow, ERR_NONE);
-    }
+    make->plugins.run = metadata_await_plugins;
+    make->plugins.done = metadata_create_done;
+    call_start(&make->plugins, controller_loop(controller));
 }
 
 static enum err metadata_expect(void *arg, const struct state *state,

@@ -167,6 +167,12 @@ static bool broker_prepare_auto_create(void *arg, struct str topic)
     return reload_prepare_auto_create(((struct server *)arg)->reload, topic);
 }
 
+static void broker_await_auto_create(void *arg, struct str topic,
+                                     struct call *call)
+{
+    reload_await_auto_create(((struct server *)arg)->reload, topic, call);
+}
+
 static void broker_open_api(struct server *server)
 {
     const struct settings *settings = server->settings;
@@ -185,6 +191,7 @@ static void broker_open_api(struct server *server)
         .topic_defaults = settings_create_defaults(settings),
         .specify = settings_create_specify,
         .prepare_auto_create = broker_prepare_auto_create,
+        .await_auto_create = broker_await_auto_create,
         .arg = server,
         .settings = settings,
         .broker_settings = server->shown_items,

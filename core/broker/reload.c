@@ -23,7 +23,7 @@ enum { RELOAD_NOTE_PAUSE_MS_PER_TOPIC = 1 };
 /* After a failure, so that clients cannot flood the log by asking again. */
 enum { RELOAD_PREPARE_RETRY_MS = 5000 };
 
-/* An apply that waits in reload_note(). */
+/* Waits in reload_note() or reload_await_auto_create(). */
 struct reload_waiter {
     struct list node;
     void (*done)(void *arg);
@@ -48,6 +48,7 @@ struct reload {
     bool is_wanted;     /* a SIGHUP waits */
     struct map created; /* names of auto-created topics that wait */
     struct list waiters;
+    struct list creators; /* waiters whose topics are in created */
     int64_t next_note_ms;
     int64_t next_prepare_ms;
     void (*ready)(void *arg); /* NULL: it was called */
@@ -61,6 +62,29 @@ static void reload_next(struct reload *reload);
 static const struct settings *reload_applied(const struct reload *reload)
 {
     return reload->applied != NULL ? reload->applied : reload->options.settings;
+}
+
+static void reload_add_waiter(struct list *waiters, void (*done)(void *arg),
+                              void *arg)
+{
+    struct reload_waiter *waiter = MEM_NEW(struct reload_waiter);
+
+    waiter->done = done;
+    waiter->arg = arg;
+    list_push(waiters, &waiter->node);
+}
+
+static void reload_wake(struct list *waiters)
+{
+    struct list *node;
+
+    while ((node = list_pop(waiters)) != NULL) {
+        struct reload_waiter *waiter =
+            container_of(node, struct reload_waiter, node);
+
+        waiter->done(waiter->arg);
+        mem_free(waiter);
+    }
 }
 
 static void reload_end(struct reload *reload)
@@ -298,15 +322,8 @@ void reload_start(struct reload *reload)
 static void reload_noted(void *arg)
 {
     struct reload *reload = arg;
-    struct list *node;
 
-    while ((node = list_pop(&reload->waiters)) != NULL) {
-        struct reload_waiter *waiter =
-            container_of(node, struct reload_waiter, node);
-
-        waiter->done(waiter->arg);
-        mem_free(waiter);
-    }
+    reload_wake(&reload->waiters);
     reload_end(reload);
 }
 
@@ -328,17 +345,12 @@ static void reload_note_read(struct work *work)
 
 void reload_note(struct reload *reload, void (*done)(void *arg), void *arg)
 {
-    struct reload_waiter *waiter;
-
     if (reload->ready != NULL || reload->options.input->config_path == NULL ||
         env_now_ms(reload->options.env) < reload->next_note_ms) {
         done(arg);
         return;
     }
-    waiter = MEM_NEW(struct reload_waiter);
-    waiter->done = done;
-    waiter->arg = arg;
-    list_push(&reload->waiters, &waiter->node);
+    reload_add_waiter(&reload->waiters, done, arg);
     reload_next(reload);
 }
 
@@ -393,6 +405,24 @@ static void reload_on_applied(struct controller_watch *watch,
     }
 }
 
+static void reload_return_call(void *call)
+{
+    call_return(call);
+}
+
+void reload_await_auto_create(struct reload *reload, struct str topic,
+                              struct call *call)
+{
+    const struct settings_topic *wanted =
+        settings_find_topic(reload_applied(reload), topic);
+
+    if (wanted == NULL || wanted->partitioner == NULL || !reload->is_running) {
+        call_return(call);
+    } else {
+        reload_add_waiter(&reload->creators, reload_return_call, call);
+    }
+}
+
 /* --- the order of occasions --- */
 
 static void reload_free(struct reload *reload)
@@ -409,6 +439,11 @@ static void reload_free(struct reload *reload)
 
 static void reload_next(struct reload *reload)
 {
+    /* A woken request can start the next occasion, so this comes first. */
+    if (!reload->is_running &&
+        (map_count(&reload->created) == 0 || reload->closed != NULL)) {
+        reload_wake(&reload->creators);
+    }
     if (reload->is_running) {
         return;
     }
@@ -435,6 +470,7 @@ struct reload *reload_open(const struct reload_options *options)
     reload->declared = declared_file_open(options->controller,
                                           options->settings->node.data_dir);
     list_init(&reload->waiters);
+    list_init(&reload->creators);
     reload->watch.applied = reload_on_applied;
     controller_watch(options->controller, &reload->watch);
     return reload;

@@ -40,6 +40,10 @@ void reload_note(struct reload *reload, void (*done)(void *arg), void *arg);
  * serializers are not stored, as after an apply has deleted the topic. This
  * call then starts to store them. */
 bool reload_prepare_auto_create(struct reload *reload, struct str topic);
+/* Returns the call when this broker has attached the declared partitioner of an
+ * auto-created topic, or has failed to; perhaps at once. */
+void reload_await_auto_create(struct reload *reload, struct str topic,
+                              struct call *call);
 /* A running occasion ends first; no other begins. done: perhaps at once. */
 void reload_close(struct reload *reload, void (*done)(void *arg), void *arg);
 

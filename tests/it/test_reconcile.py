@@ -71,6 +71,18 @@ def test_auto_creation_sets_only_the_plugins_of_its_topic(own):
     assert own.stored() == sorted([*APPLIED, ("b", "check")])
 
 
+def test_the_first_record_of_an_auto_created_topic_is_partitioned(own):
+    own.config(OWN + "topics.c = { partitions = 3, partitioner = 'last' }")
+    own.read_again("stop")
+    for _ in range(5):
+        own.delete("c")
+        with Connection(own.broker.bootstrap) as raw:
+            raw.call("Metadata", 9, Topics=[{"Name": "c"}],
+                     AllowAutoTopicCreation=True)
+            calls.append(raw, "c", records.batch([b"first"]))
+            assert calls.offsets(calls.fetch(raw, "c", partition=2)) == [0]
+
+
 @pytest.mark.parametrize("how", ["stop", "kill", "sighup"])
 def test_unchanged_declarations_do_not_undo_an_apply(own, how):
     own.apply_elsewhere()
