@@ -40,8 +40,8 @@ struct answer_order_batch {
     struct uuid topic;
     int32_t partition;
     int64_t producer_id; /* -1: not idempotent; its errors stay as they are */
-    int16_t epoch;
     int32_t base_sequence;
+    int16_t epoch;
     /* A lane can store a batch behind one that has failed for good, so its
      * success proves nothing about the earlier batch and is replaced too. */
     bool has_lane;

@@ -104,9 +104,8 @@ struct lane_request {
     bool answer_written; /* acks 0 or 1: answer when all is written, not when it
                             is below the high watermarks */
     bool may_skip; /* its client may skip the numbers of a rejected batch */
-    bool follows_refusal; /* the caller has just refused batches that the lane
-                             never saw; one may be an earlier one of this client
-                           */
+    bool follows_refusal; /* the caller may just have refused an earlier batch
+                             of this client, which the lane never saw */
     bool is_answered;     /* private from here on */
     struct lane_batch *batch;
     struct list node;

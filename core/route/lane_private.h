@@ -40,8 +40,7 @@ enum lane_part_state {
 enum lane_presumed {
     LANE_PRESUMED_NOT,
     LANE_PRESUMED_UNASKED,   /* the home's broker is too old to answer */
-    LANE_PRESUMED_FORGOTTEN, /* by the home or the client; or the home is gone
-                              */
+    LANE_PRESUMED_FORGOTTEN, /* by its home or client, or the home is gone */
 };
 
 struct lane_part {

@@ -180,7 +180,8 @@ static bool lane_probe_knew_client(const struct lane_client *client,
 }
 
 /* Whether a part counts as stored although the home did not confirm it. A batch
- * that the client has repeated was not acknowledged, so nothing is presumed. */
+ * that the client has repeated is probably not acknowledged, so only a deleted
+ * home excuses its part. */
 static enum lane_presumed lane_probe_presume(const struct lane_part *part,
                                              const struct lane_probe *probe)
 {
@@ -190,15 +191,16 @@ static enum lane_presumed lane_probe_presume(const struct lane_part *part,
         (batch->append_time_ms <= probe->since_ms ||
          lane_probe_knew_client(batch->client, &batch->parts[part->index]));
 
+    if (probe->result == LANE_PROBE_DELETED) {
+        return LANE_PRESUMED_FORGOTTEN;
+    }
     if (batch->was_repeated) {
         return LANE_PRESUMED_NOT;
     }
     if (probe->result == LANE_PROBE_UNSUPPORTED) {
         return LANE_PRESUMED_UNASKED;
     }
-    return probe->result == LANE_PROBE_DELETED || may_have_forgotten
-               ? LANE_PRESUMED_FORGOTTEN
-               : LANE_PRESUMED_NOT;
+    return may_have_forgotten ? LANE_PRESUMED_FORGOTTEN : LANE_PRESUMED_NOT;
 }
 
 static void lane_probe_resolve(struct lane *lane, struct lane_part *part,

@@ -22,6 +22,11 @@ static void home_append(int home, struct sending *sending)
         header->producer_epoch, header->base_sequence,
         is_duplicate ? "duplicate" : err_name(err));
     if (err != ERR_NONE) {
+        /* Not modelled: this copy has forgotten the id, and a stale tail with
+         * the same part returns. The renumbered part would be a second copy. */
+        if (producer_state_find(&log->state, header->producer_id) == NULL) {
+            log->stale.count = 0;
+        }
         report_waiter(home, &to, LANE_PART_REFUSED);
         return;
     }

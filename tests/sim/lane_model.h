@@ -32,21 +32,21 @@ enum {
     EXPIRATION_MS = 1000000,
 };
 
-#define BUGS(X)                                                                \
-    X(BUG_NONE, "")                                                            \
-    X(BUG_RECEIPT, "receipt")                                                  \
-    X(BUG_JOURNAL, "journal")                                                  \
-    X(BUG_OWN, "own")                                                          \
-    X(BUG_WHOLE, "whole")                                                      \
-    X(BUG_ORDER, "order")                                                      \
-    X(BUG_PROBE, "probe")                                                      \
-    X(BUG_PRESUME, "presume")                                                  \
-    X(BUG_ERRORS, "errors")                                                    \
-    X(BUG_FRESH, "fresh")                                                      \
-    X(BUG_TAIL, "tail")
-
-#define BUG_CONSTANT(constant, name) constant,
-enum bug { BUGS(BUG_CONSTANT) BUG_COUNT };
+/* lane_world.c explains them. */
+enum bug {
+    BUG_NONE,
+    BUG_RECEIPT,
+    BUG_JOURNAL,
+    BUG_OWN,
+    BUG_WHOLE,
+    BUG_ORDER,
+    BUG_PROBE,
+    BUG_PRESUME,
+    BUG_ERRORS,
+    BUG_FRESH,
+    BUG_TAIL,
+    BUG_COUNT,
+};
 
 /* Each seed gives each kind of fault its own rate, which may be zero. */
 enum fault {

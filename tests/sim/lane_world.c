@@ -50,8 +50,12 @@ enum {
     PATIENCE = 20000, /* steps without faults */
 };
 
-#define BUG_NAME(constant, name) name,
-static const char *const bug_names[] = {BUGS(BUG_NAME)};
+static const char *const bug_names[BUG_COUNT] = {
+    [BUG_NONE] = "",       [BUG_RECEIPT] = "receipt", [BUG_JOURNAL] = "journal",
+    [BUG_OWN] = "own",     [BUG_WHOLE] = "whole",     [BUG_ORDER] = "order",
+    [BUG_PROBE] = "probe", [BUG_PRESUME] = "presume", [BUG_ERRORS] = "errors",
+    [BUG_FRESH] = "fresh", [BUG_TAIL] = "tail",
+};
 
 static struct leader *any_leader(int index)
 {

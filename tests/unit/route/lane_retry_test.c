@@ -146,6 +146,31 @@ static void a_batch_that_is_repeated_goes_on_holding_up_the_next(void **state)
            "    release h\n");
 }
 
+/* b is a late request of a batch that the old leader has acknowledged. */
+static void a_late_retry_leaves_no_hole_at_a_deleted_home(void **state)
+{
+    replay("lane\n"
+           "arrive a id=7\n"
+           "    ask about a\n"
+           "split a 1:0\n"
+           "    journal 0: receipt of 7 for 0 1@0.0\n"
+           "journaled 0\n"
+           "    send part 0 of a to 1@0.0\n"
+           "restart\n"
+           "seeded\n"
+           "arrive b id=7\n"
+           "    cut b: 1 gets 1\n"
+           "rejected b\n"
+           "    b: REQUEST_TIMED_OUT\n"
+           "    release b\n"
+           "arrive c id=7 seq=1\n"
+           "    ask about c\n"
+           "    probe 1 for 7\n"
+           "probed 1 id=7 deleted\n"
+           "stays c\n"
+           "    write c\n");
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -156,6 +181,7 @@ int main(void)
         cmocka_unit_test(
             a_batch_that_is_not_repeated_stops_holding_up_the_next),
         cmocka_unit_test(a_batch_that_is_repeated_goes_on_holding_up_the_next),
+        cmocka_unit_test(a_late_retry_leaves_no_hole_at_a_deleted_home),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
