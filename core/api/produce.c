@@ -415,7 +415,8 @@ static void produce_order_part(struct answer_order *order, struct uuid topic,
                                      .partition = in->index,
                                      .producer_id = header.producer_id,
                                      .epoch = header.producer_epoch,
-                                     .base_sequence = header.base_sequence},
+                                     .base_sequence = header.base_sequence,
+                                     .has_lane = part->lane != NULL},
         own);
     if (err != own) {
         part->err = err;
@@ -448,22 +449,37 @@ static void produce_take_turn(struct request *request)
     flow_resume(&r->flow, ERR_NONE);
 }
 
-/* A success never waits. If it is ready before an earlier answer, an error may
- * stay remembered, which costs the client at most one needless retry. */
+static bool produce_has_idempotent_lane(const struct produce *p)
+{
+    for (uint32_t i = 0; i < p->part_count; i++) {
+        if (p->parts[i].lane != NULL &&
+            p->parts[i].checked.header.producer_id >= 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The success of a plain topic never waits. If it is ready before an earlier
+ * answer, an error may stay remembered, which costs at most one retry. */
 static enum flow_verdict produce_order(struct flow *flow)
 {
     struct produce *p = api_own(flow);
     struct request *request = p->r->request;
     const struct answer_order *order = conn_state(request->conn);
     bool has_failed = produce_has_failed(p);
+    bool has_errors =
+        has_failed || (order != NULL && !answer_order_is_empty(order));
+    bool may_change = has_failed || produce_has_idempotent_lane(p);
 
-    if (p->body.acks == 0 ||
-        (!has_failed && (order == NULL || answer_order_is_empty(order)))) {
+    if (p->body.acks == 0 || (!has_errors && !may_change)) {
         return FLOW_NEXT;
     }
     if (conn_has_turn(request)) {
-        produce_order_parts(p);
-    } else if (has_failed) {
+        if (has_errors) {
+            produce_order_parts(p);
+        }
+    } else if (may_change) {
         conn_await_turn(request, produce_take_turn);
         return FLOW_AGAIN;
     }

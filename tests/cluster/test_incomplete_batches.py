@@ -5,12 +5,15 @@ import time
 import confluent_kafka
 import pytest
 
+import calls
+import records
 from cluster import until
 from test_partitioners import reassign, write_plugin
 
 TOPIC = "orders"
 CONFIG = 'topics = { orders = { partitions = 3, partitioner = "placed" } }'
 BY_KEY = "return function(key) return tonumber(key) end\n"
+TIMED_OUT = 7
 
 
 class Sender:
@@ -83,3 +86,32 @@ def test_a_new_leader_asks_the_homes_for_acknowledged_batches(new_cluster):
     sender.finish()
     assert [stored(cluster, home) for home in range(3)] == [
         [b"last"], [b"2-1", b"3-1", b"1-1"], [b"2-2", b"3-2", b"1-2"]]
+
+
+def test_no_success_directly_follows_a_retriable_error(new_cluster):
+    """The connection cannot know whether the lane has seen the first batch."""
+    cluster = write_plugin(new_cluster(3, CONFIG), "return function() "
+                           "return 1 end").start()
+    lane = cluster.controller()
+    home = cluster.others(lane)[0]
+    reassign(cluster, [lane.id], [home.id])
+    with lane.connect() as connection:
+        producer = calls.producer_id(connection)
+
+        def batch(sequence):
+            return records.batch([b"%d" % sequence],
+                                 producer=(producer, 0, sequence))
+
+        def send(sequence, timeout_ms=20000):
+            answer = connection.call("Produce", 9, **calls.to_produce(
+                TOPIC, batch(sequence), timeout_ms=timeout_ms))
+            return answer["Responses"][0]["PartitionResponses"][0]["ErrorCode"]
+
+        until("the lane has begun", lambda: send(0) == 0)
+        home.stop()
+        assert send(1, timeout_ms=1) == TIMED_OUT
+        cluster.start(home)
+        cluster.at_leader(TOPIC, 0,
+                          lambda other: calls.produce(other, TOPIC, batch(1)))
+        assert [send(2), send(2)] == [TIMED_OUT, 0]
+    assert stored(cluster, 1) == [b"0", b"1", b"2"]
