@@ -6,10 +6,13 @@
 struct tail_slot {
     struct entry entry;
     struct tail_block *block;
+    size_t bytes; /* its share of cached_bytes */
 };
 
 enum {
     TAIL_SLOTS_MIN = 64,
+    /* The memory of a block, however small its entries are. */
+    TAIL_BLOCK_BYTES = 1024,
 };
 
 struct tail_block *tail_block_new(void)
@@ -47,7 +50,7 @@ static void tail_slot_clear(struct tail *tail, uint64_t index)
 {
     struct tail_slot *slot = tail_slot_of(tail, index);
 
-    tail->cached_bytes -= slot->entry.payload.len;
+    tail->cached_bytes -= slot->bytes;
     tail_block_unref(slot->block);
     *slot = (struct tail_slot){0};
 }
@@ -113,6 +116,8 @@ static void tail_put_change(struct tail *tail, uint64_t index,
 void tail_put(struct tail *tail, const struct entry *entry,
               struct tail_block *block)
 {
+    struct tail_slot *slot;
+
     must(entry->term > 0);
     must(block != NULL || tail->cached == tail->last + 1);
     tail_put_run(tail, tail->last + 1, entry->term);
@@ -126,10 +131,13 @@ void tail_put(struct tail *tail, const struct entry *entry,
     }
     tail_make_room(tail);
     tail->last++;
+    slot = tail_slot_of(tail, tail->last);
+    *slot = (struct tail_slot){.entry = *entry, .block = block};
+    /* The first entry of a block pays for it. */
+    slot->bytes = sizeof(*slot) + entry->payload.len +
+                  (block->refs == 1 ? TAIL_BLOCK_BYTES : 0);
     block->refs++;
-    *tail_slot_of(tail, tail->last) =
-        (struct tail_slot){.entry = *entry, .block = block};
-    tail->cached_bytes += entry->payload.len;
+    tail->cached_bytes += slot->bytes;
 }
 
 void tail_put_runs(struct tail *tail, const struct stable_run *runs,

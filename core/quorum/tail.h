@@ -33,10 +33,10 @@ struct tail_change {
 struct tail_slot; /* an entry and its block */
 
 struct tail {
-    uint64_t first;  /* of the log */
-    uint64_t last;   /* first - 1: empty */
-    uint64_t cached; /* entries from here on have their payloads */
-    uint64_t cached_bytes;
+    uint64_t first;          /* of the log */
+    uint64_t last;           /* first - 1: empty */
+    uint64_t cached;         /* entries from here on have their payloads */
+    uint64_t cached_bytes;   /* about the memory that they take */
     struct tail_slot *slots; /* private from here on: a ring by index */
     size_t capacity;
     struct stable_run *runs;

@@ -56,8 +56,7 @@ static void payloads_are_forgotten_and_terms_are_not(void **state)
     for (int i = 0; i < 1000; i++) {
         put(&tail, 1 + i / 100, ENTRY_COMMAND, "0123456789");
     }
-    assert_int_equal(tail.cached_bytes, 10000);
-    tail_forget(&tail, 990, 5000);
+    tail_forget(&tail, 990, tail.cached_bytes / 2);
     assert_int_equal(tail.cached, 501);
     tail_forget(&tail, 990, 0);
     assert_int_equal(tail.cached, 991);
@@ -71,6 +70,20 @@ static void payloads_are_forgotten_and_terms_are_not(void **state)
     put(&tail, 11, ENTRY_COMMAND, "next");
     assert_int_equal(tail.capacity, 64); /* the burst's memory is given up */
     finds(&tail, 1001, "next");
+    tail_fini(&tail);
+}
+
+/* A small entry with a batch of its own takes a whole block of an arena. */
+static void the_cache_counts_the_memory_of_small_entries(void **state)
+{
+    struct tail tail;
+
+    tail_init(&tail, 1);
+    for (int i = 0; i < 1000; i++) {
+        put(&tail, 1, ENTRY_COMMAND, "0123456789");
+    }
+    tail_forget(&tail, 1000, 100 * 1024);
+    assert_in_range(tail.last + 1 - tail.cached, 50, 100);
     tail_fini(&tail);
 }
 
@@ -160,6 +173,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_are_found_until_they_are_cut),
         cmocka_unit_test(payloads_are_forgotten_and_terms_are_not),
+        cmocka_unit_test(the_cache_counts_the_memory_of_small_entries),
         cmocka_unit_test(a_cut_below_the_cached_ones_leaves_nothing_cached),
         cmocka_unit_test(the_head_goes_and_its_terms_with_it),
         cmocka_unit_test(runs_of_a_checkpoint_stand_for_entries),
