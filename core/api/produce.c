@@ -521,6 +521,8 @@ produce_disguise_rejection(struct arena *arena,
     count = out->record_errors_count == 1
                 ? 1
                 : MIN(header.last_offset_delta, BLAMED_RECORDS_MAX - 1) + 1;
+    /* The header may not have been checked, so its count can be a lie. */
+    count = MAX(1, MIN(count, (int32_t)in->records.bytes));
     errors = arena_array(arena, (size_t)count + 1, sizeof(*errors));
     for (int32_t i = 0; i < count; i++) {
         errors[i] = (struct produce_response_record_error){

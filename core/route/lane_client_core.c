@@ -255,6 +255,22 @@ static bool lane_client_has_turn(const struct lane_client *client,
            client->cutting == 0 && client->wholes_writing == 0;
 }
 
+/* A home can be down for days. New batches do not hold their bytes for so long,
+ * unless a request waits for them. */
+static void lane_client_drop_unwanted(struct lane *lane,
+                                      struct lane_client *client,
+                                      struct lane_effects *out)
+{
+    while (!list_is_empty(&client->arriving)) {
+        struct lane_batch *last = lane_batch_of(client->arriving.prev);
+
+        if (last->phase != LANE_READY || !list_is_empty(&last->waiting)) {
+            break;
+        }
+        lane_client_take_back(lane, last, ERR_REQUEST_TIMED_OUT, out);
+    }
+}
+
 /* Writes the batches whose turn it is. */
 static void lane_client_advance(struct lane *lane, struct lane_client *client,
                                 struct lane_effects *out)
@@ -270,8 +286,11 @@ static void lane_client_advance(struct lane *lane, struct lane_client *client,
                                   out);
             break;
         }
-        if (!lane_client_has_turn(client, batch) ||
-            !lane_client_has_room(client)) {
+        if (!lane_client_has_room(client)) {
+            lane_client_drop_unwanted(lane, client, out);
+            break;
+        }
+        if (!lane_client_has_turn(client, batch)) {
             break;
         }
         list_remove(&batch->node);

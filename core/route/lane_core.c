@@ -483,6 +483,8 @@ void lane_leave(struct lane *lane, struct lane_request *request,
     if (batch->phase == LANE_KNOWN && !batch->is_cutting) {
         lane_parts_leave(lane, batch);
         lane_batch_follow(lane, batch, out);
+    } else if (batch->phase == LANE_READY) {
+        lane_batch_follow(lane, batch, out);
     }
 }
 

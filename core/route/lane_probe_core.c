@@ -154,7 +154,6 @@ void lane_probe_resume(struct lane *lane, struct lane_home *home,
         const struct lane_request *request =
             container_of(node, struct lane_request, node);
 
-        /* Also if it is answered: a new batch still waits for its turn. */
         if (request->batch->client != NULL) {
             lane_probe_client(lane, request->batch->client, out);
         }

@@ -193,8 +193,8 @@ static void a_busy_home_is_asked_only_while_a_request_waits(void **state)
                                        "    probe 1 for 7\n");
 }
 
-/* It fills the lane, so no retry can arrive and cause the probe. */
-static void a_home_is_asked_for_a_new_batch_whose_client_has_left(void **state)
+/* It would fill the lane, so that no other client and no retry got in. */
+static void a_new_batch_behind_a_probe_goes_when_its_client_leaves(void **state)
 {
     replay("lane full=100\n"
            "arrive a id=7\n"
@@ -217,15 +217,17 @@ static void a_home_is_asked_for_a_new_batch_whose_client_has_left(void **state)
            "probed 1 id=7 busy\n"
            "    the lane is full\n"
            "leave b\n"
-           "    the lane is full\n"
+           "    release b\n"
            "ready 1\n"
+           "arrive c id=7 seq=1\n"
+           "    ask about c\n"
            "    probe 1 for 7\n"
            "    the lane is full\n"
-           "probed 1 id=7 last=0\n"
-           "    write b\n"
+           "stays c\n"
            "    the lane is full\n"
-           "stored b at=10\n"
-           "    release b\n");
+           "probed 1 id=7 last=0\n"
+           "    write c\n"
+           "    the lane is full\n");
 }
 
 static void a_retry_that_cannot_be_cut_ends_the_presumption(void **state)
@@ -354,7 +356,8 @@ int main(void)
             a_new_leader_asks_the_home_before_a_later_batch_succeeds),
         cmocka_unit_test(a_missing_part_is_asked_for_again),
         cmocka_unit_test(a_busy_home_is_asked_only_while_a_request_waits),
-        cmocka_unit_test(a_home_is_asked_for_a_new_batch_whose_client_has_left),
+        cmocka_unit_test(
+            a_new_batch_behind_a_probe_goes_when_its_client_leaves),
         cmocka_unit_test(a_retry_that_cannot_be_cut_ends_the_presumption),
         cmocka_unit_test(
             a_part_at_an_old_broker_counts_as_stored_until_it_is_repeated),
