@@ -222,6 +222,14 @@ void lane_client_take_back(struct lane *lane, struct lane_batch *batch,
     lane_client_cancel(lane, batch, err, out);
 }
 
+/* Whether an inherited batch has a part that no retry is bringing. */
+static bool lane_batch_awaits_probe(const struct lane_batch *batch)
+{
+    return batch->is_inherited && !batch->is_cutting &&
+           batch->moving + batch->there + batch->done + batch->presumed <
+               batch->parts_count;
+}
+
 /* Invariant 5. A new batch also waits for the probes of inherited batches: if
  * one lacks a part, the client may send the new batch again in a new epoch. */
 static bool lane_client_has_room(const struct lane_client *client)
@@ -236,8 +244,7 @@ static bool lane_client_has_room(const struct lane_client *client)
 
         depth++;
         if (!lane_batch_is_settled(batch) &&
-            (depth >= LANE_DEPTH ||
-             (batch->is_inherited && batch->source == NULL))) {
+            (depth >= LANE_DEPTH || lane_batch_awaits_probe(batch))) {
             return false;
         }
     }

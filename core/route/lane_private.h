@@ -39,7 +39,7 @@ enum lane_part_state {
 /* Why an IDLE part counts as stored, until the client repeats its batch. */
 enum lane_presumed {
     LANE_PRESUMED_NOT,
-    LANE_PRESUMED_UNASKED,   /* the home's broker is too old to answer */
+    LANE_PRESUMED_UNASKED,   /* the home cannot tell; no restart passes it */
     LANE_PRESUMED_FORGOTTEN, /* by its home or client, or the home is gone */
 };
 

@@ -185,10 +185,6 @@ static enum lane_presumed lane_probe_presume(const struct lane_part *part,
                                              const struct lane_probe *probe)
 {
     const struct lane_batch *batch = part->batch;
-    bool may_have_forgotten =
-        probe->result == LANE_PROBE_ANSWERED && probe->epoch < 0 &&
-        (batch->append_time_ms <= probe->since_ms ||
-         lane_probe_knew_client(batch->client, &batch->parts[part->index]));
 
     if (probe->result == LANE_PROBE_DELETED) {
         return LANE_PRESUMED_FORGOTTEN;
@@ -199,7 +195,16 @@ static enum lane_presumed lane_probe_presume(const struct lane_part *part,
     if (probe->result == LANE_PROBE_UNSUPPORTED) {
         return LANE_PRESUMED_UNASKED;
     }
-    return may_have_forgotten ? LANE_PRESUMED_FORGOTTEN : LANE_PRESUMED_NOT;
+    if (probe->epoch >= 0) {
+        return LANE_PRESUMED_NOT;
+    }
+    if (batch->append_time_ms <= probe->since_ms) {
+        return LANE_PRESUMED_FORGOTTEN;
+    }
+    /* The home has lost its state, or the id expired before this part came. */
+    return lane_probe_knew_client(batch->client, &batch->parts[part->index])
+               ? LANE_PRESUMED_UNASKED
+               : LANE_PRESUMED_NOT;
 }
 
 static void lane_probe_resolve(struct lane *lane, struct lane_part *part,

@@ -69,7 +69,7 @@ static struct lane_probe home_probe(int home, int64_t producer_id)
         producer_state_find(&log->state, producer_id);
     struct lane_probe probe = {.result = LANE_PROBE_ANSWERED,
                                .epoch = -1,
-                               .since_ms = w.now_ms - EXPIRATION_MS};
+                               .since_ms = w.now_ms - EXPIRATION_MS / 2};
 
     if (w.bug == BUG_PRESUME) {
         probe.result = LANE_PROBE_UNSUPPORTED;

@@ -6,6 +6,8 @@
 #include "sim/lane_brokers.h"
 #include "sim/lane_families.h"
 
+enum { WARY_STEPS = 200 }; /* as HOSTED_WARY_MS */
+
 /* ---- the broker's side ---- */
 
 static void refuse(struct request *request, enum err err)
@@ -34,7 +36,7 @@ static void broker_take(int broker, struct request *request)
         (leader->is_deposed && leader->lane == NULL)) {
         refuse(request, ERR_NOT_LEADER_OR_FOLLOWER);
     } else if (fault(FAULT_REFUSAL, 100)) {
-        leader->wary_step = w.steps + 200;
+        leader->wary_step = w.steps + WARY_STEPS;
         refuse(request, ERR_REQUEST_TIMED_OUT);
     } else if (leader->lane != NULL) {
         say("lane %d%s gets %s%s, id %lld epoch %d sequence %d", lane,
@@ -44,8 +46,10 @@ static void broker_take(int broker, struct request *request)
             request->lane.base_sequence);
         request->is_read = true;
         request->leader = leader;
-        request->lane.follows_refusal =
-            w.steps < leader->wary_step || request->is_late;
+        if (request->is_late) {
+            leader->wary_step = w.steps + WARY_STEPS;
+        }
+        request->lane.follows_refusal = w.steps < leader->wary_step;
         request->batch->stream->is_disturbed |=
             request->is_late || leader->is_deposed;
         list_push(&leader->requests, &request->node);
@@ -198,6 +202,7 @@ static void client_disconnect(struct client *client, int broker)
     open->order.is_librdkafka = client->family == &families[RDKAFKA];
     for (int i = 0; i < closed->count; i++) {
         closed->requests[i]->is_late = true;
+        closed->requests[i]->batch->may_come_late = true;
         client_hear(closed->requests[i], ERR_NETWORK_EXCEPTION);
     }
 }

@@ -222,7 +222,8 @@ static void rdkafka_expire(struct batch *batch)
  * batches in flight. Other partitions finish theirs in the old epoch.
  *
  * The final error may come from a new leader while an earlier batch still waits
- * for the old one. The open batches may then be stored twice, as with Kafka. */
+ * for the old one. The open batches may then be stored twice, as with Kafka. So
+ * may a batch whose late request follows that of an expired batch. */
 static void java_bump(struct stream *stream)
 {
     bool is_overtaken = false;
@@ -230,7 +231,9 @@ static void java_bump(struct stream *stream)
     for (int i = stream->open; i < stream->made; i++) {
         is_overtaken |=
             is_open(&stream->batches[i]) && stream->batches[i].is_overtaken;
-        stream->batches[i].may_double |= is_overtaken;
+        stream->batches[i].may_double |=
+            is_overtaken ||
+            (stream->has_gap && stream->batches[i].may_come_late);
     }
     stream->client->epoch++;
     renumber(stream);

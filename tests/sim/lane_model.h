@@ -97,7 +97,8 @@ struct batch {
     uint8_t decisions[(DECISIONS + 7) / 8]; /* a bit for each of the plugin's */
     bool was_rejected;                      /* by the plugin, at least once */
     bool is_refused;                        /* the client reported that */
-    bool is_overtaken; /* a later batch went to another broker */
+    bool is_overtaken;  /* a later batch went to another broker */
+    bool may_come_late; /* on a closed connection */
     bool may_double;
     bool may_be_lost;
 };
