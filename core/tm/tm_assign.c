@@ -179,11 +179,14 @@ static int tm_assign_split(lua_State *lua)
 }
 
 /* Writes are raw, so tables with a metatable are refused: those of the host are
- * read-only by theirs. */
+ * read-only by theirs. A decoder's mark protects nothing. */
 static void tm_assign_check_plain(lua_State *lua)
 {
-    luaL_argcheck(lua, !lua_getmetatable(lua, -1), 1,
-                  "a plan consists of plain tables");
+    if (lua_getmetatable(lua, -1)) {
+        luaL_argcheck(lua, luajson_is_hidden_mark(lua, -1), 1,
+                      "a plan consists of plain tables");
+        lua_pop(lua, 1);
+    }
 }
 
 static int tm_assign_give(lua_State *lua)

@@ -53,6 +53,14 @@ def test_plans(tmp_path, plan, owners):
     assert "".join(json.loads(line)["to"] for line in lines) == owners
 
 
+def test_give_adds_to_a_decoded_list(tmp_path):
+    lines = run(tmp_path, """
+      local plan = tm.json.decode '{"a": {"t": [0]}, "b": {"t": [1, 2, 3]}}'
+      tm.assign.give(plan, { id = "b" }, { topic = "t", id = 4 })
+      return plan""").splitlines()
+    assert "".join(json.loads(line)["to"] for line in lines)[:5] == "abbbb"
+
+
 @pytest.mark.parametrize("plan,said", [
     ("{ a = { t = { 1 } }, b = { t = { 1 } } }", "t-1 given to both a and b"),
     ("{ c = { t = { 1 } } }", "t-1 given to c, which does not subscribe"),
