@@ -80,13 +80,15 @@ bool notes_differ(const struct note *a, struct str a_text, const struct note *b,
     return !notes_is_exact(a, a_text) || !notes_is_exact(b, b_text);
 }
 
-/* The slot that has the note's entry, or the free slot for it. */
+/* The slot that has the note's entry, or the free slot for it. No deadline can
+ * interrupt a search, so the hash has a seed that clients do not know. */
 static uint32_t *notes_slot(const struct notes *notes, const struct note *like,
                             bool by_place)
 {
     const uint64_t words[] = {like->value, like->table, like->key};
     uint64_t at = checksum_xxh64(
-        str_sub(words, by_place ? sizeof(words) : sizeof(words[0])), 0);
+        str_sub(words, by_place ? sizeof(words) : sizeof(words[0])),
+        (uintptr_t)notes->slots);
 
     for (;; at++) {
         uint32_t *slot = &notes->slots[at & (notes->slots_count - 1)];

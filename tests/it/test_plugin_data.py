@@ -195,3 +195,20 @@ def test_a_partitioner_hashes_equal_numbers_alike(kit: Kit) -> None:
       return tm.json.encode(record:json()) == "[1.5]" and 7 or 0 end""")
     assert [row["to"] for row in kit.rows(
         "run", "p", given="[1.5]\n[1.50]\n[15e-1]\n")] == [7, 7, 7]
+
+
+def test_numbers_with_similar_hashes_take_no_longer(kit: Kit) -> None:
+    """Without a seed, these floats would crowd into one end of the index."""
+    kit.plugin("p", SCRIPT % SAME)
+    kit.plugin("p_test", """t.test("in time", function()
+      local numbers, number = {}, 0.5
+      while #numbers < 60000 do
+        number = number + 1
+        if tm.hash.xxh64(string.pack("d", number)) & 0x38000 == 0 then
+          numbers[#numbers + 1] = number
+        end
+      end
+      local value = "[" .. table.concat(numbers, ",") .. "]"
+      t.ok(t.plugin():produce(t.record { value = value }).value == value)
+    end)""")
+    kit.rows("test", "p")
