@@ -92,14 +92,15 @@ static struct batch_record dlq_replay_renew(struct dlq_run *run,
     return dlq_letter_renew(&item->letter, &renewal, &run->arena);
 }
 
-/* Sends the items that need this sender. */
-static enum err dlq_replay_send(struct dlq_run *run, struct sender *sender)
+/* Sends the items from `first` to before `end` that need this sender. */
+static enum err dlq_replay_send(struct dlq_run *run, struct sender *sender,
+                                int32_t first, int32_t end)
 {
     int64_t stored = sender_totals(sender).records;
-    int32_t known = run->count;
+    int32_t known = end;
     enum err err = ERR_NONE;
 
-    for (int32_t i = 0; !err && i < run->count; i++) {
+    for (int32_t i = first; !err && i < end; i++) {
         const struct dlq_item *item = &run->items[i];
         struct sender_record out = {item->fixed.record, i, run->partition};
 
@@ -117,7 +118,7 @@ static enum err dlq_replay_send(struct dlq_run *run, struct sender *sender)
     if (sender_refused(sender).count > 0) {
         known = (int32_t)sender_refused(sender).line;
     }
-    for (int32_t i = 0; i < known && stored > 0; i++) {
+    for (int32_t i = first; i < known && stored > 0; i++) {
         if (dlq_replay_sender_of(run, &run->items[i]) == sender) {
             run->items[i].is_finished = true;
             stored--;
@@ -221,15 +222,39 @@ static enum err dlq_replay_preview_round(struct dlq_run *run)
     return ERR_NONE;
 }
 
+/* Where the items from `first` on must pause. A letter that the fix failed for
+ * goes back before a later one of its key is sent: if the topic set that one
+ * aside again, the next replay would end with the older value. */
+static int32_t dlq_replay_find_pause(const struct dlq_run *run, int32_t first)
+{
+    int32_t end = run->count;
+
+    for (int32_t i = first; run->hold != NULL && i < end; i++) {
+        const struct dlq_item *failed = &run->items[i];
+
+        for (int32_t j = i + 1; failed->fixed.fate == DLQ_FAIL && j < end;
+             j++) {
+            if (run->items[j].fixed.fate == DLQ_SEND &&
+                str_eq(run->items[j].letter.key, failed->letter.key)) {
+                end = j;
+            }
+        }
+    }
+    return end;
+}
+
 static enum err dlq_replay_send_round(struct dlq_run *run)
 {
     enum err commit_err;
-    enum err err;
+    enum err err = ERR_NONE;
 
     /* Ctrl-C must not come between a record and its commit. */
     client_set_stop(run->queue->client, NULL);
-    err = dlq_replay_send(run, run->to_topic);
-    err = err ? err : dlq_replay_send(run, run->to_queue);
+    for (int32_t first = 0, end; !err && first < run->count; first = end) {
+        end = dlq_replay_find_pause(run, first);
+        err = dlq_replay_send(run, run->to_topic, first, end);
+        err = err ? err : dlq_replay_send(run, run->to_queue, first, end);
+    }
     dlq_replay_book(run);
     commit_err = dlq_replay_commit(run, err ? NULL : run->why);
     client_set_stop(run->queue->client, &client_stop);

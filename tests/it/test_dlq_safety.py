@@ -23,6 +23,8 @@ MORE = {
     "lower": """return { api = 1, on_produce = function(r)
       return { key = r.key:lower() }
     end }""",
+    "prefix": """return { api = 1,
+      on_produce = function(r) return "good-" .. r.value end }""",
     "last": """return { api = 1, deterministic = "key",
       partition = function() return 1 end }""",
     "stamp": """return { api = 1, on_produce = function(r)
@@ -186,6 +188,15 @@ def test_letters_of_one_key_keep_their_order(shared, topic):
     assert replay(shared, topic, code=1) == (1201, 0)
     assert replay(shared, topic, "--option", "word=worse", code=1) == (0, 1)
     assert table(shared, topic) == {"a": "good2", "many": "good1199"}
+
+
+def test_a_letter_that_the_fix_fails_for_keeps_its_place(shared, topic):
+    """The timestamps are equal, so only the order tells which is later."""
+    shared.declare(topic, DIVERT, COMPACT)
+    send(shared, topic, "a:odd", "a:worse2", "b:worse1", "b:odd")
+    assert replay(shared, topic, code=1) == (0, 0)
+    assert replay(shared, topic, fix="prefix") == (4, 0)
+    assert table(shared, topic) == {"a": "good-worse2", "b": "good-odd"}
 
 
 def test_records_of_a_recreated_topic_are_later(shared, topic):
