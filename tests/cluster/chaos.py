@@ -21,7 +21,7 @@ import network
 import records
 from chaos_check import Stored
 from chaos_faults import Faults
-from chaos_load import Witness, start_producers
+from chaos_load import END, Witness, look_up, start_producers
 from chaos_topics import ALL_PARTITIONS, topic_of
 from cluster import Cluster, until
 
@@ -49,10 +49,10 @@ class Run:
         self.memory = []  # of broker 1, after each round
 
     def close(self):
+        for worker in (*self.witness.fetchers, *self.producers):
+            worker.ended.set()
         for producer in self.producers:
-            producer.ended.set()
             producer.client.kill()
-        self.witness.close()
 
     def say(self, text):
         print(f"{time.strftime('%T')} SEED={self.seed} "
@@ -62,7 +62,7 @@ class Run:
         for node in self.faults.unharmed():
             assert node.alive(), (f"broker {node.id} has ended with status "
                                   f"{node.process.returncode}:\n{node.told()}")
-        for worker in (self.witness, *self.producers):
+        for worker in (*self.witness.fetchers, *self.producers):
             if worker.error:
                 raise worker.error
 
@@ -110,34 +110,18 @@ class Run:
             while before := waiting():
                 self.wait("a report", lambda n=before: waiting() < n, seconds)
 
-    def offset(self, partition, which):
-        """The start (-2) or the end (-1) of a partition."""
-        topic, index = partition
-
-        def ask():
-            leader = self.cluster.partition(topic, index).get("LeaderId", -1)
-            if leader < 0:
-                return None
-            part = self.cluster[leader].call(
-                "ListOffsets", 5, ReplicaId=-1, Topics=[{
-                    "Name": topic, "Partitions": [{
-                        "PartitionIndex": index, "Timestamp": which}]}]
-                )["Topics"][0]["Partitions"][0]
-            return part["ErrorCode"] == 0 and part
-        return self.wait(f"an offset of {partition}", ask)["Offset"]
+    def end_offset(self, partition):
+        return self.cluster.at_leader(
+            *partition, lambda c: look_up(c, partition, END))["Offset"]
 
     def wait_read(self):
         """Until the reader is at the end. Counts the records that it missed."""
         unread = {}
         for partition in ALL_PARTITIONS:
-            end, seen = self.offset(partition, -1), self.witness.seen[partition]
-            expires = topic_of(partition).expires
-            self.wait(
-                f"the reader reaches offset {end} of {partition}",
-                lambda p=partition, end=end, expires=expires: (
-                    self.witness.positions[p] >= end or
-                    expires and self.offset(p, -2) >= end))
-            if expires:
+            end, seen = self.end_offset(partition), self.witness.seen[partition]
+            self.wait(f"the reader reaches offset {end} of {partition}",
+                      lambda p=partition, n=end: self.witness.positions[p] >= n)
+            if topic_of(partition).expires:
                 unread[partition] = sum(o not in seen for o in range(end))
         return unread
 

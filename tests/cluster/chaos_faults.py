@@ -9,20 +9,12 @@ import subprocess
 import threading
 import time
 
-from chaos_topics import ALL_PARTITIONS, LINEUPS, config, topic_of
+from chaos_topics import ALL_PARTITIONS, LINEUPS, by_topic, config, topic_of
 from node import Closed
 
 SECONDS = (0.1, 1, 2, 3, 4, 6)  # that a fault lasts
 INTERVALS = (0.1, 0.3, 0.5, 1, 1.5)  # between two faults
 Active = collections.namedtuple("Active", "until name nodes end")
-
-
-def by_topic(values):
-    """{topic: {index: value}} for {(topic, index): value}."""
-    topics = collections.defaultdict(dict)
-    for (topic, index), value in values.items():
-        topics[topic][index] = value
-    return topics
 
 
 def place(node, replicas):

@@ -1,18 +1,22 @@
 """The producers and the reader of `make chaos`."""
 import collections
+import contextlib
 import random
 import threading
 import time
 
-import confluent_kafka
-
+import records
 from chaos_check import Sent, Stored
-from chaos_topics import ALL_PARTITIONS, KEYS, PARTITIONS, TOPICS, topic_of
+from chaos_topics import (ALL_PARTITIONS, KEYS, PARTITIONS, TOPICS, by_topic,
+                          topic_of)
+from node import Closed
 from workload import Worker
 from writer_process import WriterProcess
 
 BUSY_LANES = 3  # of a producer; the others are idle, and their records expire
 WAITING_MAX = 60  # records of a producer and lane that have no report
+START, END = -2, -1  # for ListOffsets
+OFFSET_OUT_OF_RANGE = 1
 
 
 class Producer(Worker):
@@ -91,38 +95,73 @@ def start_producers(cluster, chance):
         (chance.choice(("confluent-kafka", "java")), "rejected", strict, 2000))]
 
 
-class Witness(Worker):
+class Witness:
     """Reads all partitions all the time, so that it has seen the records that
-    retention and trims delete."""
+    retention and trims delete. It uses the raw client: a consumer of librdkafka
+    2.16 can deadlock when connections fail."""
 
     def __init__(self, cluster):
         self.seen = {partition: {} for partition in ALL_PARTITIONS}
         self.positions = dict.fromkeys(ALL_PARTITIONS, 0)
-        self.consumer = confluent_kafka.Consumer({
-            "bootstrap.servers": cluster.bootstrap, "group.id": "unused",
-            "enable.auto.commit": False, "auto.offset.reset": "earliest",
-            "socket.timeout.ms": 5000, "reconnect.backoff.max.ms": 1000,
-            "fetch.min.bytes": 1 << 20, "fetch.wait.max.ms": 300,
-            "log_level": 0})
-        self.consumer.assign([confluent_kafka.TopicPartition(*partition, 0)
-                              for partition in ALL_PARTITIONS])
+        self.lock = threading.Lock()
+        self.fetchers = [Fetcher(self, node) for node in cluster]
+
+    def add(self, partition, data):
+        with self.lock:
+            for batch in records.batches(data):
+                for record in batch.records():
+                    new = Stored(partition, *record)
+                    old = self.seen[partition].setdefault(new.offset, new)
+                    assert old == new, f"the reader got {old}, and later {new}"
+                    self.positions[partition] = max(self.positions[partition],
+                                                    new.offset + 1)
+
+    def skip(self, partition, start):
+        with self.lock:
+            self.positions[partition] = max(self.positions[partition], start)
+
+    def stored(self):
+        with self.lock:
+            return [copy for seen in self.seen.values()
+                    for _, copy in sorted(seen.items())]
+
+
+class Fetcher(Worker):
+    """Asks one broker for all partitions; it serves those that it leads."""
+    INTERVAL = 0.4
+
+    def __init__(self, witness, node):
+        self.witness, self.node = witness, node
         super().__init__()
 
     def step(self):
-        for record in self.consumer.consume(10000, 0):
-            if not record.error():
-                partition = record.topic(), record.partition()
-                new = Stored(partition, record.offset(), record.key(),
-                             record.value())
-                old = self.seen[partition].setdefault(new.offset, new)
-                assert old == new, f"the reader got {old}, and later {new}"
-                self.positions[partition] = new.offset + 1
+        with contextlib.suppress(OSError, Closed), self.node.connect(
+                timeout=10) as connection:
+            self.fetch(connection)
+            while not self.ended.wait(self.INTERVAL):
+                self.fetch(connection)
 
-    def stored(self):
-        return [copy for seen in self.seen.values()
-                for _, copy in sorted(seen.copy().items())]
+    def fetch(self, connection):
+        answer = connection.call(
+            "Fetch", 6, ReplicaId=-1, MaxWaitMs=0, MinBytes=0, MaxBytes=1 << 26,
+            Topics=[{"Topic": topic, "Partitions": [
+                {"Partition": index, "FetchOffset": offset,
+                 "PartitionMaxBytes": 1 << 20}
+                for index, offset in offsets.items()]}
+                for topic, offsets in by_topic(self.witness.positions).items()])
+        for topic in answer["Responses"]:
+            for part in topic["Partitions"]:
+                partition = topic["Topic"], part["PartitionIndex"]
+                self.witness.add(partition, part["Records"] or b"")
+                if (part["ErrorCode"] == OFFSET_OUT_OF_RANGE
+                        and topic_of(partition).expires):
+                    start = look_up(connection, partition, START)
+                    self.witness.skip(partition, start["Offset"])
 
-    def close(self):
-        self.ended.set()
-        self.join()
-        self.consumer.close()
+
+def look_up(connection, partition, which):
+    """The partition's part of the answer to ListOffsets."""
+    return connection.call("ListOffsets", 5, ReplicaId=-1, Topics=[{
+        "Name": partition[0], "Partitions": [
+            {"PartitionIndex": partition[1], "Timestamp": which}]}]
+        )["Topics"][0]["Partitions"][0]

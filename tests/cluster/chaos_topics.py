@@ -1,6 +1,7 @@
 """The topics of `make chaos`, their plugins, and what these do to a record.
 
 The plugins decide by the key, which is a random number."""
+import collections
 import dataclasses
 import shutil
 
@@ -88,6 +89,14 @@ ALL_PARTITIONS = [p for topic in TOPICS.values() for p in topic.partitions()]
 
 def topic_of(partition):
     return TOPICS[partition[0].removesuffix(".dlq")]
+
+
+def by_topic(values):
+    """{topic: {index: value}} for {(topic, index): value}."""
+    topics = collections.defaultdict(dict)
+    for (topic, index), value in values.items():
+        topics[topic][index] = value
+    return topics
 
 
 def config(lineup=LINEUPS[0]):
