@@ -5,20 +5,15 @@
  * with flush = "commit"); answer. Partitions fail one by one: an error of one
  * is a field of the answer. With acks=0 there is no answer, and an error closes
  * the connection: the only way to say so. The error of a batch can depend on
- * the connection's earlier answers (route/answer_order_core.h).
+ * the connection's earlier answers (produce_order.c).
  *
  * Source: protocol guide, "Produce"; KIP-98 (idempotence), KIP-467 (record
  *         errors), KIP-516 (topic ids). */
-#include "api/dispatch.h"
+#include "api/produce_private.h"
+
 #include "api/hints.h"
 #include "api/lookup.h"
 #include "attach/plugin_manager.h"
-#include "base/mem.h"
-#include "replica/replica.h"
-#include "route/answer_order_core.h"
-#include "route/route.h"
-#include "wire/produce.h"
-#include "wire/validate.h"
 #include <inttypes.h>
 
 /* What a compressed batch may unpack to, so many times max.message.bytes and
@@ -32,42 +27,12 @@ enum {
 /* The records of a refused batch that kafka-python is told about, at most. */
 enum { BLAMED_RECORDS_MAX = 4096 };
 
-struct produce;
-
 /* Offsets that no client has when the broker does not tell one: what a client
  * counts up from it stays below zero. */
 #define PRODUCE_NO_OFFSET (INT64_MIN / 2)
 
-/* What a partition needs beside, where a plugin distributes its records. */
-struct produce_lane {
-    struct produce_part *part;
-    struct route_append append;
-    struct arena unpacked;  /* the records */
-    struct refusal refusal; /* in the request's arena */
-    bool needs_check;       /* as in struct route_append */
-};
-
-/* One partition of the request. */
-struct produce_part {
-    struct produce *produce;
-    struct replica_append append;
-    struct produce_lane *lane; /* NULL: its records stay */
-    struct validate_result checked;
-    enum err err;
-    int64_t append_time_ms; /* -1: the topic keeps the producer's time */
-};
-
-struct produce {
-    struct api_request *r;
-    struct produce_request body;
-    struct produce_part *parts;
-    uint32_t part_count;
-    uint32_t pending;
-};
-
 static enum flow_verdict produce_check(struct flow *flow);
 static enum flow_verdict produce_append(struct flow *flow);
-static enum flow_verdict produce_order(struct flow *flow);
 static enum flow_verdict produce_respond(struct flow *flow);
 
 static const struct flow_step produce_steps[] = {
@@ -258,6 +223,7 @@ static enum err produce_check_part(struct produce *p,
     part->append.client = (uint64_t)(uintptr_t)p->r->request->conn;
     part->append.acks = p->body.acks;
     part->append.timeout_ms = p->body.timeout_ms;
+    part->append.follows_refusal = produce_order_follows_refusal(part);
     return ERR_NONE;
 }
 
@@ -273,8 +239,10 @@ static enum flow_verdict produce_check(struct flow *flow)
                                      .by_id = p->r->version >= 13};
 
         for (int32_t j = 0; j < topic->partition_data_count; j++, part++) {
-            part->err =
-                produce_check_part(p, &named, &topic->partition_data[j], part);
+            part->topic = topic;
+            part->in = &topic->partition_data[j];
+            part->err = produce_check_part(p, &named, part->in, part);
+            produce_order_note(part);
         }
     }
     return FLOW_NEXT;
@@ -285,6 +253,7 @@ static void produce_part_done(struct produce_part *part, enum err err)
     struct produce *p = part->produce;
 
     part->err = err;
+    produce_order_note(part);
     if (--p->pending == 0) {
         flow_resume(&p->r->flow, ERR_NONE);
     }
@@ -345,14 +314,14 @@ static enum flow_verdict produce_append(struct flow *flow)
  * KAFKA_STORAGE_ERROR: kafka-python 2 does not know it, librdkafka counts its
  * retries. All of them retry NOT_LEADER_OR_FOLLOWER; the text has the reason.
  */
-static int16_t produce_wire_err(enum err err)
+int16_t produce_wire_err(enum err err)
 {
     int16_t code = err_wire(err);
 
     return code == ERR_KAFKA_STORAGE_ERROR ? ERR_NOT_LEADER_OR_FOLLOWER : code;
 }
 
-static bool produce_has_failed(const struct produce *p)
+bool produce_has_failed(const struct produce *p)
 {
     for (uint32_t i = 0; i < p->part_count; i++) {
         if (p->parts[i].err != ERR_NONE) {
@@ -360,130 +329,6 @@ static bool produce_has_failed(const struct produce *p)
         }
     }
     return false;
-}
-
-static void produce_free_order(void *order)
-{
-    answer_order_fini(order);
-    mem_free(order);
-}
-
-/* A connection gets its state with its first error. */
-static struct answer_order *produce_find_or_create_order(struct conn *conn)
-{
-    struct answer_order *order = conn_state(conn);
-
-    if (order == NULL) {
-        order = MEM_NEW(struct answer_order);
-        order->is_librdkafka = conn_mark(conn) == API_CLIENT_LIBRDKAFKA;
-        conn_set_state(conn, order, produce_free_order);
-    }
-    return order;
-}
-
-/* This broker may not know the topic yet, so a hash of its name stands in for
- * the id in requests that have none. */
-static struct uuid produce_topic_key(const struct produce *p,
-                                     const struct produce_request_topic *topic)
-{
-    struct uuid key = topic->topic_id;
-
-    if (p->r->version < 13) {
-        uint64_t hash = map_hash(topic->name);
-
-        memcpy(key.bytes, &hash, sizeof(hash));
-    }
-    return key;
-}
-
-/* Reads the header again: a batch may have failed before it was checked. */
-static void produce_order_part(struct answer_order *order, struct uuid topic,
-                               const struct produce_request_partition *in,
-                               struct produce_part *part)
-{
-    enum err own = (enum err)produce_wire_err(part->err);
-    struct batch_header header;
-    enum err err;
-
-    if (batch_header_parse(in->records.ptr, (size_t)MAX(in->records.bytes, 0),
-                           &header) != ERR_NONE) {
-        return;
-    }
-    err = answer_order_apply(
-        order,
-        &(struct answer_order_batch){.topic = topic,
-                                     .partition = in->index,
-                                     .producer_id = header.producer_id,
-                                     .epoch = header.producer_epoch,
-                                     .base_sequence = header.base_sequence,
-                                     .has_lane = part->lane != NULL},
-        own);
-    if (err != own) {
-        part->err = err;
-        part->checked.text = "an earlier batch of this producer failed: send "
-                             "this batch again";
-        part->checked.errors_count = 0;
-    }
-}
-
-static void produce_order_parts(struct produce *p)
-{
-    struct answer_order *order =
-        produce_find_or_create_order(p->r->request->conn);
-    struct produce_part *part = p->parts;
-
-    for (int32_t i = 0; i < p->body.topic_data_count; i++) {
-        const struct produce_request_topic *topic = &p->body.topic_data[i];
-        struct uuid key = produce_topic_key(p, topic);
-
-        for (int32_t j = 0; j < topic->partition_data_count; j++, part++) {
-            produce_order_part(order, key, &topic->partition_data[j], part);
-        }
-    }
-}
-
-static void produce_take_turn(struct request *request)
-{
-    struct api_request *r = request->context;
-
-    flow_resume(&r->flow, ERR_NONE);
-}
-
-static bool produce_has_idempotent_lane(const struct produce *p)
-{
-    for (uint32_t i = 0; i < p->part_count; i++) {
-        if (p->parts[i].lane != NULL &&
-            p->parts[i].checked.header.producer_id >= 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* The success of a plain topic never waits. If it is ready before an earlier
- * answer, an error may stay remembered, which costs at most one retry. */
-static enum flow_verdict produce_order(struct flow *flow)
-{
-    struct produce *p = api_own(flow);
-    struct request *request = p->r->request;
-    const struct answer_order *order = conn_state(request->conn);
-    bool has_failed = produce_has_failed(p);
-    bool has_errors =
-        has_failed || (order != NULL && !answer_order_is_empty(order));
-    bool may_change = has_failed || produce_has_idempotent_lane(p);
-
-    if (p->body.acks == 0 || (!has_errors && !may_change)) {
-        return FLOW_NEXT;
-    }
-    if (conn_has_turn(request)) {
-        if (has_errors) {
-            produce_order_parts(p);
-        }
-    } else if (may_change) {
-        conn_await_turn(request, produce_take_turn);
-        return FLOW_AGAIN;
-    }
-    return FLOW_NEXT;
 }
 
 /* Whether the plugins of its topic refused the batch. */
@@ -611,6 +456,7 @@ static enum flow_verdict produce_respond(struct flow *flow)
 {
     struct produce *p = api_own(flow);
 
+    produce_order_end(p);
     for (uint32_t i = 0; i < p->part_count; i++) {
         if (p->parts[i].lane != NULL) {
             arena_reset(&p->parts[i].lane->unpacked);

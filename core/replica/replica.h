@@ -136,8 +136,10 @@ struct replica_append {
     /* For the wait behind the write, in steps of a second, at least one. */
     int32_t timeout_ms;
     bool through_guest; /* comes from the replica's guest, or another one's */
-    bool is_in_order;   /* the guest has checked the producer's sequence */
-    bool on_disk;       /* waits for the disk, also with flush = "async" */
+    /* The first batch of its producer was refused a moment ago. */
+    bool follows_refusal;
+    bool is_in_order; /* the guest has checked the producer's sequence */
+    bool on_disk;     /* waits for the disk, also with flush = "async" */
     /* On the owner loop: the batch is in the log, at base_offset, and waits for
      * the disk. done follows. NULL: nobody wants to know. */
     void (*written)(struct replica_append *append);

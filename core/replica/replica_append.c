@@ -163,7 +163,8 @@ static bool replica_append_may_overtake(const struct replica_append *append)
     const struct replica *replica = append->replica;
     struct batch_header batch;
 
-    return replica_is_wary(replica) && !append->through_guest &&
+    return (append->follows_refusal || replica_is_wary(replica)) &&
+           !append->through_guest &&
            !batch_header_parse(append->batch, append->bytes, &batch) &&
            batch.producer_id >= 0 && batch.base_sequence > 0 &&
            producer_state_find(&replica->producers, batch.producer_id) == NULL;

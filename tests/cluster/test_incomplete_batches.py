@@ -5,7 +5,9 @@ import time
 import confluent_kafka
 import pytest
 
+import ask
 import calls
+import placing
 import records
 from cluster import until
 from test_partitioners import reassign, write_plugin
@@ -13,7 +15,8 @@ from test_partitioners import reassign, write_plugin
 TOPIC = "orders"
 CONFIG = 'topics = { orders = { partitions = 3, partitioner = "placed" } }'
 BY_KEY = "return function(key) return tonumber(key) end\n"
-TIMED_OUT = 7
+TO_ONE = "return function() return 1 end\n"
+UNKNOWN_TOPIC, NOT_LEADER, TIMED_OUT = 3, 6, 7
 
 
 class Sender:
@@ -90,8 +93,7 @@ def test_a_new_leader_asks_the_homes_for_acknowledged_batches(new_cluster):
 
 def test_no_success_directly_follows_a_retriable_error(new_cluster):
     """The connection cannot know whether the lane has seen the first batch."""
-    cluster = write_plugin(new_cluster(3, CONFIG), "return function() "
-                           "return 1 end").start()
+    cluster = write_plugin(new_cluster(3, CONFIG), TO_ONE).start()
     lane = cluster.controller()
     home = cluster.others(lane)[0]
     reassign(cluster, [lane.id], [home.id])
@@ -115,3 +117,37 @@ def test_no_success_directly_follows_a_retriable_error(new_cluster):
                           lambda other: calls.produce(other, TOPIC, batch(1)))
         assert [send(2), send(2)] == [TIMED_OUT, 0]
     assert stored(cluster, 1) == [b"0", b"1", b"2"]
+
+
+def test_a_second_batch_does_not_overtake_a_refused_first_one(new_cluster):
+    """On a plain topic. The refusal waits behind another answer, so the client
+    goes on sending, and the partition does not know the producer yet."""
+    cluster = write_plugin(new_cluster(3, CONFIG), TO_ONE).start()
+    lane = cluster.controller()
+    home = cluster.others(lane)[0]
+    reassign(cluster, [lane.id], [home.id])
+    placing.create_on(lane, "marks", [lane.id])
+    home.stop()
+    with lane.connect() as connection:
+        producer = calls.producer_id(connection)
+        first, second = (records.batch([b"%d" % n], producer=(producer, 0, n))
+                         for n in range(2))
+
+        def send_and_wait(data):
+            marks = len(cluster.read("marks"))
+            sent.append(ask.send(connection, "late", data))
+            sent.append(ask.send(connection, "marks", records.batch([b"m"])))
+            until("the broker has read it",
+                  lambda: len(cluster.read("marks")) > marks)
+
+        sent = [ask.send(connection, TOPIC, records.batch([b"x"]),
+                         timeout_ms=120000)]
+        send_and_wait(first)
+        placing.create_on(lane, "late", [lane.id])
+        cluster.produce("late", [b"open"])
+        send_and_wait(second)
+        cluster.start(home)
+        assert [ask.receive(connection, one)["ErrorCode"] for one in sent] == [
+            0, UNKNOWN_TOPIC, 0, NOT_LEADER, 0]
+        calls.append(connection, "late", first, second)
+    assert [value for _, value in cluster.read("late")] == [b"open", b"0", b"1"]

@@ -1,0 +1,58 @@
+/* produce_private.h - a Produce request, as its files share it. */
+#ifndef API_PRODUCE_PRIVATE_H
+#define API_PRODUCE_PRIVATE_H
+
+#include "api/dispatch.h"
+#include "replica/replica.h"
+#include "route/route.h"
+#include "wire/produce.h"
+#include "wire/validate.h"
+
+/* What a partition needs beside, where a plugin distributes its records. */
+struct produce_lane {
+    struct produce_part *part;
+    struct route_append append;
+    struct arena unpacked;  /* the records */
+    struct refusal refusal; /* in the request's arena */
+    bool needs_check;       /* as in struct route_append */
+};
+
+/* One partition of the request. */
+struct produce_part {
+    struct produce *produce;
+    const struct produce_request_topic *topic;
+    const struct produce_request_partition *in;
+    struct replica_append append;
+    struct produce_lane *lane; /* NULL: its records stay */
+    struct validate_result checked;
+    enum err err;
+    int64_t append_time_ms; /* -1: the topic keeps the producer's time */
+};
+
+struct produce {
+    struct api_request *r;
+    struct produce_request body;
+    struct produce_part *parts;
+    uint32_t part_count;
+    uint32_t pending;
+    bool has_refused_first; /* a producer's batch with sequence 0 */
+};
+
+/* produce.c */
+/* The code that clients get for an error. */
+int16_t produce_wire_err(enum err err);
+/* Whether any partition of the request has an error. */
+bool produce_has_failed(const struct produce *p);
+
+/* produce_order.c */
+/* Call it whenever part->err is set. Remembers a refused first batch. */
+void produce_order_note(struct produce_part *part);
+/* Whether the first batch of the part's producer was refused, and the client
+ * may have sent this one before it learned of that. */
+bool produce_order_follows_refusal(const struct produce_part *part);
+/* The step that adapts errors to the connection's earlier answers. */
+enum flow_verdict produce_order(struct flow *flow);
+/* The request is about to be answered. */
+void produce_order_end(struct produce *p);
+
+#endif
