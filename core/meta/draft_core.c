@@ -38,6 +38,8 @@ struct election draft_election(const struct draft *draft, int32_t index)
         .journal = draft->lanes == NULL ? NULL : &draft->journals[index],
         .brokers = draft->step->state->brokers,
         .min_insync = draft->min_insync,
+        .journal_waits =
+            draft->step->state->schema_version >= STATE_SCHEMA_OF_FEATURES,
         .arena = draft->arena};
 }
 

@@ -278,6 +278,18 @@ static void election_store(const struct round *r, const struct claims *claims,
     }
 }
 
+/* The journal can have enough in-sync replicas while its partition has not. If
+ * it went on committing, the partition's ELR would lack receipts, and the loss
+ * of the leader's disk would leave no replica that can lead both. */
+static int32_t election_journal_min_insync(const struct round *r,
+                                           int32_t min_insync)
+{
+    return r->e->journal_waits &&
+                   ids_common(r, r->own.elr, r->journal.elr).count > 0
+               ? MAX(min_insync, r->journal.isr.count + 1)
+               : min_insync;
+}
+
 static void election_finish(struct round *r)
 {
     int32_t min_insync;
@@ -292,11 +304,13 @@ static void election_finish(struct round *r)
         r->own.elr = IDS_NONE;
     }
     if (r->e->journal != NULL) {
-        if (r->journal.isr.count >= min_insync) {
+        int32_t needed = election_journal_min_insync(r, min_insync);
+
+        if (r->journal.isr.count >= needed) {
             r->journal.elr = IDS_NONE;
         }
         r->own.elr = ids_common(r, r->own.elr, claims_all(r, &r->journal));
-        election_store(r, &r->journal, min_insync, r->e->journal);
+        election_store(r, &r->journal, needed, r->e->journal);
     }
     election_store(r, &r->own, min_insync, r->e->partition);
 }

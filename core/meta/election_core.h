@@ -9,7 +9,8 @@
  * The journal of a lane has the replicas and the leader of its partition. A
  * broker enters the journal's ISR first, and leaves the partition's ISR when it
  * leaves the journal's. So every in-sync replica of the partition can lead
- * both.
+ * both. While the partition has an eligible leader outside the journal's ISR,
+ * the journal commits nothing, so that this replica stays eligible.
  *
  * Each function changes the partition in place and raises its partition_epoch
  * if anything changed. It never writes to the old lists. A refusal changes
@@ -29,6 +30,8 @@ struct election {
     /* The topic's own min.insync.replicas. 0: the leader's default, or else a
      * majority of the replicas that a move is not adding. */
     int32_t min_insync;
+    /* From feature level 8 on: see election_journal_min_insync(). */
+    bool journal_waits;
     struct arena *arena; /* holds the new lists */
 };
 

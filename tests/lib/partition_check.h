@@ -11,14 +11,16 @@
     broker_ids_have((p)->list, (p)->list##_count, (id))
 
 static inline void partition_check(const struct topic_partition *p,
-                                   const struct brokers *brokers)
+                                   const struct brokers *brokers,
+                                   bool is_journal)
 {
     int32_t kept = topic_partition_target_count(p);
 
     must(topics_replicas_fit(p));
     must((p->leader == -1) == (p->isr_count == 0));
     must(p->min_insync >= 1);
-    must(p->min_insync <= p->replicas_count - p->adding_count);
+    must(p->min_insync <=
+         p->replicas_count - (is_journal ? 0 : p->adding_count));
     must(p->elr_count == 0 || p->isr_count < p->min_insync);
     must(kept > 0 && broker_ids_eq(p->replicas + kept, p->removing_count,
                                    p->removing, p->removing_count));
@@ -38,7 +40,9 @@ static inline void
 partition_check_journal(const struct topic_partition *p,
                         const struct topic_partition *journal)
 {
-    must(p->leader == journal->leader && p->min_insync == journal->min_insync);
+    must(p->leader == journal->leader);
+    must(journal->min_insync == p->min_insync ||
+         (p->elr_count > 0 && journal->min_insync == journal->isr_count + 1));
     must(p->leader_epoch == journal->leader_epoch);
     must(broker_ids_eq(p->replicas, p->replicas_count, journal->replicas,
                        journal->replicas_count));
@@ -57,7 +61,8 @@ static inline void partition_check_all(const struct state *state)
 
         digest += topic_fingerprint(topic);
         for (int32_t i = 0; i < topic->partitions_count; i++) {
-            partition_check(&topic->partitions[i], state->brokers);
+            partition_check(&topic->partitions[i], state->brokers,
+                            topic->is_lanes);
             if (lanes != NULL) {
                 partition_check_journal(&topic->partitions[i],
                                         &lanes->partitions[i]);

@@ -244,6 +244,30 @@ static void every_in_sync_replica_can_lead_the_lane_too(void **unused)
     world_fini(&w);
 }
 
+static void raise_level(struct world *w)
+{
+    assert_int_equal(world_say(w, "migrate 7"), ERR_NONE);
+    assert_int_equal(world_say(w, "migrate 8"), ERR_NONE);
+}
+
+static void a_journal_keeps_its_partitions_eligible_leader(void **unused)
+{
+    struct world w = {0};
+
+    world_init(&w, 3);
+    raise_level(&w);
+    world_create(&w, 1, "123", 3);
+    world_say(&w, "topic __lanes.t L 1");
+    world_isr(&w, 'L', "12");
+    world_isr(&w, 'L', "123");
+    world_isr(&w, 'L', "13");
+    SHOWS(&w, "1 of 123 isr 1 min 2 elr 2");
+    assert_string_equal(world_show(&w, 'L'), "1 of 123 isr 13 min 3 elr 2");
+    START(&w, 1, .disk_id = 7);
+    SHOWS(&w, "2 of 123 isr 2 min 2");
+    world_fini(&w);
+}
+
 static unsigned bits(const int32_t *ids, int32_t count)
 {
     unsigned set = 0;
@@ -279,6 +303,9 @@ static void no_random_history_elects_a_replica_that_lacks_records(void **unused)
         unsigned complete[2] = {0xe, 0xe};
 
         world_init(&w, 5);
+        if (round % 2 == 0) {
+            raise_level(&w);
+        }
         world_create(&w, 1, "123", 3);
         world_say(&w, "topic __lanes.t L 1");
         for (int i = 0; i < 300; i++) {
@@ -318,6 +345,7 @@ int main(void)
         cmocka_unit_test(a_partition_is_writable_while_it_grows_and_shrinks),
         cmocka_unit_test(a_cancelled_move_never_drops_the_last_good_replica),
         cmocka_unit_test(every_in_sync_replica_can_lead_the_lane_too),
+        cmocka_unit_test(a_journal_keeps_its_partitions_eligible_leader),
         cmocka_unit_test(no_random_history_elects_a_replica_that_lacks_records),
     };
 
