@@ -146,6 +146,27 @@ static void luajson_note(lua_State *lua, struct luajson_decoder *decoder,
 static void luajson_push(lua_State *lua, struct luajson_decoder *decoder,
                          const struct jsonscan_value *value);
 
+/* Compares the values of repeated names in the object at the top. */
+static void luajson_compare(lua_State *lua, struct str object,
+                            struct spelling_source *source)
+{
+    struct jsonscan scan = {.at = object.ptr, .end = object.ptr + object.len};
+    struct jsonscan_value name;
+    struct jsonscan_value inner;
+
+    lua_newtable(lua);
+    while (jsonscan_next(&scan, &name, &inner)) {
+        size_t quote = inner.kind == JSONSCAN_TEXT;
+
+        vm_check_deadline(lua);
+        luajson_push_text(lua, &name);
+        spelling_compare(
+            lua, source,
+            str_sub(inner.text.ptr - quote, inner.text.len + 2 * quote));
+    }
+    lua_pop(lua, 1);
+}
+
 /* The text was read once as a whole: it is JSON, and not too deep. */
 static void luajson_push_table(lua_State *lua, struct luajson_decoder *decoder,
                                const struct jsonscan_value *value)
@@ -174,6 +195,9 @@ static void luajson_push_table(lua_State *lua, struct luajson_decoder *decoder,
             luajson_note(lua, decoder, &inner, &source, ++count);
             lua_rawseti(lua, -2, count);
         }
+    }
+    if (source.must_compare) {
+        luajson_compare(lua, value->text, &source);
     }
     if (!is_object) {
         luajson_mark(lua, count == 0 ? LUAJSON_EMPTY_ARRAY : LUAJSON_ARRAY);

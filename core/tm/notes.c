@@ -9,7 +9,7 @@
 #include "tm/decimal.h"
 
 enum {
-    NOTES_MAX = 1 << 18, /* the floats that 1 MiB of JSON can have */
+    NOTES_MAX = 1 << 19, /* twice the floats that 1 MiB of JSON can have */
     NOTES_TEXTS_BYTES_MAX = 8 << 20,
     NOTES_KEPT = 2048, /* room that notes_clear() keeps */
     NOTES_KEPT_BYTES = 64 << 10,

@@ -119,19 +119,46 @@ void spelling_note(lua_State *lua, struct spelling_source *in,
     notes_add(&state->call, &note, text);
 }
 
+/* Whether only the input can tell if the value at the top equals another one.
+ * Equal floats may have had different digits. */
+static bool spelling_needs_text(lua_State *lua)
+{
+    return lua_istable(lua, -1) || spelling_kind(lua, -1) == NOTE_FLOAT;
+}
+
 void spelling_set(lua_State *lua, struct spelling_source *in)
 {
-    bool is_lost;
+    bool is_repeated;
+    bool is_equal;
 
     lua_pushvalue(lua, -2);
-    /* Equal floats may have had different digits. */
-    is_lost =
-        lua_rawget(lua, -4) != LUA_TNIL &&
-        (!lua_rawequal(lua, -1, -2) || spelling_kind(lua, -1) == NOTE_FLOAT);
+    is_repeated = lua_rawget(lua, -4) != LUA_TNIL;
+    is_equal = lua_rawequal(lua, -1, -2);
     lua_pop(lua, 1);
-    if (is_lost) {
+    if (is_repeated && spelling_needs_text(lua)) {
+        in->must_compare = true;
+    } else if (is_repeated && !is_equal) {
         spelling_note(lua, in, 0, NOTE_REPEATED, STR_NULL);
     }
+    lua_rawset(lua, -3);
+}
+
+void spelling_compare(lua_State *lua, struct spelling_source *in,
+                      struct str text)
+{
+    lua_Integer hash = (lua_Integer)spelling_hash(text);
+    bool differs;
+
+    lua_pushvalue(lua, -1);
+    differs = lua_rawget(lua, -3) != LUA_TNIL && lua_tointeger(lua, -1) != hash;
+    lua_pop(lua, 1);
+    lua_pushvalue(lua, -1);
+    lua_rawget(lua, -4);
+    if (differs && spelling_needs_text(lua)) {
+        spelling_note(lua, in, 0, NOTE_REPEATED, STR_NULL);
+    }
+    lua_pop(lua, 1);
+    lua_pushinteger(lua, hash);
     lua_rawset(lua, -3);
 }
 

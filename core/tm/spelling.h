@@ -44,6 +44,7 @@ struct spelling_source {
     uintptr_t table;
     uint32_t first; /* of its notes */
     bool needs_copy;
+    bool must_compare; /* a name was repeated: see spelling_compare() */
 };
 
 /* Begins the table at the top. */
@@ -56,6 +57,12 @@ void spelling_note(lua_State *lua, struct spelling_source *in,
 /* Does lua_rawset() on the table, name and value at the top, and notes if that
  * overwrites another value. MAY_LJMP. */
 void spelling_set(lua_State *lua, struct spelling_source *in);
+/* Notes if a repeated name had values with different texts. If must_compare is
+ * set, the decoder reads the members again and calls this for each. The stack
+ * has the table, a table that was empty at first, and the name, which is
+ * popped. text: the value's bytes in the input. MAY_LJMP. */
+void spelling_compare(lua_State *lua, struct spelling_source *in,
+                      struct str text);
 /* Ends the table at the top. MAY_LJMP. */
 void spelling_end(lua_State *lua, const struct spelling_source *in,
                   bool is_array);

@@ -257,6 +257,9 @@ static void msgpack_note(lua_State *lua, const struct msgpack *in,
 {
     int type = lua_type(lua, -1);
 
+    if (in->is_skipping) {
+        return;
+    }
     if (type == LUA_TNUMBER ? !lua_isinteger(lua, -1)
                             : type == LUA_TSTRING && in->form != NOTE_PLAIN) {
         spelling_note(lua, table, index, in->form,
@@ -284,7 +287,36 @@ static bool msgpack_member(lua_State *lua, struct msgpack *in,
         return false;
     }
     msgpack_note(lua, in, table, 0);
-    spelling_set(lua, table);
+    if (in->is_skipping) {
+        lua_pop(lua, 2);
+    } else {
+        spelling_set(lua, table);
+    }
+    return true;
+}
+
+/* Compares the values of repeated keys in the map at the top. in: at its first
+ * key. */
+static bool msgpack_compare(lua_State *lua, struct msgpack in, uint64_t count,
+                            struct spelling_source *table)
+{
+    in.is_skipping = true;
+    lua_newtable(lua);
+    for (uint64_t i = 0; i < count; i++) {
+        const uint8_t *value;
+
+        vm_check_deadline(lua);
+        if (!msgpack_read(lua, &in)) {
+            return false;
+        }
+        value = in.at;
+        if (!msgpack_read(lua, &in)) {
+            return false;
+        }
+        lua_pop(lua, 1);
+        spelling_compare(lua, table, str_sub(value, (size_t)(in.at - value)));
+    }
+    lua_pop(lua, 1);
     return true;
 }
 
@@ -292,6 +324,7 @@ static bool msgpack_member(lua_State *lua, struct msgpack *in,
 static bool msgpack_table(lua_State *lua, struct msgpack *in, uint64_t count,
                           bool is_map)
 {
+    const uint8_t *first = in->at;
     struct spelling_source table;
 
     if ((uint64_t)(in->end - in->at) < count || in->depth >= TM_DEPTH_MAX) {
@@ -311,6 +344,11 @@ static bool msgpack_table(lua_State *lua, struct msgpack *in, uint64_t count,
             msgpack_note(lua, in, &table, (lua_Integer)i);
             lua_rawseti(lua, -2, (lua_Integer)i);
         }
+    }
+    if (table.must_compare &&
+        !msgpack_compare(lua, (struct msgpack){.at = first, .end = in->at},
+                         count, &table)) {
+        return false;
     }
     if (!is_map) {
         luajson_mark(lua, count == 0 ? LUAJSON_EMPTY_ARRAY : LUAJSON_ARRAY);

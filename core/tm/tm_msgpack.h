@@ -9,6 +9,7 @@ struct msgpack {
     const uint8_t *at;
     const uint8_t *end;
     int depth;
+    bool is_skipping; /* the values are discarded, so they get no notes */
     /* How the last value was written. NOTE_JSON: a uint 64 above 63 bits. */
     enum note_form form;
     char digits[sizeof("18446744073709551615")]; /* of that number */

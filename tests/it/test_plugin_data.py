@@ -128,6 +128,11 @@ def test_random_messagepack_comes_back_as_it_was(kit: Kit) -> None:
     ("table.remove(p.a) " + SAME, '{"a":[1]}', '{"a":[]}'),
     ("p.a = 3 " + SAME, '{"a":1,"a":2,"b":1.0,"c":7,"c":7}',
      '{"a":3,"b":1.0,"c":7}'),
+    (SAME, '{"a":1.5,"b":{},"a":1.5,"b":{}}', '{"a":1.5,"b":{}}'),
+    (SAME, f'{{"a":[{A},1.50],"b":{B},"\\u0061":[{A},1.50],"b":{B}}}',
+     f'{{"a":[{A},1.50],"b":{B}}}'),
+    (PACKED, '84a161ca3fc00000a16282a16390a16390'
+     'a161ca3fc00000a16282a16390a16390', '82a161ca3fc00000a16281a16390'),
     ("return J.encode { loaded, loaded.id, p }", "1.10",
      '[{"id":28446744073709551557,"limit":7.50},28446744073709551557,1.10]'),
     (SAME, r'{"a\ud800":"\udc00"}', r'{"a\ud800":"\udc00"}'),
@@ -155,6 +160,9 @@ def test_a_table_keeps_its_digits_and_a_record_does_not_affect_the_next(
     ("p.b = 0.1 " + SAME, '{"a":0.10000000000000000001}', "b", "apart"),
     (SAME, '{"x":[{"a":1,"a":2}]}', "x.0.a", "repeats this name"),
     (SAME, f'{{"a":{A},"\\u0061":{B}}}', "a", "repeats this name"),
+    (SAME, '{"a":[1],"a":[2],"a":[2]}', "a", "repeats this name"),
+    (SAME, '{"a":"{}","a":{},"a":{}}', "a", "repeats this name"),
+    (PACKED, "82a1619101a1619102", "a", "repeats this name"),
     ('return M.encode(M.decode "\\x82\\xa1a\\1\\xa1a\\2")', "1", "a",
      "repeats this name"),
     ("return M.encode(p)", '{"a":[0.123456789012345678]}', "a.0",
@@ -183,6 +191,12 @@ def test_the_error_names_the_field(kit: Kit, body: str, sent: str, field: str,
     reason, = run(kit, body, sent, code=1)
     assert reason.startswith(f'plugins/p.lua:5: field "{field}": ')
     assert problem in reason
+
+
+def test_the_largest_value_can_be_decoded_twice(kit: Kit) -> None:
+    body = """local q = J.decode(record.value)
+      return J.encode { p[1], q[#q] }"""
+    assert run(kit, body, "[" + "1.5," * 250_000 + "2.50]") == ["[1.5,2.50]"]
 
 
 def test_to_json_refuses_raw_bytes(kit: Kit) -> None:
