@@ -36,6 +36,7 @@ struct dlq_run {
     int64_t from;
     struct dlq_item items[DLQ_ROUND_RECORDS];
     int32_t count;
+    bool must_resend; /* a refusal has stopped to_topic */
     struct arena arena;
 };
 
@@ -57,7 +58,15 @@ static int64_t dlq_replay_now_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-/* sender_options.refused, of the topic. */
+/* Whether the letters of a key must return to TOPIC.dlq in their order. With
+ * --force, nobody has asked whether the topic is compacted. */
+static bool dlq_replay_keeps_order(const struct dlq_run *run)
+{
+    return run->hold != NULL || run->replay->superseded == DLQ_SEND;
+}
+
+/* sender_options.refused, of the topic. Stops the sender, because the letter
+ * may have to go back before the rest of its batch is sent. */
 static void dlq_replay_note_refusal(void *arg, int64_t line, struct str reason)
 {
     struct dlq_run *run = arg;
@@ -66,6 +75,8 @@ static void dlq_replay_note_refusal(void *arg, int64_t line, struct str reason)
     item->is_refused = true;
     item->fixed.fate = DLQ_FAIL;
     item->fixed.reason = arena_str(&run->arena, reason);
+    run->must_resend = dlq_replay_keeps_order(run);
+    sender_set_discarding(run->to_topic, run->must_resend);
 }
 
 /* The sender that the item needs next; NULL: none. */
@@ -74,6 +85,9 @@ static struct sender *dlq_replay_sender_of(const struct dlq_run *run,
 {
     enum dlq_fate fate = item->fixed.fate;
 
+    if (item->is_finished) {
+        return NULL;
+    }
     if (fate == DLQ_FAIL || fate == DLQ_HOLD) {
         return run->to_queue;
     }
@@ -222,20 +236,35 @@ static enum err dlq_replay_preview_round(struct dlq_run *run)
     return ERR_NONE;
 }
 
-/* Where the items from `first` on must pause. A letter that the fix failed for
- * goes back before a later one of its key is sent: if the topic set that one
- * aside again, the next replay would end with the older value. */
+/* Whether the fix or a serializer may give the letter another key. */
+static bool dlq_replay_may_change_key(const struct dlq_item *item)
+{
+    return ((item->fixed.fate != DLQ_FAIL || item->is_refused) &&
+            !str_eq(item->fixed.record.key, item->letter.key)) ||
+           !str_is_null(dlq_letter_note(&item->letter, "key_may_change"));
+}
+
+/* Where the items from `first` on must pause. A failed or held letter goes back
+ * before a later letter of its key is sent: if the topic set that letter aside
+ * again, the next replay would end with the older value. */
 static int32_t dlq_replay_find_pause(const struct dlq_run *run, int32_t first)
 {
     int32_t end = run->count;
 
-    for (int32_t i = first; run->hold != NULL && i < end; i++) {
-        const struct dlq_item *failed = &run->items[i];
+    for (int32_t i = first; dlq_replay_keeps_order(run) && i < end; i++) {
+        const struct dlq_item *back = &run->items[i];
+        bool has_any_key;
 
-        for (int32_t j = i + 1; failed->fixed.fate == DLQ_FAIL && j < end;
-             j++) {
-            if (run->items[j].fixed.fate == DLQ_SEND &&
-                str_eq(run->items[j].letter.key, failed->letter.key)) {
+        if (dlq_replay_sender_of(run, back) != run->to_queue) {
+            continue;
+        }
+        has_any_key = dlq_replay_may_change_key(back);
+        for (int32_t j = i + 1; j < end; j++) {
+            const struct dlq_item *later = &run->items[j];
+
+            if (later->fixed.fate == DLQ_SEND &&
+                (has_any_key || str_eq(later->letter.key, back->letter.key) ||
+                 str_eq(later->fixed.record.key, back->letter.key))) {
                 end = j;
             }
         }
@@ -251,8 +280,12 @@ static enum err dlq_replay_send_round(struct dlq_run *run)
     /* Ctrl-C must not come between a record and its commit. */
     client_set_stop(run->queue->client, NULL);
     for (int32_t first = 0, end; !err && first < run->count; first = end) {
-        end = dlq_replay_find_pause(run, first);
-        err = dlq_replay_send(run, run->to_topic, first, end);
+        do {
+            run->must_resend = false;
+            sender_set_discarding(run->to_topic, false);
+            end = dlq_replay_find_pause(run, first);
+            err = dlq_replay_send(run, run->to_topic, first, end);
+        } while (!err && run->must_resend);
         err = err ? err : dlq_replay_send(run, run->to_queue, first, end);
     }
     dlq_replay_book(run);

@@ -73,6 +73,7 @@ struct sender {
     struct sender_refusal refused;
     struct why refused_why;
     struct sender_totals totals;
+    bool is_discarding;
 };
 
 /* Reads the topic's leaders. The first time it also makes the partitions. */
@@ -321,7 +322,7 @@ static void sender_delivered(struct sender *sender, struct sender_part *part,
 {
     const struct sender_item *item = part->first;
 
-    if (part->first_offset < 0) {
+    if (part->records == 0) {
         part->first_offset = base_offset;
     }
     for (int32_t i = 0; i < part->batch_count; i++, item = item->next) {
@@ -612,6 +613,23 @@ static enum err sender_pause(struct sender *sender, struct why *why)
                : err;
 }
 
+void sender_set_discarding(struct sender *sender, bool is_discarding)
+{
+    sender->is_discarding = is_discarding;
+}
+
+static void sender_discard(struct sender *sender)
+{
+    for (int32_t i = 0; i < sender->part_count; i++) {
+        struct sender_part *part = &sender->parts[i];
+
+        while (part->first != NULL) {
+            part->batch_count = 1;
+            sender_unqueue(sender, part);
+        }
+    }
+}
+
 enum err sender_flush(struct sender *sender, struct why *why)
 {
     int64_t deadline_ms = client_now_ms() + SENDER_DELIVERY_MS;
@@ -619,6 +637,10 @@ enum err sender_flush(struct sender *sender, struct why *why)
     enum err err = ERR_NONE;
 
     while (!err && sender->queued_bytes > 0) {
+        if (sender->is_discarding) {
+            sender_discard(sender);
+            break;
+        }
         err = sender_build_all(sender, why);
         if (err) {
             return err;

@@ -53,6 +53,9 @@ MUST_USE enum err sender_add(struct sender *sender,
  * Errors: ERR_MESSAGE_TOO_LARGE (all were written but those that
  *         sender_refused() tells), and what is final. */
 MUST_USE enum err sender_flush(struct sender *sender, struct why *why);
+/* While this is set, a flush discards the waiting records. options.refused may
+ * set it, if all waiting records are for one partition. */
+void sender_set_discarding(struct sender *sender, bool is_discarding);
 /* The records that were too large. */
 struct sender_refusal {
     int64_t count;
@@ -68,7 +71,7 @@ int64_t sender_producer_id(const struct sender *sender);
  * such partition. */
 struct sender_partition_totals {
     int32_t partition;
-    int64_t first_offset; /* -1: unknown (acks=0) */
+    int64_t first_offset; /* negative: unknown (acks=0, or records moved) */
     int64_t records;
 };
 MUST_USE bool sender_partition_totals(const struct sender *sender,

@@ -25,6 +25,9 @@ MORE = {
     end }""",
     "prefix": """return { api = 1,
       on_produce = function(r) return "good-" .. r.value end }""",
+    "picky": """return { api = 1, on_produce = function(r)
+      if r.value:find "refused" then return tm.reject("refused") end
+    end }""",
     "last": """return { api = 1, deterministic = "key",
       partition = function() return 1 end }""",
     "stamp": """return { api = 1, on_produce = function(r)
@@ -197,6 +200,29 @@ def test_a_letter_that_the_fix_fails_for_keeps_its_place(shared, topic):
     assert replay(shared, topic, code=1) == (0, 0)
     assert replay(shared, topic, fix="prefix") == (4, 0)
     assert table(shared, topic) == {"a": "good-worse2", "b": "good-odd"}
+
+
+@pytest.mark.parametrize("more", [(), ("--force",)])
+def test_a_letter_that_the_topic_rejects_keeps_its_place(shared, topic, more):
+    """The broker diverts the other letter of its key at once."""
+    shared.declare(topic, DIVERT, COMPACT)
+    send(shared, topic, "a:refused1", "b:bad1", "a:bad2", "b:refused2",
+         "c:refused1", "c:bad2", "c:refused3", "c:bad4")
+    shared.declare(topic, f'"picky", {DIVERT}', COMPACT)
+    told = shared.rows("dlq", "replay", topic, *more, code=1)[-1]
+    assert (told["delivered"], told["failed"]) == (0, 8)
+    shared.declare(topic, DIVERT, COMPACT)
+    assert replay(shared, topic, fix="prefix") == (8, 0)
+    assert table(shared, topic) == {
+        "a": "good-bad2", "b": "good-refused2", "c": "good-bad4"}
+
+
+def test_letters_whose_keys_the_fix_joins_keep_their_order(shared, topic):
+    shared.declare(topic, DIVERT, COMPACT)
+    send(shared, topic, "A:bad-refused1", "a:worse2")
+    shared.declare(topic, f'"picky", {DIVERT}', COMPACT)
+    assert replay(shared, topic, fix="move", code=1) == (0, 0)
+    assert waiting(shared, topic) == ["bad-refused1", "worse2"]
 
 
 def test_records_of_a_recreated_topic_are_later(shared, topic):
