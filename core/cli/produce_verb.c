@@ -217,9 +217,15 @@ static void produce_summary(const struct produce_job *job)
     printf(",\"records\":%" PRId64 ",\"partitions\":[", totals.records);
     for (int32_t i = 0; sender_partition_totals(job->sender, i, &part); i++) {
         if (part.records > 0) {
-            printf("%s{\"partition\":%" PRId32 ",\"first_offset\":%" PRId64
-                   ",\"records\":%" PRId64 "}",
-                   comma, part.partition, part.first_offset, part.records);
+            printf("%s{\"partition\":%" PRId32 ",\"first_offset\":", comma,
+                   part.partition);
+            /* The broker answers less than -1 if records have moved. */
+            if (part.first_offset < -1) {
+                fputs("null", stdout);
+            } else {
+                printf("%" PRId64, part.first_offset);
+            }
+            printf(",\"records\":%" PRId64 "}", part.records);
             comma = ",";
         }
     }

@@ -225,6 +225,15 @@ def test_letters_whose_keys_the_fix_joins_keep_their_order(shared, topic):
     assert waiting(shared, topic) == ["bad-refused1", "worse2"]
 
 
+def test_produce_prints_no_offset_for_records_that_moved(shared, topic):
+    shared.declare(topic, DIVERT, 'partitions = 2, partitioner = "last"')
+    for partition, offset in ((1, 0), (0, None)):
+        told, = shared.rows("produce", topic, "--partition", partition,
+                            "--keys", ":", data="k:good\n")
+        assert told["partitions"] == [
+            {"partition": partition, "first_offset": offset, "records": 1}]
+
+
 def test_records_of_a_recreated_topic_are_later(shared, topic):
     shared.declare(topic, DIVERT, COMPACT)
     send(shared, topic, "x:good", "y:good", "a:bad1", "b:bad1")
