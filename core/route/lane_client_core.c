@@ -243,8 +243,8 @@ static bool lane_client_has_room(const struct lane_client *client)
         const struct lane_batch *batch = lane_batch_of(node);
 
         depth++;
-        if (!lane_batch_is_settled(batch) &&
-            (depth >= LANE_DEPTH || lane_batch_awaits_probe(batch))) {
+        if (lane_batch_awaits_probe(batch) ||
+            (depth >= LANE_DEPTH && !lane_batch_is_settled(batch))) {
             return false;
         }
     }

@@ -22,7 +22,7 @@ static bool lane_part_is_unknown(const struct lane_part *part)
 static bool lane_batch_is_in_doubt(const struct lane_batch *batch)
 {
     return batch->is_inherited && !batch->is_stored && !batch->is_cutting &&
-           !batch->has_failed && batch->epoch == batch->client->epoch;
+           batch->epoch == batch->client->epoch;
 }
 
 void lane_probe_again(struct lane *lane, struct lane_client *client,

@@ -55,9 +55,13 @@ static void excuse_unasked(int64_t lane_id)
     for (int i = lane_id_partition(lane_id); i < STREAMS; i += LANES) {
         struct stream *stream = &w.streams[i];
 
-        for (int k = stream->open; k < stream->made; k++) {
-            stream->batches[k].may_be_lost |=
-                stream->batches[k].numbers.id == lane_id_client(lane_id);
+        for (int k = 0; k < stream->made; k++) {
+            struct batch *batch = &stream->batches[k];
+
+            if (batch->numbers.id == lane_id_client(lane_id)) {
+                batch->may_be_lost |= k >= stream->open;
+                batch->is_unasked = true;
+            }
         }
     }
 }

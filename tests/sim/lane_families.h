@@ -102,10 +102,22 @@ static void replace_producer(struct client *client)
     }
 }
 
-/* Only the loss of committed entries excuses a fatal error. */
+/* Whether a late request may have looked like the retry of a missing part,
+ * which an old broker could not confirm. */
+static bool was_late_and_unasked(const struct stream *stream)
+{
+    for (int32_t i = 0; i < stream->made; i++) {
+        if (stream->batches[i].may_come_late && stream->batches[i].is_unasked) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Only that, or the loss of committed entries, excuses a fatal error. */
 static void die(const struct batch *batch, const char *reason)
 {
-    if (!w.has_lost) {
+    if (!w.has_lost && !was_late_and_unasked(batch->stream)) {
         wrong("%s ends its producer: %s", text_of(batch), reason);
     }
     replace_producer(batch->stream->client);

@@ -101,6 +101,7 @@ struct batch {
     bool may_come_late; /* on a closed connection */
     bool may_double;
     bool may_be_lost;
+    bool is_unasked; /* an old broker could not answer a probe of its client */
 };
 
 /* The batches of one client for one partition. */

@@ -22,7 +22,8 @@
  * These cases are excused, each where it arises:
  *
  *   - a batch that is reported as failed may be half stored;
- *   - before the feature level, an unconfirmed batch may be lost or late;
+ *   - before the feature level, an unconfirmed batch may be lost or late,
+ *     and a late request may end its producer;
  *   - after the loss of committed entries, only hangs and crashes count;
  *   - later batches may be doubled behind a retry that can never be cut;
  *   - librdkafka and Java double some batches in a new epoch, as with Kafka;

@@ -323,7 +323,8 @@ static void expired_parts_need_no_probe(void **state)
                                    "    release c\n");
 }
 
-/* The client would send it again in its new epoch. */
+/* The client would send it again in its new epoch. The failed retry may also
+ * have been a late copy, so a new batch asks the home. */
 static void a_stored_batch_succeeds_behind_one_that_has_failed(void **state)
 {
     replay(A_MOVES_AND_B_IS_STORED "restart\n"
@@ -338,8 +339,11 @@ static void a_stored_batch_succeeds_behind_one_that_has_failed(void **state)
                                    "    d: ok, at 10\n"
                                    "    release d\n"
                                    "arrive e id=7 seq=2\n"
-                                   "    e: OUT_OF_ORDER_SEQUENCE_NUMBER\n"
-                                   "    release e\n");
+                                   "    ask about e\n"
+                                   "    probe 1 for 7\n"
+                                   "stays e\n"
+                                   "probed 1 id=7 last=0\n"
+                                   "    write e\n");
 }
 
 int main(void)
