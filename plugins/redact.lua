@@ -49,7 +49,6 @@ local function add_rule(path, rule)
   end
 end
 
----@type tidemark.Serializer
 -- "user/email" may be one name, or a path with the wrong sign: hides both.
 ---@param given string
 ---@param rule string|false
@@ -62,6 +61,7 @@ local function add_path(given, rule)
   end
 end
 
+---@type tidemark.Serializer
 local plugin = {
   api = 1,
   kind = "serializer",
