@@ -498,10 +498,10 @@ def test_sigterm_ends_it_though_clients_wait(start_broker):
             while True:
                 fetcher.receive("Fetch", 11)
         assert idle.ended()
-        while pathlib.Path(f"/proc/{pid}/fd").exists() and any(
-                True for _ in pathlib.Path(f"/proc/{pid}/fd").iterdir()):
-            assert time.monotonic() - began < 20
-            time.sleep(0.02)
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            while os.listdir(f"/proc/{pid}/fd"):
+                assert time.monotonic() - began < 20
+                time.sleep(0.02)
     broker.assert_clean()
 
 

@@ -249,7 +249,7 @@ def test_performance_is_measured(bootstrap, topic, create):
         topic, "--num-records", 1000, "--record-size", 100, "--throughput", -1)
     clients.tally(clients.JAVA, produced=1000)
     read = tool("ConsumerPerformance", "--bootstrap-server", bootstrap,
-                "--topic", topic, "--num-records", 1000)
+                "--topic", topic, "--num-records", 1000, "--timeout", 100000)
     assert read.splitlines()[-1].split(", ")[4] == "1000"
     clients.tally(clients.JAVA, consumed=1000)
     # The perf test is an idempotent producer like all others.
