@@ -307,16 +307,15 @@ def answers(node):
 
 def test_a_start_without_any_space_says_so_and_waits(node, volume):
     node.start(**volume.start)
-    fill(volume)
     for _ in range(100):  # some starts fit into blocks that are there
         node.kill()
+        fill(volume)  # beside a writer it could overfill a made-up volume
         node.spawn(**volume.start)
         soon(lambda: "has no space" in node.told() or answers(node)
              or not node.alive())
         assert node.alive(), node.told()
         if "has no space" in node.told():
             break
-        fill(volume)
     line, = (line for line in node.told().splitlines()
              if "has no space" in line)
     assert f'"{node.data}/quorum" is on a volume with 0 KiB left' in line
