@@ -1,13 +1,13 @@
 /* log_verb.c - log dump, log check: the files of partitions, as they lie there.
  *
  * Asks no broker: reads the folder, also while a broker writes to it
- * (log/dump.h). The partitions of the topics __lanes.* are journals of
+ * (inspect/dump.h). The partitions of the topics __lanes.* are journals of
  * partitioners: their records are read as well, and shown as what they say. */
 #include "base/arena.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "cli_ops/ops_commands.h"
-#include "log/dump.h"
+#include "inspect/dump.h"
 #include "meta/topic_config_core.h"
 #include "route/receipt_core.h"
 #include <inttypes.h>

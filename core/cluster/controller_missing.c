@@ -9,7 +9,7 @@
 
 #include "base/mem.h"
 #include "base/trace.h"
-#include "log/peek.h"
+#include "inspect/peek.h"
 
 /* Whether the cluster counts on a copy here that has lost records. */
 static bool missing_is_gone(const struct controller *controller,

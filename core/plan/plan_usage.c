@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/murmur2.h"
-#include "log/peek.h"
+#include "inspect/peek.h"
 
 enum {
     USAGE_RECORDS = 10000,   /* that are read of a topic ... */

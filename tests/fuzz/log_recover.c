@@ -12,7 +12,7 @@
 #include "base/trace.h"
 #include "lib/simdisk.h"
 #include "lib/simenv.h"
-#include "log/dump.h"
+#include "inspect/dump.h"
 #include "log/log.h"
 #include <stdio.h>
 #include <stdlib.h>

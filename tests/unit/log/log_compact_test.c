@@ -2,7 +2,7 @@
  * closed and killed. */
 #include "base/trace.h"
 #include "lib/fault.h"
-#include "log/dump.h"
+#include "inspect/dump.h"
 #include "log/log_private.h"
 #include "log/names.h"
 #include "unit/log/one_log.h"

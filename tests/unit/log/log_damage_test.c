@@ -1,6 +1,6 @@
 /* log_damage_test.c - a byte of a batch's header goes bad on the disk, below
  * the flushed end: that batch is lost and said to be, and nothing else. */
-#include "log/dump.h"
+#include "inspect/dump.h"
 #include "unit/log/one_log.h"
 
 enum { BATCHES = 20, RECORDS = 3 };

@@ -1,5 +1,5 @@
 /* log_recover_test.c - what a start makes of what a stop left. */
-#include "log/dump.h"
+#include "inspect/dump.h"
 #include "log/names.h"
 #include "log/small_files.h"
 #include "unit/log/one_log.h"

@@ -1,9 +1,9 @@
 /* records_world.h - a log on a simulated disk, and SQLite with `records` over
- * it; the same records by log/dump.h, to compare. */
+ * it; the same records by inspect/dump.h, to compare. */
 #ifndef UNIT_SQL_RECORDS_WORLD_H
 #define UNIT_SQL_RECORDS_WORLD_H
 
-#include "log/dump.h"
+#include "inspect/dump.h"
 #include "sql/records_time.h"
 #include "unit/log/one_log.h"
 #include <sqlite3.h>
@@ -23,7 +23,7 @@ struct world {
     sqlite3 *db;
     struct sql_source source;
     struct records_options options;
-    struct world_row rows[WORLD_ROWS_MAX]; /* by log/dump.h */
+    struct world_row rows[WORLD_ROWS_MAX]; /* by inspect/dump.h */
     size_t count;
 };
 

@@ -1,5 +1,5 @@
 /* dump_test.c - what "log dump" and "log check" see. */
-#include "log/dump.h"
+#include "inspect/dump.h"
 #include "log/names.h"
 #include "unit/log/one_log.h"
 

@@ -1,8 +1,8 @@
 /* peek.h - reads records of a partition from its files, without a log.
  *
  * Works on a folder that a broker is writing to as well. Blocks; any thread. */
-#ifndef LOG_PEEK_H
-#define LOG_PEEK_H
+#ifndef INSPECT_PEEK_H
+#define INSPECT_PEEK_H
 
 #include "run/file.h"
 #include "wire/record.h"

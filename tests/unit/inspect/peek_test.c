@@ -1,5 +1,5 @@
 /* peek_test.c - records that are read without a log. */
-#include "log/peek.h"
+#include "inspect/peek.h"
 #include "unit/log/one_log.h"
 
 struct seen {

@@ -3,8 +3,8 @@
  *
  * Works on a folder that a broker is writing to as well: what lies above the
  * flushed point and is not whole is a tail, no problem. Blocks; any thread. */
-#ifndef LOG_DUMP_H
-#define LOG_DUMP_H
+#ifndef INSPECT_DUMP_H
+#define INSPECT_DUMP_H
 
 #include "run/file.h"
 #include "wire/batch.h"

@@ -2,7 +2,7 @@
  *
  * Index entries are sorted as the batches are, so each is compared when the
  * scan comes to the batch that it should speak of. */
-#include "log/dump.h"
+#include "inspect/dump.h"
 
 #include "base/arena.h"
 #include "base/bytes.h"

@@ -2,7 +2,7 @@
  *
  * The offset index says where to begin in a segment; batches before the first
  * wanted offset are skipped by their headers. */
-#include "log/peek.h"
+#include "inspect/peek.h"
 
 #include "base/bytes.h"
 #include "base/mem.h"
