@@ -104,6 +104,9 @@ const struct admin_verb admin_live_verbs[] = {
      "Lists the idempotent producers that partitions remember; \"topic\": as "
      "for live.partitions.",
      live_producers, ADMIN_ALL},
+    {"live.problems",
+     "Lists damaged files, lost offsets and other faults, each with a remedy.",
+     live_problems, ADMIN_REACHABLE},
     {"live.settings",
      "Lists the settings of the broker, and where each was given.",
      live_settings, ADMIN_HERE},

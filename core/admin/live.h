@@ -30,6 +30,7 @@ void live_members(struct admin_call *call);
 void live_rebalances(struct admin_call *call);
 void live_connections(struct admin_call *call);
 void live_producers(struct admin_call *call);
+void live_problems(struct admin_call *call); /* problems.c */
 void log_files(struct admin_call *call);
 
 /* Writes ,"name":text, then a number or a time; -1: null. before: the bytes up

@@ -1,6 +1,7 @@
 /* metrics_broker.c - the process, its disk, its connections and requests. */
 #include "admin/metrics_private.h"
 
+#include "admin/problems.h"
 #include "base/must.h"
 #include "base/version.h"
 #include "net/net.h"
@@ -118,6 +119,7 @@ bool metrics_gather_broker(struct metrics *m)
         m->broker[BROKER_BROKERS_LIVE] +=
             m->image->brokers->items[i].state == BROKER_LIVE;
     }
+    m->broker[BROKER_WAL_BYTES] = (double)controller_db_wal(controller).bytes;
     m->broker[BROKER_QUORUM_TERM] = quorum.term;
     m->broker[BROKER_QUORUM_COMMITTED] = (double)quorum.committed_end - 1;
     m->broker[BROKER_QUORUM_END] = (double)quorum.end - 1;
@@ -125,6 +127,21 @@ bool metrics_gather_broker(struct metrics *m)
     *metrics_add(
         m, METRICS_VERSION,
         METRICS_LABELS(m, NULL, {"version", STR_LIT(TIDEMARK_VERSION)})) = 1;
+    return false;
+}
+
+bool metrics_gather_problems(struct metrics *m)
+{
+    struct problems problems;
+
+    problems_gather(&problems, m->options, &m->arena);
+    for (enum problem_kind kind = 0; kind < PROBLEM_KINDS; kind++) {
+        struct str name = str_of(problem_kind_name(kind));
+
+        *metrics_add(m, METRICS_PROBLEMS,
+                     METRICS_LABELS(m, NULL, {"kind", name})) =
+            (double)problems.counts[kind];
+    }
     return false;
 }
 

@@ -14,6 +14,7 @@
 enum metrics_set {
     METRICS_BROKER, /* a single row, without labels */
     METRICS_VERSION,
+    METRICS_PROBLEMS, /* a row for each kind */
     METRICS_REQUESTS, /* a row for each kind of request */
     METRICS_ERRORS,   /* and for each error that it was answered with */
     METRICS_TOPICS,
@@ -46,6 +47,7 @@ enum metrics_broker_value {
     BROKER_DISK_SIZE,
     BROKER_DISK_FREE,
     BROKER_DISK_FULL,
+    BROKER_WAL_BYTES,
     BROKER_QUORUM_LEADER,
     BROKER_QUORUM_TERM,
     BROKER_QUORUM_COMMITTED,
@@ -140,6 +142,7 @@ void metrics_gather_process(struct metrics *m);
 /* On the control loop. Each does a part of its work in a turn, and gives true
  * when there is more. */
 bool metrics_gather_broker(struct metrics *m);
+bool metrics_gather_problems(struct metrics *m);
 bool metrics_gather_requests(struct metrics *m);
 bool metrics_gather_topics(struct metrics *m);
 bool metrics_gather_groups(struct metrics *m);

@@ -55,6 +55,8 @@ static const struct metric broker[BROKER_VALUES] = {
     [BROKER_DISK_FULL] = {"tidemark_disk_full", "gauge",
                           "1: the volume is full and records are refused.",
                           NULL},
+    [BROKER_WAL_BYTES] = {"tidemark_metadata_wal_size_bytes", "gauge",
+                          "Used size of the WAL of meta.db.", NULL},
     [BROKER_QUORUM_LEADER] = {"tidemark_quorum_is_leader", "gauge",
                               "1: this broker leads the quorum.", NULL},
     [BROKER_QUORUM_TERM] = {"tidemark_quorum_term", "gauge",
@@ -117,6 +119,13 @@ static const struct metric topics[TOPIC_VALUES] = {
     [TOPIC_SENT_BYTES] = {"tidemark_topic_sent_bytes_total", "counter",
                           "Bytes of records that were sent to consumers.",
                           NULL},
+};
+
+static const struct metric problems[] = {
+    {"tidemark_problems", "gauge",
+     "Faults of this broker, such as damaged ranges of offsets; `tidemark "
+     "cluster status` lists them.",
+     NULL},
 };
 
 static const struct metric groups[] = {
@@ -183,6 +192,7 @@ static const struct metric summaries[] = {
 const struct metrics_table metrics_tables[METRICS_SETS] = {
     [METRICS_BROKER] = TABLE(broker),
     [METRICS_VERSION] = TABLE(version),
+    [METRICS_PROBLEMS] = TABLE(problems),
     [METRICS_REQUESTS] = TABLE(requests),
     [METRICS_ERRORS] = TABLE(errors),
     [METRICS_TOPICS] = TABLE(topics),

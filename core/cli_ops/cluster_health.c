@@ -174,5 +174,6 @@ const struct cluster_problem *cluster_health_problems(struct cluster_view *view)
                             view->controller < 0
                                 ? "as last known"
                                 : "clients are served with fewer replicas");
+    *h.end = cluster_faults_read(view);
     return h.first;
 }

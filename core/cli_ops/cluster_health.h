@@ -3,7 +3,7 @@
 #ifndef CLI_OPS_CLUSTER_HEALTH_H
 #define CLI_OPS_CLUSTER_HEALTH_H
 
-#include "cli_ops/cluster_view.h"
+#include "cli_ops/cluster_faults.h"
 
 /* The worst comes first. */
 enum cluster_health {
@@ -21,11 +21,7 @@ const char *cluster_health_name(enum cluster_health health);
 const char *cluster_health_of_broker(const struct cluster_view *view,
                                      const struct broker *broker);
 
-struct cluster_problem {
-    struct str text;
-    struct str remedy;
-    struct cluster_problem *next;
-};
+enum { CLUSTER_PROBLEMS_SHOWN = 20 }; /* on a terminal */
 
 /* A list in the view's arena; NULL: there is no problem. */
 const struct cluster_problem *

@@ -205,9 +205,35 @@ static void status_print_partitions(const struct status *s)
     fputc('\n', stdout);
 }
 
-static void status_print_problems(const struct status *s)
+static void status_print_problem_json(const struct cluster_problem *p)
+{
+    fputs("{\"kind\":\"problem\",\"text\":", stdout);
+    print_json_text(stdout, p->text);
+    fputs(",\"remedy\":", stdout);
+    print_json_text(stdout, p->remedy);
+    if (!str_is_null(p->kind)) {
+        fputs(",\"problem\":", stdout);
+        print_json_text(stdout, p->kind);
+        printf(",\"broker\":%d", p->broker);
+    }
+    if (!str_is_null(p->topic)) {
+        fputs(",\"topic\":", stdout);
+        print_json_text(stdout, p->topic);
+        printf(",\"partition\":%d", p->partition);
+    }
+    if (!str_is_null(p->kind) && p->first_offset >= 0) {
+        printf(",\"first_offset\":%lld,\"last_offset\":%lld",
+               (long long)p->first_offset, (long long)p->last_offset);
+    }
+    fputs("}\n", stdout);
+}
+
+/* Gives whether one of them is fatal. */
+static bool status_print_problems(const struct status *s)
 {
     const struct cluster_problem *at = cluster_health_problems(s->view);
+    bool is_fatal = false;
+    int count = 0;
 
     if (at == NULL && !s->is_json) {
         puts(s->counts[CLUSTER_MOVING] > 0
@@ -215,16 +241,18 @@ static void status_print_problems(const struct status *s)
                  : "All copies are in sync.");
     }
     for (; at != NULL; at = at->next) {
+        is_fatal |= at->is_fatal;
         if (s->is_json) {
-            fputs("{\"kind\":\"problem\",\"text\":", stdout);
-            print_json_text(stdout, at->text);
-            fputs(",\"remedy\":", stdout);
-            print_json_text(stdout, at->remedy);
-            fputs("}\n", stdout);
-        } else {
+            status_print_problem_json(at);
+        } else if (count++ < CLUSTER_PROBLEMS_SHOWN) {
             printf("%s\n  -> %s\n", at->text.ptr, at->remedy.ptr);
         }
     }
+    if (count > CLUSTER_PROBLEMS_SHOWN) {
+        printf("and %d more problems: --json prints them\n",
+               count - CLUSTER_PROBLEMS_SHOWN);
+    }
+    return is_fatal;
 }
 
 static enum err status_run(struct cluster_job *job)
@@ -249,8 +277,7 @@ static enum err status_run(struct cluster_job *job)
     status_print_brokers(&s);
     cluster_levels_print_holds(&s.levels, s.is_json);
     status_print_partitions(&s);
-    status_print_problems(&s);
-    if (job->view.controller < 0 ||
+    if (status_print_problems(&s) || job->view.controller < 0 ||
         s.counts[CLUSTER_OFFLINE] + s.counts[CLUSTER_UNDER_MIN_ISR] > 0) {
         job->code = ARGS_FAILED;
     }

@@ -157,19 +157,24 @@ void doctor_check_cluster(struct doctor *doctor, const char *folder,
     struct why why;
 
     (void)!cluster_view_read(&view, &why);
-    if (view.is_loaded && view.state.brokers->count > 1 &&
-        str_eq(str_of(view.state.cluster_id), cluster)) {
+    if (view.is_loaded && str_eq(str_of(view.state.cluster_id), cluster)) {
         const struct cluster_problem *at = cluster_health_problems(&view);
 
-        if (at == NULL) {
+        if (at == NULL && view.state.brokers->count > 1) {
             doctor_tell(
                 doctor, "cluster", DOCTOR_OK,
                 STR_LIT("cluster: all brokers run, and no replica is missing"),
                 STR_NULL);
         }
-        for (; at != NULL; at = at->next) {
+        for (int i = 0; at != NULL && i < CLUSTER_PROBLEMS_SHOWN; i++) {
             doctor_tell(doctor, "cluster", DOCTOR_PROBLEM, at->text,
                         at->remedy);
+            at = at->next;
+        }
+        if (at != NULL) {
+            doctor_tell(doctor, "cluster", DOCTOR_PROBLEM,
+                        STR_LIT("the cluster has more problems"),
+                        STR_LIT("`tidemark cluster status --json` lists them"));
         }
     }
     cluster_view_close(&view);

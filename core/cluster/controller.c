@@ -419,6 +419,11 @@ void controller_wait_db(struct controller *controller, struct db_wait *wait)
     meta_wait_db(controller->meta, wait);
 }
 
+struct db_wal controller_db_wal(const struct controller *controller)
+{
+    return meta_db_wal(controller->meta);
+}
+
 struct loop *controller_loop(const struct controller *controller)
 {
     return loops_at(controller->options.loops, 0);

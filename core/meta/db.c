@@ -38,7 +38,8 @@ enum {
     DB_APPLICATION_ID = 0x5469646d, /* "Tidm": file(1) can tell ours */
     DB_BUSY_MS = 1000,
     DB_RETRY_MS = 200,
-    DB_PAUSE_MS = 10, /* from the begin of one transaction to the next */
+    DB_PAUSE_MS = 10,        /* from the begin of one transaction to the next */
+    DB_HELD_PAUSE_MS = 1000, /* the same, while a reader holds the WAL */
     DB_PAGE_BYTES = 4096,
     DB_WAL_PAGES_MIN = 16,
     DB_WAL_PAGES_MAX = 1000,
@@ -428,22 +429,24 @@ static enum err db_move_pages(struct db *db, struct why *why)
 }
 
 /* Held back by a reader or a full disk, it is tried again when the WAL has
- * grown as much again: not at each transaction. */
+ * grown as much again. Once the WAL counts as held, each job tries. */
 static void db_tend_wal(struct db *db)
 {
     enum err err;
 
-    if (db->err != ERR_NONE ||
-        (!db->want_checkpoint && db->wal_pages < db->wal_pages_limit)) {
+    if (db->err != ERR_NONE || (!db->want_checkpoint && !db->wal_is_held &&
+                                db->wal_pages < db->wal_pages_limit)) {
         return;
     }
     err = db_move_pages(db, &db->why);
     db->checkpoint_err = err;
+    db->wal_is_held = err == ERR_BUSY && db->wal_pages >= 2 * db->wal_pages_max;
     db->wal_pages_limit = db->wal_pages_max;
     if (err == ERR_BUSY || err == ERR_FULL) {
         db->wal_pages_limit += db->wal_pages;
     } else {
         db->err = err;
+        db->wal_pages = 0;
     }
 }
 
@@ -463,7 +466,7 @@ static void db_run(struct work *work)
 
 static bool db_has_work(const struct db *db)
 {
-    return db->queue.index > 0 || db->checkpoint != NULL;
+    return db->queue.index > 0 || db->checkpoint != NULL || db->wants_wal_check;
 }
 
 static void db_pause_over(struct env_timer *timer)
@@ -472,6 +475,51 @@ static void db_pause_over(struct env_timer *timer)
 
     db->pausing = false;
     env_soon(db->env, &db->soon);
+}
+
+static void db_check_wal(struct env_timer *timer)
+{
+    struct db *db = container_of(timer, struct db, wal_check);
+
+    db->wants_wal_check = true;
+    env_soon(db->env, &db->soon);
+}
+
+/* Each transaction adds its pages to a held WAL, so rows gather until the next
+ * check of the WAL. Waiters and large backlogs do not wait for that. */
+static bool db_spares_wal(const struct db *db)
+{
+    return db->wal.is_held && !db->wants_wal_check && db->checkpoint == NULL &&
+           db->closed == NULL && list_is_empty(&db->waits) &&
+           db_backlog_bytes(db) < DB_KEEP_BYTES;
+}
+
+/* After a job: publishes the state of the WAL, and logs when it changes. */
+static void db_note_wal(struct db *db)
+{
+    struct db_wal wal = {(int64_t)db->wal_pages * DB_PAGE_BYTES,
+                         db->wal_is_held};
+
+    if (wal.is_held && !db->wal.is_held) {
+        trace(TRACE_WARN,
+              "a program keeps a read transaction open on \"%s\": its WAL has "
+              "%lld KiB and grows until the disk is full; close that program's "
+              "cursor, or end it",
+              db->path, (long long)(wal.bytes >> 10));
+    } else if (!wal.is_held && db->wal.is_held) {
+        trace(TRACE_INFO, "no reader holds the WAL of \"%s\" any more",
+              db->path);
+    }
+    if (wal.is_held) {
+        db->wal_check.fire = db_check_wal;
+        env_timer_set(db->env, &db->wal_check, DB_HELD_PAUSE_MS);
+    }
+    db->wal = wal;
+}
+
+struct db_wal db_wal(const struct db *db)
+{
+    return db->wal;
 }
 
 /* Whether the next transaction has to wait. Checkpoints and the end do not. */
@@ -507,15 +555,17 @@ static void db_turn(struct env_task *task)
     if (!db->failed && db_has_work(db)) {
         struct rows empty = db->writing.rows;
 
-        if (db_must_pause(db)) {
+        if (db_spares_wal(db) || db_must_pause(db)) {
             return;
         }
         db->writing = db->queue;
         db->queue = (struct db_batch){.rows = empty};
         db->want_checkpoint = db->checkpoint != NULL;
+        db->wants_wal_check = false;
         db->working = true;
         env_work(db->env, &db->work);
     } else if (closed != NULL) {
+        env_timer_stop(db->env, &db->wal_check);
         env_timer_stop(db->env, &db->retry);
         db_free(db);
         closed(arg);
@@ -613,6 +663,7 @@ static void db_ran(struct work *work)
     } else {
         db->committed = MAX(db->committed, db->writing.index);
         rows_clear(&db->writing.rows, DB_KEEP_BYTES);
+        db_note_wal(db);
         db_answer_checkpoint(db);
         db_end_waits(db, ERR_NONE);
     }
@@ -639,6 +690,9 @@ void db_wait(struct db *db, struct db_wait *wait)
     wait->index = db->queue.index > 0 ? db->queue.index : db->writing.index;
     list_init(&wait->node);
     list_push(&db->waits, &wait->node);
+    if (db->wal.is_held && !db->working) {
+        env_soon(db->env, &db->soon);
+    }
 }
 
 void db_close(struct db *db, void (*done)(void *arg), void *arg)

@@ -108,6 +108,15 @@ void db_applied(struct db *db, uint64_t index, int32_t term);
 /* What waits in memory to be written: who proposes holds back when it grows. */
 size_t db_backlog_bytes(const struct db *db);
 
+struct db_wal {
+    int64_t bytes; /* in use, as of the last transaction */
+    /* An open read transaction has let it grow to twice its usual size. Until
+     * that ends, transactions are a second apart unless somebody waits. */
+    bool is_held;
+};
+
+struct db_wal db_wal(const struct db *db);
+
 /* Caller's memory, in use until done. */
 struct db_checkpoint {
     /* Later, on the loop, once. ERR_NONE: everything up to index is in the

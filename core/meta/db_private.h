@@ -29,6 +29,9 @@ struct db {
     struct env_timer pause; /* until the next transaction may begin */
     int64_t rested_ms;      /* when it may */
     bool pausing;
+    struct db_wal wal;
+    struct env_timer wal_check; /* while the WAL is held */
+    bool wants_wal_check;
     struct work work;
     bool working;
     bool failed;               /* nothing is written any more */
@@ -42,6 +45,7 @@ struct db {
     int wal_pages;       /* as of the last commit */
     int wal_pages_max;   /* of options.wal_bytes */
     int wal_pages_limit; /* move them from here on */
+    bool wal_is_held;
     bool want_checkpoint;
     enum err checkpoint_err;
     enum err err;

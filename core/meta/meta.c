@@ -146,6 +146,11 @@ void meta_wait_db(struct meta *meta, struct db_wait *wait)
     db_wait(meta->db, wait);
 }
 
+struct db_wal meta_db_wal(const struct meta *meta)
+{
+    return db_wal(meta->db);
+}
+
 void meta_copy(struct meta *meta, struct db_copy *copy)
 {
     db_copy_out(meta->db, copy);

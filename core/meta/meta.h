@@ -55,6 +55,8 @@ size_t meta_backlog_bytes(const struct meta *meta);
 void meta_checkpoint(struct meta *meta, struct db_checkpoint *checkpoint);
 /* The same. */
 void meta_wait_db(struct meta *meta, struct db_wait *wait);
+/* The same. */
+struct db_wal meta_db_wal(const struct meta *meta);
 
 /* Copies the tables into a file: db_copy_out(). */
 void meta_copy(struct meta *meta, struct db_copy *copy);

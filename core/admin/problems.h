@@ -1,0 +1,57 @@
+/* problems.h - the faults of this broker that the metadata does not show.
+ *
+ * One list feeds the verb live.problems, and through it `cluster status` and
+ * `doctor`, and the metric tidemark_problems. A source is a line in the table
+ * of problems.c. Control loop; a source takes some milliseconds at most. */
+#ifndef ADMIN_PROBLEMS_H
+#define ADMIN_PROBLEMS_H
+
+#include "admin/admin.h"
+
+enum { PROBLEMS_LISTED_MAX = 1000 }; /* of each kind; all are counted */
+
+/* The worst comes first. problems.c has their names. */
+enum problem_kind {
+    PROBLEM_LOST,     /* no copy has these offsets */
+    PROBLEM_CONFLICT, /* copies have different records at these offsets */
+    PROBLEM_METADATA, /* meta.db or quorum/ is damaged */
+    PROBLEM_DAMAGED,  /* this copy lacks these offsets */
+    PROBLEM_FOLDER,   /* a data folder was old, empty or replaced */
+    PROBLEM_WAL,      /* a reader of meta.db makes its WAL grow */
+    PROBLEM_KINDS,
+};
+
+/* Its texts are constant, or in the arena of the list. */
+struct problem {
+    enum problem_kind kind;
+    struct str topic;  /* null: it concerns no partition */
+    int32_t partition; /* with a topic */
+    int64_t from;      /* the offsets [from, to); both 0: none */
+    int64_t to;
+    /* A sentence without a full stop. Equal texts of several brokers are shown
+     * once, so name the broker where it matters. */
+    struct str text;
+    struct str remedy;
+    struct problem *next; /* private */
+};
+
+struct problems {
+    const struct admin_options *options;
+    struct arena *arena;
+    int64_t counts[PROBLEM_KINDS];
+    struct problem *first; /* private from here on */
+    struct problem **end;
+};
+
+/* Asks all sources. */
+void problems_gather(struct problems *problems,
+                     const struct admin_options *options, struct arena *arena);
+/* For a source. The struct is copied. */
+void problems_add(struct problems *problems, const struct problem *problem);
+/* "lost" */
+const char *problem_kind_name(enum problem_kind kind);
+
+/* The sources, each in a file problems_*.c. */
+void problems_find_held_wal(struct problems *problems);
+
+#endif
