@@ -22,6 +22,8 @@
 
 struct epochs;
 struct log;
+struct log_piece_job;
+struct log_repair_job;
 struct view_list;
 
 struct log_config {
@@ -313,6 +315,102 @@ bool log_lacks_producers(const struct log *log);
  * this log's end. Durable on return.
  * Errors: ERR_CORRUPT, ERR_FULL, ERR_LIMIT, ERR_DISK; it still lacks them. */
 MUST_USE enum err log_import_producers(struct log *log, struct str bytes);
+
+/* ---- repair: the source ---- */
+
+enum log_piece_kind {
+    LOG_PIECE_BATCHES,     /* all batches of [from, to), verified */
+    LOG_PIECE_DAMAGED,     /* this copy lacks [from, to) as well */
+    LOG_PIECE_BELOW_START, /* [from, to) is below this copy's start */
+    LOG_PIECE_ABOVE_END,   /* [from, to) is above this copy's end */
+};
+
+/* One copy's answer about the offsets [from, to). A message between brokers
+ * must carry every field. */
+struct log_piece {
+    enum log_piece_kind kind;
+    int64_t from;          /* as requested */
+    int64_t to;            /* above from; the next request begins here */
+    int64_t compacted_end; /* the copy was compacted up to here; 0: never */
+    int64_t purged_end;    /* it may have dropped tombstones below; 0: none */
+    struct str batches;    /* may be empty where compaction removed all */
+};
+
+/* A request for a piece. Caller's memory, in use until done. */
+struct log_piece_read {
+    struct log *log;
+    int64_t from;
+    int64_t to;         /* above from */
+    uint32_t max_bytes; /* a larger first batch is returned all the same */
+    void (*done)(struct log_piece_read *read); /* in a later turn */
+    enum err err;                              /* out */
+    struct log_piece piece;                    /* out */
+    char *bytes; /* out: holds piece.batches; the caller frees it, always */
+    struct log_piece_job *job; /* private */
+};
+
+/* Owner loop, on a leader or a follower. Reads the first piece of [from, to)
+ * on a disk thread. Bad bytes that it finds are reported as damage.
+ * Errors (in read->err): ERR_BUSY (the log was cut or closed meanwhile),
+ * ERR_LIMIT, ERR_DISK. */
+void log_read_piece(struct log_piece_read *read);
+
+/* ---- repair: the target ---- */
+
+/* Replaces damaged offsets by the batches of ONE other copy:
+ *
+ * 1. log_repair_begin(); done() follows.
+ * 2. While want_from < want_to: ask the copy for [want_from, want_to) and pass
+ *    its answer, of any kind, to log_repair_feed(); done() follows. In a
+ *    compacted log the wanted range may grow beyond [from, to), at both ends,
+ *    so that no deleted key comes back.
+ * 3. log_repair_finish(); done() follows when the batches are on disk and
+ *    readable. Offsets that the copy lacked stay in the damage list, for a
+ *    repair from another copy.
+ *
+ * The log does not change before step 3. An error ends the repair. A log has
+ * one repair at a time. Owner loop; caller's memory, in use until the repair
+ * has ended. */
+struct log_repair {
+    struct log *log;
+    int64_t from;
+    int64_t to;
+    /* Every copy has failed with ERR_DAMAGED: the range is not widened, and a
+     * deleted key may come back. */
+    bool is_last_resort;
+    /* No copy has the range. Nothing is wanted; log_repair_finish() makes it a
+     * gap, and keeps the bad bytes in a *.cut file. */
+    bool accepts_loss;
+    /* In a later turn. Errors: ERR_CORRUPT (a bad CRC, or offsets or epochs
+     * that are not this log's), ERR_DAMAGED (the copy lacks a part of the
+     * widened range), ERR_BUSY (the copy was compacted meanwhile: begin again),
+     * ERR_CANCELLED (this log was cut or closed), ERR_FULL, ERR_LIMIT,
+     * ERR_DISK. */
+    void (*done)(struct log_repair *repair, enum err err);
+    /* Out, valid in done(): */
+    int64_t want_from;
+    int64_t want_to;
+    int64_t repaired_offsets; /* of [from, to), so far */
+    uint64_t repaired_bytes;
+    struct why why;
+    struct log_repair_job *job; /* private; NULL: the repair has ended */
+};
+
+/* Errors (done() is not called): ERR_BUSY (another repair has not ended yet),
+ * ERR_OFFSET_OUT_OF_RANGE (no offset of the range is in the log), ERR_CLOSED.
+ */
+MUST_USE enum err log_repair_begin(struct log_repair *repair);
+/* Copies the piece, which begins at want_from. Errors (done() is not called):
+ * ERR_CANCELLED (the log was cut or closed since the last done(); the log is
+ * not used then, so it may have been freed). */
+MUST_USE enum err log_repair_feed(struct log_repair *repair,
+                                  const struct log_piece *piece);
+/* May be called early, to keep the pieces so far; of a widened range nothing is
+ * kept then. Errors: as log_repair_feed(). */
+MUST_USE enum err log_repair_finish(struct log_repair *repair);
+/* At any time, also after the end. done() is not called any more, and the
+ * memory is the caller's at once. */
+void log_repair_abandon(struct log_repair *repair);
 
 /* The producer state of a partition: Kafka's rules, five batches deep. For
  * log_options.producers; outlives the log.
