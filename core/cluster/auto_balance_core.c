@@ -168,6 +168,19 @@ bool auto_balance_plan_moves(const struct state *state, struct arena *arena,
     return c.partitions_count > 0;
 }
 
+/* Whether the broker's copy of the partition or of its journal is damaged. */
+static bool auto_balance_is_damaged(const struct state *state,
+                                    const struct walk *walk, int32_t broker_id)
+{
+    const struct topic *lanes = topics_find_lanes(&state->topics, walk->topic);
+    const struct topic_partition *p = &walk->topic->partitions[walk->index];
+    const struct topic_partition *journal =
+        lanes == NULL ? p : &lanes->partitions[walk->index];
+
+    return broker_ids_have(p->damaged, p->damaged_count, broker_id) ||
+           broker_ids_have(journal->damaged, journal->damaged_count, broker_id);
+}
+
 bool auto_balance_plan_elections(const struct state *state, struct arena *arena,
                                  struct command *out)
 {
@@ -183,7 +196,8 @@ bool auto_balance_plan_elections(const struct state *state, struct arena *arena,
 
         if (p->leader != preferred && !topic_partition_is_moving(p) &&
             broker_ids_have(p->isr, p->isr_count, preferred) &&
-            brokers_is_staying(state->brokers, preferred)) {
+            brokers_is_staying(state->brokers, preferred) &&
+            !auto_balance_is_damaged(state, &walk, preferred)) {
             c.partitions[c.partitions_count++] =
                 (struct command_elect_leaders_partition){.topic_id =
                                                              walk.topic->id,

@@ -220,6 +220,10 @@ static bool db_read_partition(struct db_loader *loader, sqlite3_stmt *row,
     if (!db_has_replication(loader)) {
         return true;
     }
+    if (loader->state->schema_version >= STATE_SCHEMA_OF_FEATURES &&
+        !db_numbers(arena, db_text(row, 12), &p->damaged, &p->damaged_count)) {
+        return false;
+    }
     p->min_insync = db_i32(row, 7);
     p->move_bytes_per_second = sqlite3_column_int64(row, 11);
     return db_numbers(arena, db_text(row, 8), &p->elr, &p->elr_count) &&
@@ -592,9 +596,14 @@ static const struct db_table db_tables[] = {
                  "leader, leader_epoch, partition_epoch, replicas, isr) "
                  "values (?, ?, ?, ?, ?, ?, ?)",
                  ROW_PARTITION_PUT},
-                {"insert or replace into partitions "
+                {"insert or replace into partitions (topic, partition, "
+                 "leader, leader_epoch, partition_epoch, replicas, isr, "
+                 "min_insync, elr, adding, removing, move_bytes_per_second) "
                  "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
                  ROW_PARTITION_CHANGE},
+                {"update partitions set damaged = ? "
+                 "where topic = ? and partition = ?",
+                 ROW_PARTITION_DAMAGE},
                 {"delete from partitions where topic = ?",
                  ROW_PARTITIONS_DELETE}}},
 

@@ -53,6 +53,12 @@ static void draft_write_row(struct str topic, int32_t index,
     rows_numbers(rows, p->adding, p->adding_count);
     rows_numbers(rows, p->removing, p->removing_count);
     rows_i64(rows, p->move_bytes_per_second);
+    if (p->damaged_count > 0) { /* the row above has reset the column */
+        rows_add(rows, ROW_PARTITION_DAMAGE);
+        rows_numbers(rows, p->damaged, p->damaged_count);
+        rows_text(rows, topic);
+        rows_i64(rows, index);
+    }
 }
 
 /* A topic that this command has replaced already is reported once. */

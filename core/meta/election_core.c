@@ -20,6 +20,7 @@ struct ids {
 struct claims {
     struct ids isr;
     struct ids elr; /* in the order in which they left the ISR */
+    struct ids damaged;
 };
 
 /* A partition and its journal during an event. */
@@ -122,10 +123,11 @@ static struct round election_begin(const struct election *e)
                       .adding = IDS(p, adding),
                       .removing = IDS(p, removing),
                       .bytes_per_second = p->move_bytes_per_second,
-                      .own = {IDS(p, isr), IDS(p, elr)}};
+                      .own = {IDS(p, isr), IDS(p, elr), IDS(p, damaged)}};
 
     if (e->journal != NULL) {
-        r.journal = (struct claims){IDS(e->journal, isr), IDS(e->journal, elr)};
+        r.journal = (struct claims){IDS(e->journal, isr), IDS(e->journal, elr),
+                                    IDS(e->journal, damaged)};
     }
     return r;
 }
@@ -186,13 +188,22 @@ static void election_demote_absent(struct round *r)
     }
 }
 
+/* The brokers among ids whose log and journal have no known damage. */
+static struct ids election_whole(const struct round *r, struct ids ids)
+{
+    return ids_minus(r, ids_minus(r, ids, r->own.damaged), r->journal.damaged);
+}
+
 static void election_find_leader(struct round *r)
 {
-    if (ids_have(r->own.isr, r->leader)) {
+    struct ids whole = election_whole(r, r->own.isr);
+    struct ids best = whole.count > 0 ? whole : r->own.isr;
+
+    if (ids_have(best, r->leader)) {
         return;
     }
     for (int32_t i = 0; i < r->replicas.count; i++) {
-        if (ids_have(r->own.isr, r->replicas.items[i])) {
+        if (ids_have(best, r->replicas.items[i])) {
             r->leader = r->replicas.items[i];
             return;
         }
@@ -215,7 +226,20 @@ static void election_drop_replicas(struct round *r, struct ids ids)
     r->replicas = ids_minus(r, r->replicas, ids);
     r->adding = ids_minus(r, r->adding, ids);
     r->removing = ids_minus(r, r->removing, ids);
+    r->own.damaged = ids_minus(r, r->own.damaged, ids);
+    r->journal.damaged = ids_minus(r, r->journal.damaged, ids);
     r->needs_epoch = r->needs_epoch || ids.count > 0;
+}
+
+/* Whether a replica that the move drops may have the only good copy of some
+ * records: a remaining replica is damaged, and no whole one is in sync. */
+static bool election_awaits_repair(const struct round *r)
+{
+    struct ids target = ids_minus(r, r->replicas, r->removing);
+    struct ids whole = election_whole(r, target);
+
+    return whole.count < target.count &&
+           ids_common(r, whole, r->own.isr).count == 0;
 }
 
 static void election_advance_move(struct round *r)
@@ -270,6 +294,8 @@ static void election_store(const struct round *r, const struct claims *claims,
     changed |= election_store_ids(&p->adding, &p->adding_count, r->adding);
     changed |=
         election_store_ids(&p->removing, &p->removing_count, r->removing);
+    changed |=
+        election_store_ids(&p->damaged, &p->damaged_count, claims->damaged);
     p->leader = r->leader;
     p->min_insync = min_insync;
     p->move_bytes_per_second = limit;
@@ -296,7 +322,8 @@ static void election_finish(struct round *r)
 
     election_demote_absent(r);
     election_find_leader(r);
-    if (r->adding.count > 0 || r->removing.count > 0) {
+    if ((r->adding.count > 0 || r->removing.count > 0) &&
+        !election_awaits_repair(r)) {
         election_advance_move(r);
     }
     min_insync = election_min_insync(r, r->replicas.count - r->adding.count);
@@ -426,6 +453,19 @@ enum err election_alter_isr(const struct election *e,
     return ERR_NONE;
 }
 
+void election_mark_damage(const struct election *e,
+                          const struct topic_partition *of, int32_t broker_id,
+                          bool is_damaged)
+{
+    struct round r = election_begin(e);
+    struct claims *claims = of == e->journal ? &r.journal : &r.own;
+    struct ids broker = ids_common(&r, IDS_ONE(broker_id), r.replicas);
+
+    claims->damaged = is_damaged ? ids_plus(&r, claims->damaged, broker)
+                                 : ids_minus(&r, claims->damaged, broker);
+    election_finish(&r);
+}
+
 enum err election_elect(const struct election *e, int32_t broker_id,
                         bool is_unclean)
 {
@@ -439,7 +479,7 @@ enum err election_elect(const struct election *e, int32_t broker_id,
         brokers_is_live(e->brokers, broker_id)) {
         election_disqualify(&r, r.replicas);
         election_appoint(&r, broker_id);
-    } else if (ids_have(r.own.isr, id)) {
+    } else if (ids_have(election_whole(&r, r.own.isr), id)) {
         r.leader = id;
     } else {
         return broker_id == -1 && !is_unclean

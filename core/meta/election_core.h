@@ -12,6 +12,11 @@
  * both. While the partition has an eligible leader outside the journal's ISR,
  * the journal commits nothing, so that this replica stays eligible.
  *
+ * A replica is *whole* unless its log or its journal is marked as damaged. A
+ * damaged replica leads only while no whole one is in sync, so leadership stays
+ * where it is when all are damaged. A move drops no replica while the remaining
+ * ones may need it for a repair.
+ *
  * Each function changes the partition in place and raises its partition_epoch
  * if anything changed. It never writes to the old lists. A refusal changes
  * nothing. Pure; any thread.
@@ -72,11 +77,16 @@ election_alter_isr(const struct election *e, struct topic_partition *of,
                    int32_t leader_id,
                    const struct command_alter_isr_partition *request);
 
-/* Makes an in-sync replica the leader. broker_id: -1 for the preferred replica.
- * is_unclean: instead, gives a partition without a leader to the named live
- * replica.
- * Errors: ERR_ELECTION_NOT_NEEDED, ERR_PREFERRED_LEADER_NOT_AVAILABLE,
- *         ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE. */
+/* Notes whether the broker's replica is damaged; this may change the leader or
+ * complete a move. of: e->partition or e->journal. */
+void election_mark_damage(const struct election *e,
+                          const struct topic_partition *of, int32_t broker_id,
+                          bool is_damaged);
+
+/* Makes a whole in-sync replica the leader. broker_id: -1 for the preferred
+ * one. is_unclean: instead, gives a partition without a leader to the named
+ * live replica. Errors: ERR_ELECTION_NOT_NEEDED,
+ * ERR_PREFERRED_LEADER_NOT_AVAILABLE, ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE. */
 MUST_USE enum err election_elect(const struct election *e, int32_t broker_id,
                                  bool is_unclean);
 

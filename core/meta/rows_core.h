@@ -66,6 +66,7 @@
     KIND(BROKER_DELETE, "brokers delete", 1)                                   \
     KIND(TOPIC_FACTOR, "topics factor", 2)                                     \
     KIND(PARTITION_CHANGE, "partitions change", 12)                            \
+    KIND(PARTITION_DAMAGE, "partitions damage", 3)                             \
     KIND(DIGEST_PUT, "digest put", 2)
 
 enum row_kind {

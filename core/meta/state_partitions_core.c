@@ -1,5 +1,6 @@
 /* state_partitions_core.c - applies the commands that list partitions:
- * alter_isr, elect_leaders and reassign. election_core.c has their rules. */
+ * alter_isr, mark_damage, elect_leaders and reassign. election_core.c has their
+ * rules. */
 #include "meta/draft_core.h"
 
 /* One such command while it is applied. */
@@ -103,6 +104,35 @@ enum err state_alter_isr(struct state_step *step,
     return ERR_NONE;
 }
 
+enum err state_mark_damage(struct state_step *step,
+                           const struct command_mark_damage *c)
+{
+    enum err err = state_check_broker(step, c->broker_id, c->broker_epoch);
+    struct batch batch;
+
+    if (err != ERR_NONE) {
+        return err;
+    }
+    batch = batch_begin(step, c->partitions_count);
+    for (int32_t i = 0; i < c->partitions_count; i++) {
+        const struct command_mark_damage_partition *p = &c->partitions[i];
+        struct draft *draft = batch_find(&batch, p->topic_id, p->index);
+
+        if (draft == NULL) {
+            batch.outcomes[i].err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
+        } else {
+            struct election e = draft_election(draft, p->index);
+
+            election_mark_damage(
+                &e,
+                batch_is_lanes(&batch, p->topic_id) ? e.journal : e.partition,
+                c->broker_id, p->is_damaged);
+        }
+    }
+    batch_end(&batch);
+    return ERR_NONE;
+}
+
 enum err state_elect_leaders(struct state_step *step,
                              const struct command_elect_leaders *c)
 {
@@ -188,6 +218,7 @@ void state_settle_topic(struct state_step *step, int16_t replication_factor)
             /* It is new and empty, so it starts out like its partition. */
             draft->journals[i] = draft->partitions[i];
             draft->journals[i].partition_epoch = 1;
+            draft->journals[i].damaged_count = 0;
         } else {
             election_settle(&e);
         }

@@ -37,6 +37,8 @@ enum err state_alter_isr(struct state_step *step,
                          const struct command_alter_isr *c);
 enum err state_elect_leaders(struct state_step *step,
                              const struct command_elect_leaders *c);
+enum err state_mark_damage(struct state_step *step,
+                           const struct command_mark_damage *c);
 enum err state_reassign(struct state_step *step,
                         const struct command_reassign *c);
 /* Fits result->topic_after to the brokers as they are now, which its proposer

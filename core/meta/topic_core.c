@@ -26,6 +26,7 @@ static size_t topic_numbers_count(const struct topic_parts *parts)
         count += (size_t)parts->partitions[i].elr_count;
         count += (size_t)parts->partitions[i].adding_count;
         count += (size_t)parts->partitions[i].removing_count;
+        count += (size_t)parts->partitions[i].damaged_count;
     }
     return count;
 }
@@ -155,6 +156,7 @@ struct topic *topic_new(const struct topic_parts *parts)
         p->elr = topic_keep_numbers(&room, p->elr, p->elr_count);
         p->adding = topic_keep_numbers(&room, p->adding, p->adding_count);
         p->removing = topic_keep_numbers(&room, p->removing, p->removing_count);
+        p->damaged = topic_keep_numbers(&room, p->damaged, p->damaged_count);
     }
     topic_keep_overrides(&room, parts);
     topic->overrides = room.overrides;
@@ -271,6 +273,9 @@ static uint64_t topic_partition_fingerprint(uint64_t h,
     fingerprint_ids(&h, p->adding, p->adding_count);
     fingerprint_ids(&h, p->removing, p->removing_count);
     fingerprint_int(&h, p->move_bytes_per_second);
+    if (p->damaged_count > 0) {
+        fingerprint_ids(&h, p->damaged, p->damaged_count);
+    }
     return h;
 }
 

@@ -26,11 +26,15 @@ struct topic_partition {
     int32_t elr_count;
     int32_t adding_count;
     int32_t removing_count;
+    int32_t damaged_count;
     const int32_t *replicas; /* during a move: the target, then `removing` */
     const int32_t *isr;
     const int32_t *elr;      /* not in sync, but have all committed records */
     const int32_t *adding;   /* replicas that it did not have before the move */
     const int32_t *removing; /* replicas that it will not have afterwards */
+    /* Replicas that lack some records and wait for a repair. They know which
+     * offsets these are and never skip them, so they may stay in the ISR. */
+    const int32_t *damaged;
     /* Limits the traffic of a broker to all its `adding` replicas that are not
      * in sync yet. 0: no limit. */
     int64_t move_bytes_per_second;

@@ -8,3 +8,6 @@ create table topic_incarnations (
     name        text primary key,
     incarnation integer not null
 ) without rowid;
+
+-- The replicas that lack some records and wait for a repair.
+alter table partitions add column damaged text not null default '[]';
