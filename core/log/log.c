@@ -120,6 +120,7 @@ static void log_close_fire(struct env_timer *timer)
 static void log_free(struct log *log)
 {
     log_compact_free(log);
+    log_damage_fini(log);
     for (uint32_t i = 0; i < log->segment_count; i++) {
         segment_unref(log->segments[i]);
     }
@@ -162,6 +163,7 @@ enum err log_open(struct env *env, const struct log_options *options,
     must(pthread_mutex_init(&log->epochs_lock, NULL) == 0);
     view_init(&log->view);
     log_append_init(log);
+    log_damage_init(log, options);
     err = log_recover(log, options, report, why);
     if (err) {
         char name[LOG_NAME_BYTES];
@@ -188,6 +190,7 @@ enum err log_open(struct env *env, const struct log_options *options,
     log_show(log, log_start_offset(log));
     log_show_last_epoch(log);
     log_check(log);
+    log->damage.is_open = true;
     report->visible_end = MIN(log->loaded.visible, log->end_offset);
     *out = log;
     return ERR_NONE;
@@ -348,6 +351,7 @@ void log_free_done(struct log *log)
 
     flush_fini(&log->flush);
     env_timer_stop(log->env, &log->close_timer);
+    env_timer_stop(log->env, &log->damage.retry);
     watch_wake_all(&log->flushed_watch);
     log_free(log);
     if (closed != NULL) {

@@ -16,6 +16,7 @@
 #define LOG_LOG_H
 
 #include "base/uuid.h"
+#include "log/damage_core.h"
 #include "log/producers.h"
 #include "run/env.h"
 #include "run/watch.h"
@@ -79,6 +80,11 @@ struct log_options {
     /* A disk failure from which the log cannot go on: ends the process. */
     void (*failed)(void *arg, const struct why *why);
     void *failed_arg;
+    /* Owner loop, in a later turn: log_damage_list() has changed. Not called
+     * for the damage that log_open() finds, nor after log_close(). May be NULL.
+     */
+    void (*damage_changed)(void *arg);
+    void *damage_arg;
 };
 
 /* Opens the folder, made when absent, and recovers it. Blocks; on the owner
@@ -209,6 +215,29 @@ MUST_USE enum err log_read_written(struct log *log, int64_t offset,
 MUST_USE enum err log_range_read(const struct log_range *range, void *into,
                                  struct why *why);
 void log_range_unpin(struct log_range *range);
+
+/* Damage: the offset ranges for which this copy lacks good batches (struct
+ * log_damage, in damage_core.h). The list survives a restart, lies between the
+ * log's start and end, and shrinks with both. A read at such an offset fails
+ * with ERR_DAMAGED; a read before it stops there.
+ *
+ * A missing segment leaves the start and the end as they were. To go on behind
+ * a range of LOG_DAMAGE_OLDEST, raise the start to its end. To give up any
+ * other range, run a struct log_repair with accepts_loss.
+ *
+ * Any thread. Copies the ranges, sorted and merged, and returns their count. */
+uint32_t log_damage_list(struct log *log,
+                         struct log_damage out[LOG_DAMAGE_MAX]);
+/* Any thread; takes no lock. */
+bool log_is_damaged(const struct log *log);
+/* Any thread. Finds the first range that overlaps [from, to). out: may be NULL.
+ */
+bool log_damage_in(struct log *log, int64_t from, int64_t to,
+                   struct log_damage *out);
+/* Any loop, or any thread with a pin. Adds a range, and logs it if it is new.
+ * what: the reason, for that line; NULL: damage_cause_text(). */
+void log_damage_report(struct log *log, const struct log_damage *damage,
+                       const char *what);
 
 /* A found offset; offset -1: none. */
 struct log_found {

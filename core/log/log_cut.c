@@ -36,6 +36,7 @@ static enum err log_cut_done(struct log *log, struct view_mark mark,
     log_set_end(log, mark.offset);
     log->next_offset = mark.offset;
     log_publish(log);
+    log_damage_trim(log);
     flush_cut(&log->flush, mark);
     atomic_store_explicit(&log->view.flushed, log->flush.flushed.offset,
                           memory_order_release);
@@ -128,6 +129,7 @@ enum err log_truncate(struct log *log, int64_t offset, struct why *why)
     if (err) {
         return log_cut_failed(log, err, why);
     }
+    atomic_store(&log->segments[at]->is_retired, true);
     if (at + 1 < log->segment_count) {
         err = log_drop_segments(log, at + 1, log->segment_count - at - 1, true,
                                 why);
@@ -226,6 +228,7 @@ static void log_drop_oldest(struct log *log, uint32_t count)
     start = MAX(log->segments[0]->base, log_start_offset(log));
     atomic_store_explicit(&log->view.start, start, memory_order_release);
     log_publish(log);
+    log_damage_trim(log);
     if (log_cut_epochs(log, start, INT64_MAX)) {
         log->epochs_changed = true;
     }
@@ -376,6 +379,7 @@ enum err log_raise_start(struct log *log, int64_t offset, struct why *why)
     }
     must(offset <= log_visible_end(log));
     atomic_store_explicit(&log->view.start, offset, memory_order_release);
+    log_damage_trim(log);
     return log_retain_some(log, 0, false, &next_ms, why);
 }
 

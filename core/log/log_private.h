@@ -10,6 +10,7 @@
  *   log_handover.c the producers' state, from a leader to an empty copy
  *   log_cut.c      truncation, the start, retention, removal of files
  *   log_compact.c  compaction: compact_run.c reads and writes
+ *   log_damage.c   the list of damaged ranges
  *   log_read.c     ranges for readers
  *   log_find.c     searches by time
  *
@@ -49,6 +50,18 @@ struct producer_state;
 
 enum log_state { LOG_OPEN, LOG_CLOSING, LOG_FENCED };
 
+struct log_damage_state {
+    pthread_mutex_t lock;     /* guards list and is_posted */
+    struct damage_list *list; /* NULL until the first range */
+    _Atomic bool any;
+    bool is_open; /* recovery has ended */
+    bool is_posted;
+    struct mail mail;
+    struct env_timer retry; /* stores the list */
+    void (*changed)(void *arg);
+    void *changed_arg;
+};
+
 struct log {
     struct env *env;
     char *folder;
@@ -60,6 +73,7 @@ struct log {
     struct retire retire;
     struct view view;
     struct flush flush;
+    struct log_damage_state damage;
     struct small_files_point loaded; /* the point, at open */
     struct watch flushed_watch;
     struct epochs epochs;        /* changed by the owner, under the lock */
@@ -182,10 +196,26 @@ MUST_USE enum err log_rebuild_cut_segment(struct log *log, int64_t base,
                                           uint64_t position,
                                           struct segment **out,
                                           struct why *why);
-/* A stretch of a segment's bytes below the flushed point is bad. */
-void log_report_damage(struct log *log, struct log_recovery *report,
-                       const struct segment *segment, uint64_t position,
-                       int64_t offset, const char *what);
+
+/* log_damage.c. Every damaged offset belongs to a segment of the list: a start
+ * puts an empty file in the place of a missing one. The file of a segment may
+ * still be missing or short, if that happened while the log was open. */
+void log_damage_init(struct log *log, const struct log_options *options);
+void log_damage_fini(struct log *log);
+/* Any thread. log_damage_report() for a reader of this segment: ignored if the
+ * segment was deleted or replaced meanwhile. Returns whether it was new. */
+bool log_damage_found(struct log *log, const struct segment *segment,
+                      const struct log_damage *damage, const char *what);
+/* Owner loop; blocks. Removes a range that was repaired or given up. Call it
+ * after the new segments are on disk and published. They may have gaps.
+ * Errors: ERR_FULL, ERR_LIMIT, ERR_DISK: the range is removed all the same, and
+ * storing that is retried. */
+MUST_USE enum err log_damage_clear(struct log *log, int64_t from, int64_t to,
+                                   struct why *why);
+/* Owner loop. Removes the offsets below the start and from the end on. */
+void log_damage_trim(struct log *log);
+/* Owner loop; blocks. Errors: as log_damage_clear(). */
+MUST_USE enum err log_damage_store(struct log *log, struct why *why);
 
 /* log_replay.c: the producers know what the log holds below its end. Removes
  * stored state that is not from below the end. */

@@ -39,6 +39,7 @@ static bool log_found_damage(struct log *log, struct segment *segment,
 {
     struct segment_damage damage = {
         .position = scan->position, .offset = offset, .end_offset = high};
+    struct log_damage range;
     struct scan_batch next;
 
     if (scan_resync(scan, offset + 1, high, NULL) == ERR_NONE) {
@@ -54,7 +55,8 @@ static bool log_found_damage(struct log *log, struct segment *segment,
     if (!segment_add_damage(segment, &damage)) {
         return false;
     }
-    log_report_damage(log, NULL, segment, damage.position, offset, why->text);
+    range = segment_damage_range(segment, &damage);
+    (void)log_damage_found(log, segment, &range, why->text);
     return true;
 }
 

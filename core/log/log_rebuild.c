@@ -34,25 +34,33 @@ enum err log_rebuild_full(struct log_rebuild *r, enum err err,
     return ERR_NONE;
 }
 
-void log_report_damage(struct log *log, struct log_recovery *report,
-                       const struct segment *segment, uint64_t position,
-                       int64_t offset, const char *what)
+void log_rebuild_report(struct log_rebuild *r, const struct log_damage *damage,
+                        const char *what)
 {
-    char name[300];
-    char file[64];
+    struct log_recovery *report = r->report;
+    struct log_damage it = *damage;
 
-    (void)snprintf(file, sizeof(file), "%020lld.log", (long long)segment->base);
-    trace(TRACE_ERROR,
-          "damage: partition \"%s\" offset %lld, file \"%s/%s\" position "
-          "%llu: %s; nothing is cut, the rest is served",
-          log_name(log, name), (long long)offset, log->folder, file,
-          (unsigned long long)position, what);
-    if (report == NULL || report->damaged_count++ > 0) {
+    it.from = MAX(it.from, r->start);
+    if (!log_damage_found(r->log, NULL, &it, what) ||
+        report->damaged_count++ > 0) {
         return;
     }
-    report->damaged_offset = offset;
-    report->damaged_position = position;
-    memcpy(report->damaged_file, file, sizeof(file));
+    report->damaged_offset = it.from;
+    report->damaged_position = it.position;
+    (void)snprintf(report->damaged_file, sizeof(report->damaged_file),
+                   "%020lld.log", (long long)it.base);
+}
+
+/* Reports bad bytes, and lets readers step over them. */
+static void log_rebuild_report_bytes(struct log_rebuild *r,
+                                     struct segment *segment,
+                                     const struct segment_damage *bytes,
+                                     const char *what)
+{
+    struct log_damage damage = segment_damage_range(segment, bytes);
+
+    (void)segment_add_damage(segment, bytes);
+    log_rebuild_report(r, &damage, what);
 }
 
 void log_rebuild_cut_path(struct log_rebuild *r, int64_t base,
@@ -318,10 +326,9 @@ static enum err log_rebuild_damage(struct log_rebuild_pass *pass,
     struct segment_damage damage = {.position = scan->position,
                                     .offset = r->expected,
                                     .end_offset = r->batches_end};
+    struct why what = *why;
     enum err err;
 
-    log_report_damage(r->log, r->report, pass->segment, damage.position,
-                      damage.offset, why->text);
     scan->end = MIN(pass->plan->sure, end);
     err = scan_resync(scan, r->expected + 1, r->batches_end, why);
     damage.end_position = scan->position;
@@ -337,7 +344,7 @@ static enum err log_rebuild_damage(struct log_rebuild_pass *pass,
         r->last_end = r->expected;
     }
     scan->end = end;
-    (void)segment_add_damage(pass->segment, &damage);
+    log_rebuild_report_bytes(r, pass->segment, &damage, what.text);
     segment_rewind(pass->segment, scan->position);
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
@@ -364,9 +371,7 @@ static void log_rebuild_wrong_epoch(struct log_rebuild *r,
 
     (void)snprintf(text, sizeof(text),
                    "its leader epoch is %d, between lower ones", it->epoch);
-    log_report_damage(r->log, r->report, it->segment, it->position, it->offset,
-                      text);
-    (void)segment_add_damage(it->segment, &damage);
+    log_rebuild_report_bytes(r, it->segment, &damage, text);
 }
 
 /* The epochs may be known from the batches only: takes one over when the next

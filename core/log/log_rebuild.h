@@ -25,6 +25,7 @@ struct log_rebuild_epoch {
 struct log_rebuild {
     struct log *log;
     struct log_recovery *report;
+    int64_t start;       /* damage below it does not count */
     int64_t expected;    /* the lowest offset that may come */
     int64_t last_end;    /* of the last batch that was looked at */
     int64_t batches_end; /* of this segment's sure part; INT64_MAX: unknown */
@@ -39,6 +40,9 @@ struct log_rebuild {
  * again at the next start. Gives another err back as it is. */
 MUST_USE enum err log_rebuild_full(struct log_rebuild *r, enum err err,
                                    const struct why *why);
+/* Adds a range to the log's damage, and to the report. what: may be NULL. */
+void log_rebuild_report(struct log_rebuild *r, const struct log_damage *damage,
+                        const char *what);
 /* The log ends at what is expected; something is to be cut behind it. */
 void log_rebuild_end(struct log_rebuild *r);
 /* <base>.cut, or <base>.1.cut and so on: what was cut before stays. */

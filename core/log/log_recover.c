@@ -62,9 +62,11 @@ static void log_recover_expect(struct log_recover *r, uint32_t at,
         r->b.expected = sure_end;
         r->b.last_end = r->b.batches_end;
     } else if (r->b.last_end < r->b.batches_end && at + 1 < r->folder.count) {
-        log_report_damage(r->b.log, r->b.report, segment,
-                          segment_bytes(segment), r->b.last_end,
-                          "the segment is too short");
+        log_rebuild_report(
+            &r->b,
+            &(struct log_damage){r->b.last_end, r->b.batches_end, segment->base,
+                                 segment_bytes(segment), LOG_DAMAGE_SHORT},
+            NULL);
         r->b.expected = MAX(sure_end, r->folder.found[at + 1].base);
         r->b.last_end = r->b.expected;
     }
@@ -246,16 +248,23 @@ static enum err log_recover_end(struct log_recover *r,
     } else if (log->segment_count == 0) {
         err = log_recover_begin(r, r->folder.point.offset, why);
         if (!err) {
-            log_report_damage(log, r->b.report, log_active(log), 0,
-                              MAX(r->folder.start, options->start_offset),
-                              "all segments are missing");
+            log_rebuild_report(&r->b,
+                               &(struct log_damage){
+                                   MAX(r->folder.start, options->start_offset),
+                                   r->folder.point.offset,
+                                   log_active(log)->base, 0,
+                                   LOG_DAMAGE_MISSING},
+                               "all segments are missing");
         }
     } else if (r->b.expected < r->folder.start) {
         err = log_recover_empty(r, why);
     } else if (r->b.expected < r->folder.point.offset) {
-        log_report_damage(log, r->b.report, log_active(log),
-                          segment_bytes(log_active(log)), r->b.expected,
-                          "the log is shorter than what was flushed");
+        log_rebuild_report(
+            &r->b,
+            &(struct log_damage){
+                r->b.expected, r->folder.point.offset, log_active(log)->base,
+                segment_bytes(log_active(log)), LOG_DAMAGE_SHORT},
+            "the log is shorter than what was flushed");
         err = log_recover_roll(r, r->folder.point.offset, why);
     } else if (r->b.last_end < r->b.expected &&
                segment_bytes(log_active(log)) > 0) {

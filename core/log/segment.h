@@ -10,6 +10,7 @@
 #define LOG_SEGMENT_H
 
 #include "log/checked.h"
+#include "log/damage_core.h"
 #include "log/index.h"
 #include "wire/batch.h"
 
@@ -37,6 +38,9 @@ struct segment {
     struct checked *checked; /* NULL: all of it; set before readers know it */
     struct lazy_handle *held[3]; /* segment_hold(); NULL: not held */
     _Atomic int refs;
+    /* Set before the log renames or cuts its files: readers that still have it
+     * report no damage. */
+    _Atomic bool is_retired;
     /* The owner's: */
     int64_t first_timestamp;  /* of the first batch; -1: none */
     int64_t created_ms;       /* wall clock: for batches without timestamps */
@@ -133,6 +137,16 @@ bool segment_close_idle(struct segment *segment);
 /* Recovery, before readers know the segment: bytes in [from, to) were checked,
  * what was before this process began and lies elsewhere is to be. */
 void segment_set_checked(struct segment *segment, uint64_t from, uint64_t to);
+/* The same damage, as the log lists it. */
+static inline struct log_damage
+segment_damage_range(const struct segment *segment,
+                     const struct segment_damage *damage)
+{
+    return (struct log_damage){damage->offset, damage->end_offset,
+                               segment->base, damage->position,
+                               LOG_DAMAGE_BATCH};
+}
+
 /* Any thread. Readers step over these bytes from now on; false: known. */
 bool segment_add_damage(struct segment *segment,
                         const struct segment_damage *damage);

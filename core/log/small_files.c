@@ -21,6 +21,7 @@ enum {
     SMALL_FILES_STATE_HEADER_BYTES = 20,
     SMALL_FILES_STATE_BYTES_MAX = 1 << 30,
     SMALL_FILES_TEXT_BYTES_MAX = 4096,
+    SMALL_FILES_RANGE_BYTES = 36,
 };
 
 /* It continues the slot's CRC: older versions write only the first 64 bytes. */
@@ -423,4 +424,81 @@ enum err small_files_save_bytes(struct disk *disk, const char *path,
     struct iovec part = small_files_part(bytes);
 
     return small_files_write(disk, path, &part, 1, sync, why);
+}
+
+/* The header of a state file, with the count as its offset. Then for each
+ * range: 0 from, 8 to, 16 base, 24 position, 32 cause. */
+enum err small_files_load_damage(struct disk *disk, const char *folder,
+                                 struct damage_list *out, struct why *why)
+{
+    char path[NAMES_PATH_BYTES];
+    char *bytes = NULL;
+    size_t size = 0;
+    int64_t count = 0;
+    enum err err;
+
+    out->count = 0;
+    names_join(path, folder, NAMES_DAMAGE);
+    err = small_files_load_state(disk, path, &count, &bytes, &size, why);
+    for (size_t i = 0; !err && i < size / SMALL_FILES_RANGE_BYTES; i++) {
+        const uint8_t *at = (uint8_t *)bytes + i * SMALL_FILES_RANGE_BYTES;
+        uint32_t cause = bytes_get_u32(at + 32);
+
+        (void)damage_add(out, &(struct log_damage){
+                                  .from = bytes_get_i64(at),
+                                  .to = bytes_get_i64(at + 8),
+                                  .base = bytes_get_i64(at + 16),
+                                  .position = bytes_get_u64(at + 24),
+                                  .cause = cause < LOG_DAMAGE_CAUSES
+                                               ? (enum log_damage_cause)cause
+                                               : LOG_DAMAGE_BATCH});
+    }
+    mem_free(bytes);
+    return err == ERR_NOT_FOUND ? ERR_NONE : err;
+}
+
+/* Creates the file, or empties it. Needs no free block. */
+static enum err small_files_touch(struct disk *disk, const char *path,
+                                  struct why *why)
+{
+    struct file *file = NULL;
+    enum err err = file_open(disk, path, FILE_WRITE, &file, why);
+
+    err = err ? err : file_truncate(file, 0, why);
+    file_close(file);
+    return err;
+}
+
+enum err small_files_save_damage(struct disk *disk, const char *folder,
+                                 const struct damage_list *list,
+                                 struct why *why)
+{
+    uint8_t bytes[LOG_DAMAGE_MAX * SMALL_FILES_RANGE_BYTES];
+    char path[NAMES_PATH_BYTES];
+    enum err err;
+
+    names_join(path, folder, NAMES_DAMAGE);
+    if (list->count == 0) {
+        err = disk_remove(disk, path, why);
+        err = err ? err : disk_sync_folder(disk, folder, why);
+        return err == ERR_NOT_FOUND ? ERR_NONE : err;
+    }
+    for (uint32_t i = 0; i < list->count; i++) {
+        uint8_t *at = bytes + i * SMALL_FILES_RANGE_BYTES;
+
+        bytes_put_i64(at, list->ranges[i].from);
+        bytes_put_i64(at + 8, list->ranges[i].to);
+        bytes_put_i64(at + 16, list->ranges[i].base);
+        bytes_put_u64(at + 24, list->ranges[i].position);
+        bytes_put_u32(at + 32, list->ranges[i].cause);
+    }
+    err = small_files_save_state(
+        disk, path, list->count,
+        str_sub(bytes, list->count * SMALL_FILES_RANGE_BYTES), true, why);
+    if (err == ERR_FULL && !small_files_touch(disk, path, NULL)) {
+        enum err synced = disk_sync_folder(disk, folder, NULL);
+
+        (void)synced; /* the caller retries in any case */
+    }
+    return err ? err : disk_sync_folder(disk, folder, why);
 }

@@ -16,6 +16,7 @@
 #define LOG_SMALL_FILES_H
 
 #include "base/uuid.h"
+#include "log/damage_core.h"
 #include "run/file.h"
 
 /* What a start may believe of the indexes of the point's segment, where that
@@ -84,6 +85,18 @@ MUST_USE enum err small_files_save_start(struct disk *disk, const char *folder,
 int64_t small_files_load_clean(struct disk *disk, const char *folder);
 MUST_USE enum err small_files_save_clean(struct disk *disk, const char *folder,
                                          int64_t offset, struct why *why);
+
+/* No file gives an empty list. Errors: ERR_CORRUPT (the log has damage, at
+ * unknown offsets), ERR_LIMIT, ERR_DISK. */
+MUST_USE enum err small_files_load_damage(struct disk *disk, const char *folder,
+                                          struct damage_list *out,
+                                          struct why *why);
+/* Durable on return. An empty list removes the file.
+ * Errors: ERR_FULL (the file is left empty, so that the next start reads the
+ * whole log), ERR_LIMIT, ERR_DISK. */
+MUST_USE enum err small_files_save_damage(struct disk *disk, const char *folder,
+                                          const struct damage_list *list,
+                                          struct why *why);
 
 /* Makes partition.metadata where there is none that can be read. *made: it was,
  * and wants small_files_sync_claim() before the first record counts as flushed:

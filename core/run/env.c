@@ -282,6 +282,11 @@ void env_fences_leave(struct loop *loop)
     }
 }
 
+static void loop_post(struct env *env, struct mail *mail)
+{
+    mail_send(container_of(env, struct loop, env), mail);
+}
+
 const struct env_ops env_loop_ops = {
     .now_ms = loop_now_ms,
     .wall_ms = loop_wall_ms,
@@ -292,4 +297,5 @@ const struct env_ops env_loop_ops = {
     .work = loop_work,
     .compute = loop_compute,
     .fence = loop_fence,
+    .post = loop_post,
 };

@@ -68,6 +68,7 @@ struct env_ops {
     void (*work)(struct env *env, struct work *work);
     void (*compute)(struct env *env, struct work *work);
     void (*fence)(struct env *env, struct env_fence *fence);
+    void (*post)(struct env *env, struct mail *mail);
 };
 
 struct env {
@@ -81,7 +82,7 @@ static inline int64_t env_now_ms(struct env *env)
     return env->ops->now_ms(env);
 }
 
-/* Milliseconds since 1970, from the clock of the machine, read now. */
+/* Milliseconds since 1970, from the machine's clock, read now. Any thread. */
 static inline int64_t env_wall_ms(struct env *env)
 {
     return env->ops->wall_ms(env);
@@ -148,6 +149,12 @@ unsigned env_compute_thread(void);
 static inline void env_fence(struct env *env, struct env_fence *fence)
 {
     env->ops->fence(env, fence);
+}
+
+/* Any thread. Delivers the mail on the env's loop, later. */
+static inline void env_post(struct env *env, struct mail *mail)
+{
+    env->ops->post(env, mail);
 }
 
 #endif

@@ -272,6 +272,18 @@ static void simenv_fence(struct env *env, struct env_fence *fence)
                       fence);
 }
 
+static void simenv_deliver(void *arg)
+{
+    struct mail *mail = arg;
+
+    mail->deliver(mail);
+}
+
+static void simenv_mail(struct env *env, struct mail *mail)
+{
+    simenv_post(simenv_of(env), simenv_deliver, NULL, mail);
+}
+
 /* ---- life and death ---- */
 
 static const struct env_ops simenv_ops = {
@@ -284,6 +296,7 @@ static const struct env_ops simenv_ops = {
     .work = simenv_work,
     .compute = simenv_work,
     .fence = simenv_fence,
+    .post = simenv_mail,
 };
 
 struct simenv *simenv_open(struct simclock *clock, struct disk *disk)

@@ -1,0 +1,46 @@
+/* damage_core.h - a bounded set of damaged offset ranges. Pure. */
+#ifndef LOG_DAMAGE_CORE_H
+#define LOG_DAMAGE_CORE_H
+
+#include "base/base.h"
+
+enum { LOG_DAMAGE_MAX = 64 };
+
+/* The numbers are stored. */
+enum log_damage_cause {
+    LOG_DAMAGE_BATCH,   /* a wrong checksum, length, offset or leader epoch */
+    LOG_DAMAGE_SHORT,   /* the segment file has lost its end */
+    LOG_DAMAGE_MISSING, /* the segment file is gone */
+    LOG_DAMAGE_OLDEST,  /* the oldest segment files are gone, but not all */
+    LOG_DAMAGE_UNREADABLE, /* the disk cannot read the bytes */
+    LOG_DAMAGE_CAUSES,
+};
+
+/* This copy lacks good batches for the offsets [from, to). The range may span
+ * segments; base, position and cause describe its beginning. */
+struct log_damage {
+    int64_t from;
+    int64_t to;
+    int64_t base;      /* the file is "%020lld.log" of this */
+    uint64_t position; /* in that file */
+    enum log_damage_cause cause;
+};
+
+/* Sorted; no two ranges touch. Zero is an empty list. */
+struct damage_list {
+    uint32_t count;
+    struct log_damage ranges[LOG_DAMAGE_MAX + 1]; /* one is for damage_add() */
+};
+
+/* Returns whether an offset was new. A full list merges its two closest ranges,
+ * with the good batches between them. */
+bool damage_add(struct damage_list *list, const struct log_damage *damage);
+/* Removes [from, to). Returns whether the list has changed. */
+bool damage_remove(struct damage_list *list, int64_t from, int64_t to);
+/* Finds the first range that overlaps [from, to). out: may be NULL. */
+bool damage_find(const struct damage_list *list, int64_t from, int64_t to,
+                 struct log_damage *out);
+/* "a segment file is missing" */
+const char *damage_cause_text(enum log_damage_cause cause);
+
+#endif

@@ -1,0 +1,214 @@
+/* log_damage.c - the list of damaged ranges, in memory and in the folder.
+ *
+ * Any thread adds a range, under the lock, and sends mail to the owner loop.
+ * The owner stores the list and calls options.damage_changed. The mail pins the
+ * log until it is delivered. */
+#include "log/log_private.h"
+
+#include "base/mem.h"
+#include "base/must.h"
+#include "base/trace.h"
+#include "log/damage_core.h"
+
+enum { LOG_DAMAGE_RETRY_MS = 1000 };
+
+static void log_damage_lock(struct log *log)
+{
+    must(pthread_mutex_lock(&log->damage.lock) == 0);
+}
+
+static void log_damage_unlock(struct log *log)
+{
+    must(pthread_mutex_unlock(&log->damage.lock) == 0);
+}
+
+bool log_is_damaged(const struct log *log)
+{
+    return atomic_load_explicit(&log->damage.any, memory_order_acquire);
+}
+
+uint32_t log_damage_list(struct log *log, struct log_damage out[LOG_DAMAGE_MAX])
+{
+    uint32_t count = 0;
+
+    if (log_is_damaged(log)) {
+        log_damage_lock(log);
+        count = log->damage.list->count;
+        memcpy(out, log->damage.list->ranges, count * sizeof(out[0]));
+        log_damage_unlock(log);
+    }
+    return count;
+}
+
+bool log_damage_in(struct log *log, int64_t from, int64_t to,
+                   struct log_damage *out)
+{
+    bool found = false;
+
+    if (log_is_damaged(log)) {
+        log_damage_lock(log);
+        found = damage_find(log->damage.list, from, to, out);
+        log_damage_unlock(log);
+    }
+    return found;
+}
+
+enum err log_damage_store(struct log *log, struct why *why)
+{
+    struct damage_list list;
+    enum err err;
+
+    list.count = log_damage_list(log, list.ranges);
+    err = small_files_save_damage(log->env->disk, log->folder, &list, why);
+    if (err && log->state == LOG_OPEN && log->damage.is_open) {
+        env_timer_set(log->env, &log->damage.retry, LOG_DAMAGE_RETRY_MS);
+    }
+    return err;
+}
+
+static void log_damage_retry(struct env_timer *timer)
+{
+    struct log *log = container_of(timer, struct log, damage.retry);
+
+    if (log->state == LOG_OPEN) {
+        enum err err = log_damage_store(log, NULL);
+
+        (void)err; /* the timer is set again */
+    }
+}
+
+static void log_damage_deliver(struct mail *mail)
+{
+    struct log *log = container_of(mail, struct log, damage.mail);
+    struct why why;
+
+    log_damage_lock(log);
+    log->damage.is_posted = false;
+    log_damage_unlock(log);
+    log_damage_trim(log);
+    if (!log->removing && log_damage_store(log, &why)) {
+        trace(TRACE_WARN, "cannot store the list of damage yet: %s", why.text);
+    }
+    if (log->state == LOG_OPEN && log->damage.changed != NULL) {
+        log->damage.changed(log->damage.changed_arg);
+    }
+    log_unpin(log);
+}
+
+/* Under the lock, after each change of the list. */
+static void log_damage_post(struct log *log)
+{
+    atomic_store_explicit(&log->damage.any, log->damage.list->count > 0,
+                          memory_order_release);
+    if (log->damage.is_open && !log->damage.is_posted) {
+        log->damage.is_posted = true;
+        log_pin(log);
+        env_post(log->env, &log->damage.mail);
+    }
+}
+
+void log_damage_init(struct log *log, const struct log_options *options)
+{
+    log->damage.changed = options->damage_changed;
+    log->damage.changed_arg = options->damage_arg;
+    log->damage.mail.deliver = log_damage_deliver;
+    log->damage.retry.fire = log_damage_retry;
+    must(pthread_mutex_init(&log->damage.lock, NULL) == 0);
+}
+
+void log_damage_fini(struct log *log)
+{
+    (void)pthread_mutex_destroy(&log->damage.lock);
+    mem_free(log->damage.list);
+}
+
+/* Whether readers can still find the segment, or any one if it is NULL. */
+static bool log_damage_is_current(struct log *log,
+                                  const struct segment *segment)
+{
+    struct view_list *list;
+    bool is_current;
+
+    if (!log->damage.is_open) {
+        return true;
+    }
+    list = view_take(&log->view);
+    is_current =
+        list != NULL &&
+        (segment == NULL ||
+         (list->segments[view_list_floor(list, segment->base)] == segment &&
+          !atomic_load(&segment->is_retired)));
+    view_list_unref(list);
+    return is_current;
+}
+
+bool log_damage_found(struct log *log, const struct segment *segment,
+                      const struct log_damage *damage, const char *what)
+{
+    struct log_damage it = *damage;
+    char name[300];
+    bool is_new = false;
+
+    log_damage_lock(log);
+    if (log->damage.is_open) {
+        it.from = MAX(it.from, log_start_offset(log));
+        it.to = MIN(it.to, log_end_offset(log));
+    }
+    if (it.from < it.to && log_damage_is_current(log, segment)) {
+        if (log->damage.list == NULL) {
+            log->damage.list = MEM_NEW(struct damage_list);
+        }
+        is_new = damage_add(log->damage.list, &it);
+    }
+    if (is_new) {
+        log_damage_post(log);
+    }
+    log_damage_unlock(log);
+    if (is_new) {
+        trace(TRACE_ERROR,
+              "damage: partition \"%s\" offset %lld, file \"%s/%020lld.log\" "
+              "position %llu: %s; offsets %lld to %lld cannot be read here; "
+              "nothing is cut, the rest is served",
+              log_name(log, name), (long long)it.from, log->folder,
+              (long long)it.base, (unsigned long long)it.position,
+              what != NULL ? what : damage_cause_text(it.cause),
+              (long long)it.from, (long long)it.to - 1);
+    }
+    return is_new;
+}
+
+void log_damage_report(struct log *log, const struct log_damage *damage,
+                       const char *what)
+{
+    (void)log_damage_found(log, NULL, damage, what);
+}
+
+/* Returns whether the list has changed. */
+static bool log_damage_remove(struct log *log, int64_t from, int64_t to)
+{
+    bool changed;
+
+    log_damage_lock(log);
+    changed =
+        log->damage.list != NULL && damage_remove(log->damage.list, from, to);
+    if (changed) {
+        log_damage_post(log);
+    }
+    log_damage_unlock(log);
+    return changed;
+}
+
+void log_damage_trim(struct log *log)
+{
+    if (log_is_damaged(log)) {
+        (void)log_damage_remove(log, 0, log_start_offset(log));
+        (void)log_damage_remove(log, log->end_offset, INT64_MAX);
+    }
+}
+
+enum err log_damage_clear(struct log *log, int64_t from, int64_t to,
+                          struct why *why)
+{
+    return log_damage_remove(log, from, to) ? log_damage_store(log, why)
+                                            : ERR_NONE;
+}
