@@ -28,6 +28,25 @@ bool uuid_is_usable(struct uuid uuid)
            uuid_alphabet[uuid.bytes[0] >> 2] != '-';
 }
 
+enum { UUID_LINEAGE_BYTES = 12 };
+
+struct uuid uuid_successor(struct uuid old, struct uuid random)
+{
+    memcpy(random.bytes, old.bytes, UUID_LINEAGE_BYTES);
+    random.bytes[UUID_LINEAGE_BYTES] =
+        (uint8_t)(old.bytes[UUID_LINEAGE_BYTES] + 1);
+    return random;
+}
+
+bool uuid_succeeds(struct uuid later, struct uuid earlier)
+{
+    uint8_t steps = (uint8_t)(later.bytes[UUID_LINEAGE_BYTES] -
+                              earlier.bytes[UUID_LINEAGE_BYTES]);
+
+    return memcmp(later.bytes, earlier.bytes, UUID_LINEAGE_BYTES) == 0 &&
+           steps > 0 && steps <= INT8_MAX;
+}
+
 bool uuid_is_zero(struct uuid uuid)
 {
     return uuid_eq(uuid, (struct uuid){{0}});

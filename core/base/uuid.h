@@ -14,6 +14,11 @@ enum { UUID_TEXT_BYTES = 23 }; /* 22 characters and a NUL */
  * begins with '-': the caller draws again while uuid_is_usable() says no. */
 struct uuid uuid_v4(const uint8_t random[16]);
 bool uuid_is_usable(struct uuid uuid);
+/* The id of a cluster that replaces the one with `old`: it keeps the first 12
+ * bytes, counts up the next one, and takes the rest from `random`. */
+struct uuid uuid_successor(struct uuid old, struct uuid random);
+/* Whether `later` came from `earlier` by 1 to 127 such steps. */
+bool uuid_succeeds(struct uuid later, struct uuid earlier);
 bool uuid_is_zero(struct uuid uuid);
 bool uuid_eq(struct uuid a, struct uuid b);
 /* As memcmp(). */

@@ -11,9 +11,6 @@
 
 enum { MEMBERSHIP_ELECTION_MS = 500 };
 
-/* The address of a node that has never had peers. */
-static const char MEMBERSHIP_NO_ADDRESS[] = "local";
-
 static void membership_send(void *network, uint64_t to, struct str frame)
 {
     struct membership *m = network;
@@ -97,7 +94,7 @@ static void membership_share_addresses(struct membership *m)
         int32_t node = quorum_node_id(members[i].id);
 
         if (node != m->options.node_id &&
-            strcmp(members[i].address, MEMBERSHIP_NO_ADDRESS) != 0) {
+            strcmp(members[i].address, QUORUM_NO_ADDRESS) != 0) {
             m->known[m->known_count++] = node;
             mesh_set_peer(m->options.mesh, node, members[i].address);
         }
@@ -197,7 +194,7 @@ static enum err membership_open_quorum(struct membership *m, struct why *why)
 {
     struct quorum_options options = m->options.quorum;
     struct quorum_voter alone = {.id = quorum_id(m->options.node_id),
-                                 .address = MEMBERSHIP_NO_ADDRESS};
+                                 .address = QUORUM_NO_ADDRESS};
     bool is_alone = m->options.peers_count == 0;
     enum err err;
 

@@ -428,6 +428,25 @@ static enum err db_move_pages(struct db *db, struct why *why)
     return moved < pages ? ERR_BUSY : ERR_NONE;
 }
 
+enum err db_write_file(const char *path, const struct rows *rows,
+                       const struct state *state, struct why *why)
+{
+    struct db *db;
+    enum err err = db_open(NULL, &(struct db_options){.path = path}, &db, why);
+
+    if (err != ERR_NONE) {
+        return err;
+    }
+    db->writing = (struct db_batch){*rows, state->index, state->term};
+    err = db_write(db, why);
+    db->writing = (struct db_batch){0};
+    if (err == ERR_NONE) {
+        err = db_move_pages(db, why);
+    }
+    db_free(db);
+    return err;
+}
+
 /* Held back by a reader or a full disk, it is tried again when the WAL has
  * grown as much again. Once the WAL counts as held, each job tries. */
 static void db_tend_wal(struct db *db)

@@ -55,6 +55,14 @@ MUST_USE enum err db_load(struct db *db, struct state *state, struct why *why);
 MUST_USE enum err db_open_reader(const char *path, struct db **out,
                                  struct why *why);
 
+/* Checks the structure of all tables. Blocks. Errors: ERR_DAMAGED, ERR_DISK. */
+MUST_USE enum err db_check(struct db *db, struct why *why);
+
+/* Writes rows to a file that no broker has open. state: the one that they lead
+ * to. Blocks; durable on return. Errors: those of db_open(). */
+MUST_USE enum err db_write_file(const char *path, const struct rows *rows,
+                                const struct state *state, struct why *why);
+
 /* Whether a version of this plugin is attached to the topic. False also if the
  * table cannot be read. Blocks. */
 bool db_has_attachment(struct db *db, const char *topic, const char *plugin);

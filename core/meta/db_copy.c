@@ -84,15 +84,12 @@ enum err db_sync(struct db *db, struct why *why)
 
 static enum err db_copy_check(struct db_copy *copy, struct db *source)
 {
-    int64_t is_sound = 0;
-    enum err err =
-        db_number(source, "select quick_check = 'ok' from pragma_quick_check",
-                  &is_sound, &copy->why);
+    enum err err = db_check(source, &copy->why);
 
-    if (err == ERR_NONE && is_sound) {
+    if (err == ERR_NONE) {
         err = db_load(source, copy->state, &copy->why);
     }
-    if (err == ERR_NONE && (!is_sound || copy->state->index != copy->index)) {
+    if (err == ERR_NONE && copy->state->index != copy->index) {
         return why_set(&copy->why, ERR_DAMAGED,
                        "\"%s\" is not an intact snapshot of index %llu",
                        copy->path, (unsigned long long)copy->index);

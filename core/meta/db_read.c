@@ -30,6 +30,18 @@ enum err db_open_reader(const char *path, struct db **out, struct why *why)
     return ERR_NONE;
 }
 
+enum err db_check(struct db *db, struct why *why)
+{
+    int64_t is_sound = 0;
+    enum err err =
+        db_number(db, "select quick_check = 'ok' from pragma_quick_check",
+                  &is_sound, why);
+
+    return err || is_sound
+               ? err
+               : why_set(why, ERR_DAMAGED, "\"%s\" is damaged", db->path);
+}
+
 bool db_has_attachment(struct db *db, const char *topic, const char *plugin)
 {
     struct why why;

@@ -63,6 +63,9 @@ static inline int32_t quorum_node_id(uint64_t id)
     return (int32_t)(uint32_t)(id - 1);
 }
 
+/* The address of a node that has never had peers. */
+#define QUORUM_NO_ADDRESS "local"
+
 /* A voter of the first start. */
 struct quorum_voter {
     uint64_t id;

@@ -1,0 +1,22 @@
+/* recover_private.h - what the files behind recover.h share. */
+#ifndef BACKUP_RECOVER_PRIVATE_H
+#define BACKUP_RECOVER_PRIVATE_H
+
+#include "backup/recover.h"
+
+/* FOLDER/NAME, in the arena of the recovery. */
+static inline const char *recover_path(struct recovery *recovery,
+                                       const char *name)
+{
+    return arena_printf(&recovery->arena, "%s/%s", recovery->options.folder,
+                        name)
+        .ptr;
+}
+
+/* recover_copies.c: sets input->copies from the folders in log/.
+ * Errors: ERR_DISK. */
+MUST_USE enum err recover_list_copies(struct recovery *recovery,
+                                      struct recover_input *input,
+                                      struct why *why);
+
+#endif

@@ -1,0 +1,108 @@
+/* extent.c - see extent.h. */
+#include "inspect/extent.h"
+
+#include "base/mem.h"
+#include "log/epochs_core.h"
+#include "log/names.h"
+#include "log/scan.h"
+#include "log/small_files.h"
+
+enum { EXTENT_FILE_BYTES_MAX = 16 << 20 };
+
+static void extent_find_last(void *arg, const char *name, bool is_folder)
+{
+    int64_t *last = arg;
+    int64_t base;
+
+    if (!is_folder && names_parse(name, NAMES_LOG, &base)) {
+        *last = MAX(*last, base);
+    }
+}
+
+/* From mem_; NULL: it cannot be read. */
+static char *extent_load(struct disk *disk, const char *folder,
+                         const char *name)
+{
+    char path[NAMES_PATH_BYTES];
+    char *text = NULL;
+    size_t bytes;
+
+    names_join(path, folder, name);
+    return disk_read_all(disk, path, EXTENT_FILE_BYTES_MAX, &text, &bytes, NULL)
+               ? NULL
+               : text;
+}
+
+static void extent_read_small(struct disk *disk, const char *folder,
+                              struct extent *out)
+{
+    static const char key[] = "topic_id: ";
+    char *metadata = extent_load(disk, folder, NAMES_METADATA);
+    char *list = extent_load(disk, folder, NAMES_EPOCHS);
+    const char *id = metadata == NULL ? NULL : strstr(metadata, key);
+    struct epochs epochs = {0};
+
+    if (id != NULL) {
+        id += strlen(key);
+        if (!uuid_parse(str_sub(id, strcspn(id, "\n")), &out->topic_id)) {
+            out->topic_id = (struct uuid){0};
+        }
+    }
+    if (list != NULL && epochs_decode(&epochs, str_of(list)) == ERR_NONE) {
+        out->last_epoch = epochs_last(&epochs);
+    }
+    epochs_fini(&epochs);
+    mem_free(metadata);
+    mem_free(list);
+}
+
+/* Follows the good batches from the flushed point, or from the beginning of a
+ * segment that does not hold the point. */
+static enum err extent_scan(struct file *file,
+                            const struct small_files_point *point,
+                            struct extent *out, struct why *why)
+{
+    struct scan_batch batch;
+    struct scan scan;
+    uint64_t from = 0;
+    uint64_t bytes;
+    enum err err = file_size(file, &bytes, why);
+
+    if (err) {
+        return err;
+    }
+    if (point->offset >= 0 && point->base == out->end &&
+        point->position <= bytes) {
+        from = point->position;
+        out->end = point->offset;
+    }
+    scan_init(&scan, file, from, bytes);
+    while (!(err = scan_next_in(&scan, out->end, INT64_MAX, &batch, why))) {
+        out->end = batch_last_offset(&batch.header) + 1;
+    }
+    scan_fini(&scan);
+    out->is_damaged = out->end < point->offset;
+    return err == ERR_DISK ? err : ERR_NONE;
+}
+
+enum err extent_read(struct disk *disk, const char *folder, struct extent *out,
+                     struct why *why)
+{
+    struct small_files_point point;
+    char path[NAMES_PATH_BYTES];
+    struct file *file = NULL;
+    enum err err;
+
+    *out = (struct extent){.end = -1, .last_epoch = -1};
+    err = disk_list(disk, folder, extent_find_last, &out->end, why);
+    if (err || out->end < 0) {
+        return err;
+    }
+    extent_read_small(disk, folder, out);
+    names_path(path, folder, out->end, NAMES_LOG);
+    err = small_files_load_point(disk, folder, &point, why);
+    err = err ? err : file_open(disk, path, FILE_READ, &file, why);
+    err = err ? err : extent_scan(file, &point, out, why);
+    file_close(file);
+    return err;
+}
