@@ -1,7 +1,8 @@
-/* alter_resources.c - changes configs of topics, refuses other
- * resources. */
+/* alter_resources.c - changes configs of topics and throttles of brokers, and
+ * refuses all else. */
 #include "api/alter_resources.h"
 
+#include "api/alter_throttles.h"
 #include "api/configs.h"
 #include "api/lookup.h"
 #include "attach/plugin_manager.h"
@@ -40,52 +41,55 @@ static void alter_resources_changed(struct controller_change *change)
     }
 }
 
-/* kafka-reassign-partitions --verify deletes these limits from every broker.
- * They are never set here, so that succeeds. */
-static bool alter_resources_clears_throttle(const struct topic_alter_config *c)
-{
-    return c->operation == TOPIC_ALTER_DELETE &&
-           (str_eq(c->name, STR_LIT("leader.replication.throttled.rate")) ||
-            str_eq(c->name, STR_LIT("follower.replication.throttled.rate")) ||
-            str_eq(c->name,
-                   STR_LIT("replica.alter.log.dirs.io.max.bytes.per.second")));
-}
-
-/* The first config that would change the broker; NULL: there is none. */
-static const struct topic_alter_config *
-alter_resources_first_change(const struct topic_alter_spec *spec)
-{
-    for (int32_t i = 0; i < spec->configs_count; i++) {
-        if (!alter_resources_clears_throttle(&spec->configs[i])) {
-            return &spec->configs[i];
-        }
-    }
-    return NULL;
-}
-
 /* Tells the client how to change the setting in config.lua. */
-static void alter_resources_refuse_broker(struct api_request *r,
-                                          struct alter_resource *item)
+static void
+alter_resources_refuse_broker(struct api_request *r,
+                              struct alter_resource *item,
+                              const struct topic_alter_config *config)
 {
-    const struct topic_alter_config *config =
-        alter_resources_first_change(&item->spec);
     const struct api_setting *setting =
-        config == NULL ? NULL : configs_find_setting(r->api, config->name);
+        configs_find_setting(r->api, config->name);
 
-    if (setting != NULL) {
-        alter_resources_refuse(
-            item, ERR_INVALID_REQUEST,
-            arena_printf(r->arena,
-                         "%s cannot be changed while the broker runs: set %s "
-                         "in config.lua and restart tidemark",
-                         setting->name, setting->path));
-    } else if (config != NULL) {
-        alter_resources_refuse(
-            item, ERR_INVALID_REQUEST,
-            arena_printf(r->arena,
-                         "the broker has no setting \"%.*s\"; `tidemark "
-                         "config list` shows the settings of config.lua",
-                         STR_ARG(config->name)));
+    alter_resources_refuse(
+        item, ERR_INVALID_REQUEST,
+        setting != NULL
+            ? arena_printf(r->arena,
+                           "%s cannot be changed while the broker runs: set %s "
+                           "in config.lua and restart tidemark",
+                           setting->name, setting->path)
+            : arena_printf(r->arena,
+                           "the broker has no setting \"%.*s\"; `tidemark "
+                           "config list` shows the settings of config.lua",
+                           STR_ARG(config->name)));
+}
+
+/* A change for the item, which the caller must start. */
+static struct topic_alter *alter_resources_add(struct alter_resources *all,
+                                               struct alter_resource *item)
+{
+    struct alter_resources_change *c =
+        ARENA_NEW(all->r->arena, struct alter_resources_change);
+
+    c->all = all;
+    c->item = item;
+    c->alter.spec = &item->spec;
+    c->alter.change.controller = all->r->api->options.controller;
+    c->alter.change.check_only = all->validate_only;
+    c->alter.change.done = alter_resources_changed;
+    all->pending++;
+    return &c->alter;
+}
+
+static void alter_resources_broker(struct alter_resources *all,
+                                   struct alter_resource *item)
+{
+    const struct topic_alter_config *other =
+        alter_throttles_find_other(&item->spec);
+
+    if (other != NULL) {
+        alter_resources_refuse_broker(all->r, item, other);
+    } else {
+        alter_throttles_start(alter_resources_add(all, item));
     }
 }
 
@@ -105,10 +109,9 @@ static void alter_resources_one(struct alter_resources *all,
                                 struct alter_resource *item)
 {
     struct api_request *r = all->r;
-    struct alter_resources_change *c;
 
     if (item->type == CONFIGS_OF_BROKER) {
-        alter_resources_refuse_broker(r, item);
+        alter_resources_broker(all, item);
         return;
     }
     if (item->type != CONFIGS_OF_TOPIC) {
@@ -129,15 +132,8 @@ static void alter_resources_one(struct alter_resources *all,
     item->spec.source = "client";
     item->spec.is_by_key = alter_resources_is_by_key(r, item->spec.topic);
     item->spec.by = api_author(r);
-    c = ARENA_NEW(r->arena, struct alter_resources_change);
-    c->all = all;
-    c->item = item;
-    c->alter.spec = &item->spec;
-    c->alter.change.controller = r->api->options.controller;
-    c->alter.change.check_only = all->validate_only;
-    c->alter.change.done = alter_resources_changed;
-    all->pending++;
-    topic_alter_start(&c->alter, loop_env(conn_loop(r->request->conn)));
+    topic_alter_start(alter_resources_add(all, item),
+                      loop_env(conn_loop(r->request->conn)));
 }
 
 /* Refuses resources that the request names more than once: the changes may

@@ -1,8 +1,9 @@
 /* alter_resources.h - what AlterConfigs and IncrementalAlterConfigs share.
  *
  * Each resource is a separate change; they run in parallel and fail separately.
- * Clients may change configs of topics. Settings of a broker are refused with
- * an error that names their place in config.lua. */
+ * Clients may change configs of topics, and the throttles of a broker. Its
+ * other settings are refused with an error that names their place in
+ * config.lua. */
 #ifndef API_ALTER_RESOURCES_H
 #define API_ALTER_RESOURCES_H
 

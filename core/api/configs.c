@@ -76,6 +76,39 @@ static void configs_add_setting(const struct configs_ask *ask,
                 out);
 }
 
+/* Writes the throttles that are set, and gives their number. */
+static int32_t
+configs_show_throttles(const struct api *api, const struct configs_ask *ask,
+                       struct arena *arena,
+                       struct describe_configs_response_resource *out)
+{
+    const struct broker *self =
+        brokers_find(controller_image(api->options.controller)->brokers,
+                     api->options.node_id);
+    int32_t count = 0;
+
+    for (enum throttle_rate i = 0; self != NULL && i < THROTTLE_RATES; i++) {
+        struct describe_configs_response_resource *config = &out[count];
+        struct str name = str_of(throttle_rate_name(i));
+
+        if (self->throttles[i] > 0 && configs_wants(ask, name)) {
+            describe_configs_response_resource_init(config);
+            config->name = name;
+            config->value =
+                arena_printf(arena, "%lld", (long long)self->throttles[i]);
+            config->config_type = TOPIC_CONFIG_LONG;
+            configs_add(ask, arena,
+                        (struct describe_configs_response_synonym){
+                            .name = name,
+                            .value = config->value,
+                            .source = CONFIGS_FROM_DYNAMIC_BROKER},
+                        config);
+            count++;
+        }
+    }
+    return count;
+}
+
 int32_t configs_show_broker(const struct api *api,
                             const struct configs_ask *ask, struct arena *arena,
                             struct describe_configs_response_resource **out)
@@ -83,7 +116,7 @@ int32_t configs_show_broker(const struct api *api,
     size_t all = api->options.broker_settings_count;
     int32_t count = 0;
 
-    *out = arena_array(arena, all, sizeof(**out));
+    *out = arena_array(arena, all + THROTTLE_RATES, sizeof(**out));
     for (size_t i = 0; i < all; i++) {
         const struct api_setting *setting = &api->options.broker_settings[i];
         struct describe_configs_response_resource *config = &(*out)[count];
@@ -103,7 +136,7 @@ int32_t configs_show_broker(const struct api *api,
         configs_add_setting(ask, setting, arena, config);
         count++;
     }
-    return count;
+    return count + configs_show_throttles(api, ask, arena, *out + count);
 }
 
 /* The value that somebody set for the topic; null: nobody did. */

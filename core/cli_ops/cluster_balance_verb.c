@@ -43,7 +43,8 @@ static enum err balancing_plan(struct cluster_job *job)
                 "broker %d is %s: balance when it is back or has left",
                 broker->id, broker->is_leaving ? "leaving" : "down");
         }
-        plan->brokers[plan->brokers_count++].id = broker->id;
+        plan->brokers[plan->brokers_count++] =
+            (struct balance_broker){.id = broker->id, .rack = broker->rack};
     }
     cluster_view_measure(view);
     plan->partitions = arena_array(&view->arena, view->partitions_count + 1,

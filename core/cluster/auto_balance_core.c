@@ -70,19 +70,28 @@ static struct mover auto_balance_survey(const struct state *state,
     return mover;
 }
 
-/* Adds the emptiest broker that can take a replica; false if none can. */
+/* Adds the emptiest broker of the racks that have the fewest replicas of this
+ * partition. False if no broker can take a replica. */
 static bool auto_balance_add_replica(struct mover *mover, int32_t *target,
                                      int32_t *count)
 {
     int32_t best = -1;
+    int32_t fewest = INT32_MAX;
 
     for (int32_t i = 0; i < mover->brokers->count; i++) {
         const struct broker *broker = &mover->brokers->items[i];
+        int32_t in_rack;
 
-        if (broker->state == BROKER_LIVE && !broker->is_leaving &&
-            !broker_ids_have(target, *count, broker->id) &&
-            (best < 0 || mover->loads[i] < mover->loads[best])) {
+        if (broker->state != BROKER_LIVE || broker->is_leaving ||
+            broker_ids_have(target, *count, broker->id)) {
+            continue;
+        }
+        in_rack =
+            placement_count_in_rack(mover->brokers, target, *count, broker);
+        if (best < 0 || in_rack < fewest ||
+            (in_rack == fewest && mover->loads[i] < mover->loads[best])) {
             best = i;
+            fewest = in_rack;
         }
     }
     if (best < 0) {

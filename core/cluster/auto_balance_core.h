@@ -14,8 +14,9 @@ enum {
 
 /* Plans moves that replace replicas on leaving brokers, and that give topics
  * their replication factor: three if they set none, but at most the number of
- * staying brokers. New replicas go to the emptiest live brokers. False if there
- * is nothing to start now. */
+ * staying brokers. New replicas go to the racks that lack the partition, and
+ * there to the emptiest live brokers. False if there is nothing to start now.
+ */
 bool auto_balance_plan_moves(const struct state *state, struct arena *arena,
                              struct command *out);
 

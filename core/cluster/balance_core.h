@@ -1,9 +1,10 @@
 /* balance_core.h - a plan that evens out replicas and leaders with few moves.
  *
- * Replicas move from the fullest brokers to the emptiest, until their numbers
- * differ by at most one. Then preferred leaders are evened out by reordering
- * replicas, which copies nothing. A balanced cluster gets an empty plan.
- * Pure; any thread. */
+ * First the replicas of each partition are spread over as many racks as
+ * possible. Then replicas move from the fullest brokers to the emptiest, until
+ * their numbers differ by at most one, or the racks forbid more. Then preferred
+ * leaders are evened out by reordering replicas, which copies nothing. A
+ * balanced cluster gets an empty plan. Pure; any thread. */
 #ifndef CLUSTER_BALANCE_CORE_H
 #define CLUSTER_BALANCE_CORE_H
 
@@ -21,6 +22,7 @@ struct balance_partition {
 
 struct balance_broker {
     int32_t id;
+    struct str rack; /* null: none */
     /* Out. */
     int32_t replicas_before;
     int32_t replicas_after;

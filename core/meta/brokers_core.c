@@ -158,6 +158,12 @@ uint64_t broker_fingerprint(uint64_t h, const struct broker *broker)
     fingerprint_int(&h, broker->disk_id);
     fingerprint_int(&h, broker->min_insync);
     fingerprint_int(&h, broker->is_async);
+    for (int i = 0; i < THROTTLE_RATES; i++) {
+        if (broker->throttles[i] != 0) {
+            fingerprint_int(&h, i);
+            fingerprint_int(&h, broker->throttles[i]);
+        }
+    }
     for (int32_t i = 0; i < broker->listeners_count; i++) {
         fingerprint_text(&h, broker->listeners[i].name);
         fingerprint_text(&h, broker->listeners[i].host);

@@ -8,6 +8,7 @@
 
 #include "base/arena.h"
 #include "base/uuid.h"
+#include "meta/throttle_core.h"
 #include <stdatomic.h>
 
 /* An address that a broker has. */
@@ -40,6 +41,7 @@ struct broker {
     int64_t disk_id;    /* the generation of its data folder */
     int32_t min_insync; /* its default for topics; 0: not set */
     bool is_async;      /* its default for topics is flush = "async" */
+    int64_t throttles[THROTTLE_RATES]; /* 0: none; they outlast a restart */
 };
 
 struct brokers {

@@ -42,7 +42,8 @@
     COMMAND(22, SHOW_DIGEST, show_digest, 6, 0, true)                          \
     COMMAND(23, ENVELOPE, envelope, 6, 0, true)                                \
     COMMAND(24, SET_LINEUP, set_lineup, 7, 0, false)                           \
-    COMMAND(25, MARK_DAMAGE, mark_damage, 8, 0, true)
+    COMMAND(25, MARK_DAMAGE, mark_damage, 8, 0, true)                          \
+    COMMAND(26, SET_THROTTLES, set_throttles, 8, 0, true)
 
 enum command_type {
 #define COMMAND_NUMBER(number, TYPE, ...) COMMAND_##TYPE = (number),

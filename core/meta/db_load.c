@@ -201,6 +201,23 @@ static enum err db_load_broker(struct db_loader *loader, sqlite3_stmt *row)
     return err;
 }
 
+static enum err db_load_throttle(struct db_loader *loader, sqlite3_stmt *row)
+{
+    struct brokers *before = loader->state->brokers;
+    const struct broker *old = brokers_find(before, db_i32(row, 0));
+    enum throttle_rate rate = throttle_rate_find(db_text(row, 1));
+    struct broker broker;
+
+    if (old == NULL || rate == THROTTLE_RATES) {
+        return db_damaged(loader, "broker_configs", db_text(row, 0));
+    }
+    broker = *old;
+    broker.throttles[rate] = sqlite3_column_int64(row, 2);
+    loader->state->brokers = brokers_with(before, &broker);
+    brokers_unref(before);
+    return ERR_NONE;
+}
+
 /* topics, with their partitions and configs. */
 
 static bool db_read_partition(struct db_loader *loader, sqlite3_stmt *row,
@@ -562,6 +579,15 @@ static const struct db_table db_tables[] = {
                  ROW_LISTENER_PUT},
                 {"delete from broker_listeners where broker_id = ?",
                  ROW_LISTENERS_DELETE}}},
+
+    /* broker_configs: after brokers. */
+    {.writes = {{"insert or replace into broker_configs values (?, ?, ?)",
+                 ROW_THROTTLE_PUT},
+                {"delete from broker_configs where broker_id = ?",
+                 ROW_THROTTLES_DELETE}},
+     .read = "select broker_id, name, value from broker_configs",
+     .each = db_load_throttle,
+     .since = STATE_SCHEMA_OF_FEATURES},
 
     /* topic_incarnations: before topics. */
     {.writes = {{"insert or replace into topic_incarnations values (?, ?)",

@@ -40,6 +40,8 @@ struct election draft_election(const struct draft *draft, int32_t index)
         .min_insync = draft->min_insync,
         .journal_waits =
             draft->step->state->schema_version >= STATE_SCHEMA_OF_FEATURES,
+        .shrink_waits =
+            draft->step->state->schema_version >= STATE_SCHEMA_OF_FEATURES,
         .arena = draft->arena};
 }
 

@@ -242,11 +242,20 @@ static bool election_awaits_repair(const struct round *r)
            ids_common(r, whole, r->own.isr).count == 0;
 }
 
+/* The replicas that must be in sync before a move ends. A move to fewer
+ * replicas waits for all, or it would delete a good copy while one is down. */
+static struct ids election_awaited(const struct round *r, struct ids target)
+{
+    return r->e->shrink_waits && r->removing.count > r->adding.count
+               ? target
+               : ids_common(r, r->adding, target);
+}
+
 static void election_advance_move(struct round *r)
 {
     struct ids target = ids_minus(r, r->replicas, r->removing);
     struct ids abandoned = ids_common(r, r->adding, r->removing);
-    struct ids awaited = ids_common(r, r->adding, target);
+    struct ids awaited = election_awaited(r, target);
     int32_t in_sync = ids_common(r, r->own.isr, target).count;
     int32_t needed =
         MIN(election_min_insync(r, target.count), claims_all(r, &r->own).count);

@@ -37,6 +37,7 @@ struct election {
     int32_t min_insync;
     /* From feature level 8 on: see election_journal_min_insync(). */
     bool journal_waits;
+    bool shrink_waits;   /* the same: see election_awaited() */
     struct arena *arena; /* holds the new lists */
 };
 

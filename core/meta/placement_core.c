@@ -164,6 +164,20 @@ enum err placement_choose(const struct brokers *cluster, int32_t partitions,
     return err;
 }
 
+int32_t placement_count_in_rack(const struct brokers *cluster,
+                                const int32_t *ids, int32_t count,
+                                const struct broker *broker)
+{
+    int32_t found = 0;
+
+    for (int32_t i = 0; i < count; i++) {
+        const struct broker *other = brokers_find(cluster, ids[i]);
+
+        found += other != NULL && str_cmp(other->rack, broker->rack) == 0;
+    }
+    return found;
+}
+
 int16_t placement_default_replicas(int32_t brokers_count)
 {
     return (int16_t)MAX(1, MIN(3, brokers_count));

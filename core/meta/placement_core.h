@@ -31,6 +31,12 @@ MUST_USE enum err placement_choose(const struct brokers *cluster,
                                    uint64_t start, int32_t *out,
                                    struct why *why);
 
+/* How many of the brokers `ids` are in the rack of broker. Brokers without a
+ * rack share one. */
+int32_t placement_count_in_rack(const struct brokers *cluster,
+                                const int32_t *ids, int32_t count,
+                                const struct broker *broker);
+
 /* What a topic gets that does not say otherwise: min(3, brokers). */
 int16_t placement_default_replicas(int32_t brokers_count);
 /* More than half of the replicas. */

@@ -64,6 +64,8 @@
     KIND(PLUGIN_ERRORS_TRIM, "plugin_errors trim", 1)                          \
     KIND(BROKER_STATE, "brokers state", 6)                                     \
     KIND(BROKER_DELETE, "brokers delete", 1)                                   \
+    KIND(THROTTLE_PUT, "broker_configs put", 3)                                \
+    KIND(THROTTLES_DELETE, "broker_configs delete", 1)                         \
     KIND(TOPIC_FACTOR, "topics factor", 2)                                     \
     KIND(PARTITION_CHANGE, "partitions change", 12)                            \
     KIND(PARTITION_DAMAGE, "partitions damage", 3)                             \

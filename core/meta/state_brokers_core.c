@@ -1,5 +1,5 @@
-/* state_brokers_core.c - applies register_broker and change_broker, and the
- * elections that follow from them. */
+/* state_brokers_core.c - applies the commands for brokers, and the elections
+ * that follow from them. */
 #include "meta/draft_core.h"
 
 #include <stdlib.h>
@@ -196,6 +196,9 @@ enum err state_register_broker(struct state_step *step,
         return ERR_NONE;
     }
     broker.is_leaving = old != NULL && old->is_leaving;
+    if (old != NULL) {
+        memcpy(broker.throttles, old->throttles, sizeof(broker.throttles));
+    }
     broker.disk_id = c->disk_id;
     broker.min_insync = c->min_insync;
     broker.is_async = c->is_async;
@@ -282,6 +285,10 @@ static enum err state_unregister_broker(struct state_step *step,
     }
     rows_add(step->rows, ROW_LISTENERS_DELETE);
     rows_i64(step->rows, broker->id);
+    if (step->state->schema_version >= STATE_SCHEMA_OF_FEATURES) {
+        rows_add(step->rows, ROW_THROTTLES_DELETE);
+        rows_i64(step->rows, broker->id);
+    }
     rows_add(step->rows, ROW_BROKER_DELETE);
     rows_i64(step->rows, broker->id);
     witness_forget(&step->state->witness, broker->id);
@@ -318,4 +325,32 @@ enum err state_change_broker(struct state_step *step,
         return why_set(&step->result->why, ERR_INVALID_REQUEST,
                        "%d is not a change of a broker", (int)c->change);
     }
+}
+
+enum err state_set_throttles(struct state_step *step,
+                             const struct command_set_throttles *c)
+{
+    enum err err = state_check_broker(step, c->broker_id, -1);
+    struct broker broker;
+
+    if (err != ERR_NONE) {
+        return err;
+    }
+    broker = *brokers_find(step->state->brokers, c->broker_id);
+    rows_add(step->rows, ROW_THROTTLES_DELETE);
+    rows_i64(step->rows, broker.id);
+    for (int32_t i = 0; i < THROTTLE_RATES; i++) {
+        if (i < c->rates_count && c->rates[i] >= 0) {
+            broker.throttles[i] = c->rates[i];
+        }
+        if (broker.throttles[i] > 0) {
+            rows_add(step->rows, ROW_THROTTLE_PUT);
+            rows_i64(step->rows, broker.id);
+            rows_text(step->rows,
+                      str_of(throttle_rate_name((enum throttle_rate)i)));
+            rows_i64(step->rows, broker.throttles[i]);
+        }
+    }
+    state_put_broker(step, &broker);
+    return ERR_NONE;
 }

@@ -27,6 +27,8 @@ void state_note_change(struct state_result *result, struct topic *before,
 /* state_brokers_core.c */
 enum err state_register_broker(struct state_step *step,
                                const struct command_register_broker *c);
+enum err state_set_throttles(struct state_step *step,
+                             const struct command_set_throttles *c);
 enum err state_change_broker(struct state_step *step,
                              const struct command_change_broker *c);
 /* Refuses unless the broker is registered with this epoch; -1: with any. */

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "meta/placement_core.h"
+#include "meta/throttle_core.h"
 
 static const struct topic_config_word flush_words[] = {
     {"commit", TOPIC_FLUSH_COMMIT}, {"async", TOPIC_FLUSH_ASYNC}, {NULL, 0}};
@@ -72,6 +73,12 @@ enum { MILLION = 1000000 };
         .name = NAME, .broker_name = BROKER, .about = ABOUT,                   \
         .type = TOPIC_CONFIG_##TYPE, .fixed = true, .fixed_text = TEXT         \
     }
+/* Has no field: replica/throttle.c reads its text. */
+#define REPLICAS(NAME, ABOUT)                                                  \
+    {                                                                          \
+        .name = NAME, .about = ABOUT, .type = TOPIC_CONFIG_LIST,               \
+        .fixed = true, .fixed_text = "", .is_replica_list = true               \
+    }
 
 static const struct topic_config configs[] = {
     WORD("cleanup.policy", "log.cleanup.policy", LIST, cleanup_policy,
@@ -105,13 +112,14 @@ static const struct topic_config configs[] = {
     NUMBER(
         "flush.ms", "log.flush.interval.ms", LONG, flush_ms, INT64_MAX, 0,
         "with tidemark.flush=async: the broker syncs to disk after this time"),
-    KNOWN("follower.replication.throttled.replicas", NULL, LIST, "",
-          "replicas that fetch with a limited rate"),
+    REPLICAS(THROTTLE_FOLLOWERS, "replicas that catch up at their broker's "
+                                 "follower.replication.throttled.rate"),
     NUMBER("index.interval.bytes", "log.index.interval.bytes", INT,
            index_interval_bytes, 4096, 0,
            "bytes of records between two entries of an index"),
-    KNOWN("leader.replication.throttled.replicas", NULL, LIST, "",
-          "replicas that are served with a limited rate"),
+    REPLICAS(THROTTLE_LEADERS,
+             "replicas that, as leaders, let followers catch up at their "
+             "broker's leader.replication.throttled.rate"),
     NUMBER("local.retention.bytes", "log.local.retention.bytes", LONG,
            local_retention_bytes, -2, -2,
            "bytes that stay on this disk when a topic uses remote storage; -2: "
@@ -309,6 +317,14 @@ static enum err topic_config_later(const struct topic_config *config,
 static enum err topic_config_fixed(const struct topic_config *config,
                                    struct str value, struct why *why)
 {
+    if (config->is_replica_list) {
+        return throttle_list_is_valid(value)
+                   ? ERR_NONE
+                   : why_set(why, ERR_INVALID_CONFIG,
+                             "%s must be *, or pairs of partition and broker "
+                             "such as 0:1,0:2, not \"%.*s\"",
+                             config->name, STR_ARG(value));
+    }
     if (topic_config_same(value, str_of(config->fixed_text),
                           config->type == TOPIC_CONFIG_BOOLEAN)) {
         return ERR_NONE;

@@ -94,6 +94,7 @@ struct topic_config {
     bool fixed;             /* known, not in this version */
     const char *fixed_text; /* the only accepted value of a fixed one */
     const char *instead;    /* how else a fixed one is set; NULL: not at all */
+    bool is_replica_list;   /* a fixed one that accepts any list of replicas */
     int64_t initial;        /* the default of a broker that was told nothing */
     int64_t min;
     int64_t max;

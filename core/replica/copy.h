@@ -19,6 +19,7 @@
 #include "base/trace.h"
 #include "replica/replica_private.h"
 #include "replica/replication.h"
+#include "replica/throttle.h"
 #include "rpc/mesh.h"
 
 /* Kinds of MESH_FETCH; each carries a CopyRequest. */
@@ -54,6 +55,7 @@ struct copies {
     struct controller_change change; /* of ISRs */
     struct env_timer change_pause;
     struct trace_gate warnings;
+    struct throttle_senders throttle_senders;
     struct call stop;
     int64_t last_session;
     bool is_ticking;
@@ -64,8 +66,7 @@ struct copies {
 
 struct replication {
     struct replication_options options;
-    /* The traffic limit of moves allows more bytes from this time on. */
-    _Atomic int64_t move_at_us;
+    struct throttle_clocks throttle_clocks;
     struct env_fence fence;
     unsigned stopped_count;
     void (*closed)(void *arg);

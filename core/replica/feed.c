@@ -23,6 +23,7 @@ struct feed {
     struct list of_copy;
     struct list due;
     struct log_cursor cursor;
+    struct throttle throttle;
     struct copy_reply_update last; /* is sent when it has ended */
     struct feed_export *export;    /* for last; NULL: none */
 };
@@ -220,22 +221,19 @@ void feed_take_report(struct feeder *feeder,
 
 /* The traffic limit in bytes a second; 0: none. A follower that the high
  * watermark waits for has none, or the limit would slow down producers. */
-static int64_t feed_rate(const struct feed *feed,
+static int64_t feed_rate(struct feed *feed,
                          const struct replica_follower *follower)
 {
-    const struct topic_partition *partition;
-    const struct topic *topic;
+    struct copies *copies = feed->feeder->copies;
 
-    if (replica_core_waits_for(follower) ||
-        (topic = copy_topic(feed->copy)) == NULL ||
-        feed->last.partition >= topic->partitions_count) {
+    if (replica_core_waits_for(follower)) {
         return 0;
     }
-    partition = &topic->partitions[feed->last.partition];
-    return broker_ids_have(partition->adding, partition->adding_count,
-                           follower->node)
-               ? partition->move_bytes_per_second
-               : 0;
+    throttle_update(&feed->throttle, &copies->throttle_senders,
+                    controller_image(copies->controller),
+                    copy_topic(feed->copy), feed->last.partition,
+                    follower->node);
+    return throttle_rate(&feed->throttle);
 }
 
 /* Reads under a traffic limit that all loops share. Over the limit it reads
@@ -244,23 +242,19 @@ static enum err feed_read_limited(struct feed *feed, int64_t offset,
                                   int64_t rate, struct log_range *range)
 {
     struct copies *copies = feed->feeder->copies;
-    _Atomic int64_t *move_at_us = &copies->replication->move_at_us;
-    int64_t now_us = env_now_ms(copies->env) * 1000;
-    int64_t tick_ago_us = now_us - (int64_t)COPY_TICK_MS * 1000;
-    int64_t at_us = atomic_load(move_at_us);
+    struct throttle_clocks *clocks = &copies->replication->throttle_clocks;
     int64_t bytes = MIN(rate / (1000 / COPY_TICK_MS), (int64_t)FEED_BYTES);
     enum err err;
 
-    if (at_us > now_us) {
+    if (!throttle_allows(&feed->throttle, clocks,
+                         env_now_ms(copies->env) * 1000,
+                         (int64_t)COPY_TICK_MS * 1000)) {
         return ERR_NONE;
-    }
-    if (at_us < tick_ago_us) { /* idle time saves up no more than one tick */
-        (void)atomic_compare_exchange_strong(move_at_us, &at_us, tick_ago_us);
     }
     err = log_read_written(replica_log(feed->copy->replica), offset,
                            (uint32_t)MAX(bytes, (int64_t)FEED_MOVE_BYTES_MIN),
                            &feed->cursor, range);
-    atomic_fetch_add(move_at_us, (int64_t)range->bytes * 1000000 / rate);
+    throttle_charge(&feed->throttle, clocks, range->bytes);
     return err;
 }
 

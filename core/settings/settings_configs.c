@@ -222,4 +222,14 @@ void settings_check_configs(struct settings_work *work)
         work->configs = config;
     }
     settings_store_configs(work, work->configs, &work->out->defaults.configs);
+    for (struct setting_config_given *c = work->configs; c; c = c->next) {
+        const struct topic_config *known = topic_config_find(str_of(c->name));
+        const char *text = settings_config_text(work, c->name, c->given.value);
+
+        if (known && known->is_replica_list && text && text[0] != '\0') {
+            complaint_add(
+                &work->complaints, c->given.value->place, c->given.path,
+                "%s cannot be a default: set it for a topic", c->name);
+        }
+    }
 }

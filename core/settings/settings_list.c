@@ -145,6 +145,10 @@ static void list_describe_config(struct list *list, struct list_row *row,
     row->initial = arena_str(&list->arena,
                              topic_config_text(config, &settings, &list->arena))
                        .ptr;
+    if (config->is_replica_list) {
+        row->values = "* or PARTITION:BROKER,...; not as a default";
+        return;
+    }
     if (config->fixed) {
         row->values =
             arena_printf(&list->arena, "only \"%s\" yet", config->fixed_text)

@@ -11,3 +11,11 @@ create table topic_incarnations (
 
 -- The replicas that lack some records and wait for a repair.
 alter table partitions add column damaged text not null default '[]';
+
+-- Replication throttles that clients have set, in bytes a second.
+create table broker_configs (
+    broker_id integer not null,
+    name      text not null,
+    value     integer not null,
+    primary key (broker_id, name)
+) without rowid;

@@ -124,12 +124,68 @@ static void replicas_on_other_brokers_stay(void **unused)
     arena_reset(&arena);
 }
 
+/* The most replicas that the partition has in one rack. */
+static int32_t most_in_a_rack(const struct balance *b,
+                              const struct balance_partition *p)
+{
+    int32_t most = 0;
+
+    for (int32_t i = 0; i < p->replicas_count; i++) {
+        int32_t count = 0;
+
+        for (int32_t j = 0; j < p->replicas_count; j++) {
+            count += str_eq(b->brokers[p->target[i]].rack,
+                            b->brokers[p->target[j]].rack);
+        }
+        most = MAX(most, count);
+    }
+    return most;
+}
+
+static void partitions_are_spread_over_racks_for_good(void **unused)
+{
+    static const char *const names[] = {"a", "b", "c"};
+    uint64_t seed = 1;
+
+    for (int32_t round = 0; round < 1000; round++) {
+        struct arena arena = {0};
+        struct shape s = {.brokers = 3 + round % 6,
+                          .used = 3,
+                          .partitions = round % 61,
+                          .factor = round % 4};
+        struct balance b = make(s, &seed, &arena);
+
+        for (int32_t i = 0; i < s.brokers; i++) {
+            bool is_last = i >= s.brokers - 3; /* each rack has a broker */
+
+            b.brokers[i].rack = str_of(
+                names[is_last ? (uint64_t)i % 3 : fixture_random(&seed) % 3]);
+        }
+        balance_plan(&b, &arena);
+        for (int32_t i = 0; i < b.partitions_count; i++) {
+            assert_int_equal(most_in_a_rack(&b, &b.partitions[i]), 1);
+            b.partitions[i].replicas = b.partitions[i].target;
+        }
+        for (int32_t i = 0; i < s.brokers * s.brokers; i++) {
+            const struct balance_broker *x = &b.brokers[i / s.brokers];
+            const struct balance_broker *y = &b.brokers[i % s.brokers];
+
+            assert_true(!str_eq(x->rack, y->rack) ||
+                        x->replicas_after - y->replicas_after <= 1);
+        }
+        balance_plan(&b, &arena);
+        assert_int_equal(b.changed_count, 0);
+        arena_reset(&arena);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(random_clusters_become_even_without_a_needless_copy),
         cmocka_unit_test(a_new_broker_gets_its_share_of_every_topic),
         cmocka_unit_test(replicas_on_other_brokers_stay),
+        cmocka_unit_test(partitions_are_spread_over_racks_for_good),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
