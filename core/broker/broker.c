@@ -36,8 +36,13 @@ enum {
 
 void broker_failed(void *arg, const struct why *why)
 {
-    (void)arg;
+    const struct server *server = arg;
+
     fprintf(stderr, "tidemark: %s\n", why->text);
+    if (server->controller != NULL &&
+        controller_remedy(server->controller) != NULL) {
+        fprintf(stderr, "%s\n", controller_remedy(server->controller));
+    }
     fflush(NULL);
     _exit(1);
 }

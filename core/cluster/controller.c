@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "cluster/metadata_files.h"
 #include "rpc/mesh.h"
 
 enum {
@@ -166,10 +167,39 @@ static struct str controller_opening(void *arg)
     return controller_boot_opening(arg);
 }
 
+static bool controller_has_others(const struct controller *controller)
+{
+    const struct mesh_config *peers = controller->options.peers;
+
+    return peers != NULL && peers->peer_count > 1;
+}
+
+static void controller_note_damage(struct controller *controller,
+                                   enum metadata_damage damage)
+{
+    controller->remedy = metadata_files_remedy(
+        controller->env, controller->options.data_folder,
+        controller->is_clustered || controller_has_others(controller), damage,
+        &controller->remedy_arena);
+}
+
+const char *controller_remedy(const struct controller *controller)
+{
+    return controller->remedy.ptr;
+}
+
 static void controller_failed(void *arg, const struct why *why)
 {
     struct controller *controller = arg;
+    enum meta_fault fault = meta_fault(controller->meta);
 
+    if (fault == META_DAMAGED) {
+        controller_note_damage(controller, METADATA_TABLES);
+    } else if (fault == META_DIFFERS ||
+               (controller->quorum != NULL &&
+                quorum_is_damaged(controller->quorum))) {
+        controller_note_damage(controller, METADATA_ALL);
+    }
     controller->options.failed(controller->options.arg, why);
 }
 
@@ -184,8 +214,24 @@ static enum err controller_open_meta(struct controller *controller,
         .on_apply = controller_on_command,
         .failed = controller_failed,
         .arg = controller};
+    const char *folder = controller->options.data_folder;
+    enum err err = metadata_files_prepare(controller->env, folder, why);
 
-    return meta_open(controller->env, &options, &controller->meta, why);
+    if (err == ERR_NONE && !controller_has_others(controller) &&
+        metadata_files_are_lost(controller->env, folder)) {
+        controller_note_damage(controller, METADATA_ALL);
+        return why_set(why, ERR_DAMAGED,
+                       "\"%s\" has partitions, but neither meta.db nor "
+                       "quorum/; if it belongs to a cluster, set cluster.peers",
+                       folder);
+    }
+    if (err == ERR_NONE) {
+        err = meta_open(controller->env, &options, &controller->meta, why);
+    }
+    if (err == ERR_DAMAGED) {
+        controller_note_damage(controller, METADATA_TABLES);
+    }
+    return err;
 }
 
 static struct quorum_options
@@ -258,6 +304,9 @@ static enum err controller_open_quorum(struct controller *controller,
                               &controller->membership, why);
     }
     arena_reset(&arena);
+    if (err == ERR_DAMAGED) {
+        controller_note_damage(controller, METADATA_ALL);
+    }
     if (err != ERR_NONE) {
         return err;
     }
@@ -343,6 +392,7 @@ static void controller_close_done(void *arg)
     brokers_unref(controller->news.brokers);
     mem_free(controller->members);
     arena_reset(&controller->boot.opening);
+    arena_reset(&controller->remedy_arena);
     mem_free(controller->meta_path);
     mem_free(controller->quorum_folder);
     mem_free(controller->log_folder);

@@ -117,6 +117,9 @@ controller_start(struct controller *controller,
                  struct controller_replicas *replicas,
                  void (*ready)(void *arg, const struct controller_report *),
                  struct why *why);
+/* After a failed open or start, and in options.failed: the lines that tell the
+ * operator how to repair damaged metadata. NULL: the cause was another one. */
+const char *controller_remedy(const struct controller *controller);
 /* Gives a running node its first peers, or other ones. Control loop.
  * Errors: those of mesh_configure(); nothing has changed then. */
 MUST_USE enum err controller_set_peers(struct controller *controller,

@@ -71,6 +71,8 @@ struct controller {
     bool closing;          /* changes are refused */
     bool closing_logs;
 
+    struct str remedy; /* for damaged metadata; null: none was found */
+    struct arena remedy_arena;
     struct controller_report report;
     /* NULL: it was called. */
     void (*ready)(void *arg, const struct controller_report *report);

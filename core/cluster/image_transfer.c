@@ -172,6 +172,10 @@ static void image_out_copied(struct db_copy *copy)
     if (t->closed != NULL) {
         image_out_free(out);
         image_transfers_try_close(t);
+    } else if (copy->err == ERR_DAMAGED) {
+        why_wrap(&copy->why, copy->err, "cannot copy meta.db");
+        meta_fail(t->options.meta, META_DAMAGED, &copy->why);
+        image_out_end(out, copy->why.text);
     } else if (copy->err != ERR_NONE ||
                file_open(t->env->disk, copy->path, FILE_READ, &out->file,
                          &copy->why) != ERR_NONE) {

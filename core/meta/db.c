@@ -33,6 +33,7 @@
 #include "meta/db_private.h"
 #include "meta/schema.h"
 #include <string.h>
+#include <unistd.h>
 
 enum {
     DB_APPLICATION_ID = 0x5469646d, /* "Tidm": file(1) can tell ours */
@@ -66,6 +67,9 @@ static enum err db_code(int rc)
         return ERR_BUSY;
     case SQLITE_CORRUPT:
     case SQLITE_NOTADB:
+    case SQLITE_ERROR: /* a table or a column is not as the schema made it */
+    case SQLITE_CONSTRAINT:
+    case SQLITE_MISMATCH:
         return ERR_DAMAGED;
     case SQLITE_CANTOPEN:
     case SQLITE_PERM:
@@ -88,6 +92,12 @@ enum err db_error(struct db *db, int rc, const char *what, struct why *why)
                        rc == SQLITE_FULL
                            ? text
                            : strerror_r(number, system, sizeof(system)));
+    }
+    /* The file may be written, so a flipped bit in its header forbids it. */
+    if (rc == SQLITE_READONLY && db->env != NULL &&
+        sqlite3_db_readonly(db->sql, "main") == 1 &&
+        access(db->path, W_OK) == 0) {
+        rc = SQLITE_CORRUPT;
     }
     return why_set(why, db_code(rc), "%s \"%s\": %s", what, db->path, text);
 }
@@ -140,6 +150,34 @@ enum err db_number(struct db *db, const char *sql, int64_t *out,
     return err;
 }
 
+/* The header has no checksum, but the table `migrations` repeats its facts. */
+static enum err db_check_header(struct db *db, struct why *why)
+{
+    int64_t tables = 0;
+    int64_t fits = 1;
+    enum err err = db_number(db,
+                             "select count(*) from sqlite_schema where name in "
+                             "('migrations', 'applied', 'coordinators')",
+                             &tables, why);
+
+    if (err == ERR_NONE && tables == 3) {
+        char *sql = mem_printf(
+            "select (select max(version) from migrations) is user_version and "
+            "application_id = %d from pragma_user_version, "
+            "pragma_application_id",
+            DB_APPLICATION_ID);
+
+        err = db_number(db, sql, &fits, why);
+        mem_free(sql);
+    }
+    if (err == ERR_NONE && !fits) {
+        return why_set(why, ERR_DAMAGED,
+                       "\"%s\" is damaged: its header does not fit its tables",
+                       db->path);
+    }
+    return err;
+}
+
 enum err db_identify(struct db *db, struct why *why)
 {
     int64_t id = 0;
@@ -153,6 +191,10 @@ enum err db_identify(struct db *db, struct why *why)
     }
     if (err == ERR_NONE) {
         err = db_number(db, "select count(*) from sqlite_schema", &tables, why);
+    }
+    if (err == ERR_NONE &&
+        (id != DB_APPLICATION_ID || version != STATE_SCHEMA_VERSION)) {
+        err = db_check_header(db, why);
     }
     if (err != ERR_NONE) {
         return err;
@@ -256,6 +298,22 @@ void db_abandon(struct db *db)
 {
     must(!db->working && db->queue.index == 0);
     db_free(db);
+}
+
+enum err db_check_schema(struct db *db, struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    for (int kind = 0; err == ERR_NONE && kind < ROW_KIND_COUNT; kind++) {
+        err = db_prepare(db, db_statement((enum row_kind)kind), true,
+                         &db->statements[kind], why);
+    }
+    return err;
+}
+
+bool db_is_damaged(const struct db *db)
+{
+    return db->err == ERR_DAMAGED;
 }
 
 struct rows *db_rows(struct db *db)

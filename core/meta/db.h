@@ -109,6 +109,12 @@ db_each_deletion(struct db *db,
  */
 void db_abandon(struct db *db);
 
+/* Compiles all statements, so that a start notices a damaged schema. Only for a
+ * file with the newest schema. Blocks. Errors: ERR_DAMAGED, ERR_DISK. */
+MUST_USE enum err db_check_schema(struct db *db, struct why *why);
+/* In options.failed: whether the cause is damage to the file. */
+bool db_is_damaged(const struct db *db);
+
 /* Where state_apply() adds its rows; until db_applied(). */
 struct rows *db_rows(struct db *db);
 /* The rows of a command are complete. Written from the end of this turn on. */

@@ -31,22 +31,33 @@ static enum err db_copy_write(struct db_copy *copy)
     return err;
 }
 
+/* Loads the copy, so that damaged tables never leave this node. */
+static enum err db_copy_verify(struct db_copy *copy, struct db *made)
+{
+    struct state *state = MEM_NEW(struct state);
+    enum err err;
+
+    state_init(state, &(struct topic_settings){0});
+    err = db_load(made, state, &copy->why);
+    copy->index = state->index;
+    state_fini(state);
+    mem_free(state);
+    return err;
+}
+
 static void db_copy_out_run(struct work *work)
 {
     struct db_copy *copy = container_of(work, struct db_copy, work);
     struct db *made = NULL;
-    int64_t index = 0;
 
     copy->err = db_copy_write(copy);
     if (copy->err == ERR_NONE) {
         copy->err = db_open_reader(copy->path, &made, &copy->why);
     }
     if (copy->err == ERR_NONE) {
-        copy->err = db_number(made, "select log_index from applied", &index,
-                              &copy->why);
+        copy->err = db_copy_verify(copy, made);
         db_abandon(made);
     }
-    copy->index = (uint64_t)index;
 }
 
 static void db_copy_out_done(struct work *work)

@@ -514,13 +514,17 @@ static enum err db_load_plugin(struct db_loader *loader, sqlite3_stmt *row)
     return ERR_NONE;
 }
 
+/* Below level 8 a single node stores no digest, so the row may be older. */
 static enum err db_check_digest(struct db_loader *loader, sqlite3_stmt *row)
 {
-    if ((uint64_t)sqlite3_column_int64(row, 0) == loader->state->index &&
-        sqlite3_column_int64(row, 1) != state_digest(loader->state)) {
+    const struct state *state = loader->state;
+
+    if ((uint64_t)sqlite3_column_int64(row, 0) == state->index
+            ? sqlite3_column_int64(row, 1) != state_digest(state)
+            : state->schema_version >= STATE_SCHEMA_OF_FEATURES) {
         return why_set(loader->why, ERR_DAMAGED,
-                       "\"%s\" was edited or damaged and differs from the "
-                       "metadata of the cluster: " WITNESS_REMEDY,
+                       "\"%s\" was edited or damaged: its tables do not match "
+                       "their checksum",
                        loader->db->path);
     }
     return ERR_NONE;

@@ -11,6 +11,7 @@ struct meta {
     struct db *db;
     struct images *images;
     bool failed;
+    enum meta_fault fault;
     void (*closed)(void *arg);
     void *closed_arg;
 };
@@ -29,12 +30,23 @@ static void meta_free_state(struct state *state)
     mem_free(state);
 }
 
+void meta_fail(struct meta *meta, enum meta_fault fault, const struct why *why)
+{
+    meta->failed = true;
+    meta->fault = fault;
+    meta->options.failed(meta->options.arg, why);
+}
+
+enum meta_fault meta_fault(const struct meta *meta)
+{
+    return meta->fault;
+}
+
 static void meta_db_failed(void *arg, const struct why *why)
 {
     struct meta *meta = arg;
 
-    meta->failed = true;
-    meta->options.failed(meta->options.arg, why);
+    meta_fail(meta, db_is_damaged(meta->db) ? META_DAMAGED : META_OTHER, why);
 }
 
 enum err meta_open(struct env *env, const struct meta_options *options,
@@ -54,6 +66,10 @@ enum err meta_open(struct env *env, const struct meta_options *options,
     meta->options = *options;
     meta->state = meta_new_state(options->defaults);
     err = db_load(meta->db, meta->state, why);
+    if (err == ERR_NONE &&
+        meta->state->schema_version == STATE_SCHEMA_VERSION) {
+        err = db_check_schema(meta->db, why);
+    }
     if (err != ERR_NONE) {
         db_abandon(meta->db);
         meta_free_state(meta->state);
@@ -70,12 +86,13 @@ uint64_t meta_applied(const struct meta *meta)
     return meta->state->index;
 }
 
-/* Lets the next start see whether the tables were changed. A single node has no
- * other copy to be refilled from, so it stores no digest. */
+/* Lets the next start see whether the tables were changed. Below level 8, a
+ * single node stores no digest. */
 static void meta_store_digest(const struct state *state, struct rows *rows)
 {
-    if (state->schema_version >= STATE_SCHEMA_OF_REPLICATION &&
-        state->brokers != NULL && state->brokers->count > 1) {
+    if (state->schema_version >= STATE_SCHEMA_OF_FEATURES ||
+        (state->schema_version >= STATE_SCHEMA_OF_REPLICATION &&
+         state->brokers != NULL && state->brokers->count > 1)) {
         rows_add(rows, ROW_DIGEST_PUT);
         rows_i64(rows, (int64_t)state->index);
         rows_i64(rows, state_digest(state));
@@ -99,7 +116,7 @@ void meta_apply(struct meta *meta, uint64_t index, int32_t term,
     if (err != ERR_NONE) {
         why_wrap(&why, err, "cannot apply the command at index %llu",
                  (unsigned long long)index);
-        meta_db_failed(meta, &why);
+        meta_fail(meta, err == ERR_DAMAGED ? META_DIFFERS : META_OTHER, &why);
         return;
     }
     meta_store_digest(meta->state, db_rows(meta->db));
@@ -170,7 +187,7 @@ static void meta_installed(struct db_copy *copy)
         meta_free_state(install->state);
     }
     if (copy->err == ERR_UNKNOWN_OUTCOME) {
-        meta_db_failed(meta, &copy->why);
+        meta_fail(meta, META_OTHER, &copy->why);
     }
     install->done(install, copy->err, &copy->why);
 }

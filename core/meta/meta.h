@@ -79,6 +79,17 @@ void meta_install(struct meta *meta, struct meta_install *install);
 /* db_sync(). */
 MUST_USE enum err meta_sync(struct meta *meta, struct why *why);
 
+/* Why options.failed was called. */
+enum meta_fault {
+    META_OTHER,
+    META_DAMAGED, /* the file meta.db */
+    META_DIFFERS, /* the state, from that of most other brokers */
+};
+
+enum meta_fault meta_fault(const struct meta *meta);
+/* Applies no more commands, and calls options.failed. */
+void meta_fail(struct meta *meta, enum meta_fault fault, const struct why *why);
+
 /* Writes what waits and frees all; readers of images must have stopped. */
 void meta_close(struct meta *meta, void (*done)(void *arg), void *arg);
 

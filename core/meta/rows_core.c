@@ -196,13 +196,20 @@ bool rows_next(const struct rows *rows, size_t *at, struct row *out)
     return true;
 }
 
-/* The cells that say which offset a row is about, as the bytes they are. */
-static struct str rows_offset_key(const struct rows *rows, size_t at)
+/* Whether a later row with the same key makes this row needless. */
+static bool rows_is_replaceable(enum row_kind kind)
 {
+    return kind == ROW_OFFSET_PUT || kind == ROW_DIGEST_PUT;
+}
+
+/* The bytes of such a row's kind and key. The digest has only one row. */
+static struct str rows_key(const struct rows *rows, size_t at)
+{
+    int cells = rows->bytes[at] == ROW_OFFSET_PUT ? ROW_OFFSET_KEY_CELLS : 0;
     size_t end = at + 1;
     struct row_cell cell;
 
-    for (int i = 0; i < ROW_OFFSET_KEY_CELLS; i++) {
+    for (int i = 0; i < cells; i++) {
         end += row_cell_read(rows->bytes + end, &cell);
     }
     return str_sub(rows->bytes + at, end - at);
@@ -214,9 +221,8 @@ void rows_find_newest(const struct rows *rows, struct map *newest)
     size_t start = 0;
 
     for (size_t at = 0; rows_next(rows, &at, &row); start = at) {
-        if (row.kind == ROW_OFFSET_PUT) {
-            (void)map_put(newest, rows_offset_key(rows, start),
-                          rows->bytes + start);
+        if (rows_is_replaceable(row.kind)) {
+            (void)map_put(newest, rows_key(rows, start), rows->bytes + start);
         }
     }
 }
@@ -227,9 +233,8 @@ bool rows_next_newest(const struct rows *rows, const struct map *newest,
     size_t start = *at;
 
     while (rows_next(rows, at, out)) {
-        if (out->kind != ROW_OFFSET_PUT ||
-            map_find(newest, rows_offset_key(rows, start)) ==
-                rows->bytes + start) {
+        if (!rows_is_replaceable(out->kind) ||
+            map_find(newest, rows_key(rows, start)) == rows->bytes + start) {
             return true;
         }
         start = *at;

@@ -404,7 +404,7 @@ static enum err state_open_envelope(struct state_step *step, struct command *c,
     if (against > MAX(brokers / 2, 1)) {
         return why_set(why, ERR_DAMAGED,
                        "the metadata of this node differs from that of %d "
-                       "other brokers: " WITNESS_REMEDY,
+                       "other brokers",
                        (int)against);
     }
     step->result->origin = envelope.origin;

@@ -15,11 +15,6 @@ enum {
     WITNESS_DISSENTERS = 32, /* further ones are ignored */
 };
 
-/* Ends each message about metadata that differs. */
-#define WITNESS_REMEDY                                                         \
-    "move this node's data folder away and start the node again; the other "   \
-    "brokers refill it"
-
 /* Zero is a valid empty one. */
 struct witness {
     uint64_t disputes;        /* grows when this node should show its digest */

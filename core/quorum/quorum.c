@@ -578,6 +578,11 @@ bool quorum_was_clean(const struct quorum *q)
     return storage_was_clean(q->storage);
 }
 
+bool quorum_is_damaged(const struct quorum *q)
+{
+    return q->is_damaged;
+}
+
 uint64_t quorum_applied(const struct quorum *q)
 {
     return q->applied;

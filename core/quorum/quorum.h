@@ -206,6 +206,8 @@ int32_t quorum_term(const struct quorum *quorum);
 uint64_t quorum_starts(const struct quorum *quorum);
 /* From open on: the last run was the one of options.clean_start. */
 bool quorum_was_clean(const struct quorum *quorum);
+/* In options.failed: whether the cause is a damaged entry on disk. */
+bool quorum_is_damaged(const struct quorum *quorum);
 /* The last index that was applied, and the log's last. */
 uint64_t quorum_applied(const struct quorum *quorum);
 uint64_t quorum_last(const struct quorum *quorum);

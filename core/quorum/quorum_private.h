@@ -71,6 +71,7 @@ struct quorum {
     bool started;   /* raft is open */
     bool stepping;  /* inside of step_run() */
     bool broken;
+    bool is_damaged; /* an entry on disk broke it */
     bool closing;
     bool has_changed;       /* options.on_change is due */
     struct env_timer timer; /* raft's */

@@ -28,9 +28,7 @@ static char *stable_path(const char *folder, const char *name)
 
 static enum err stable_damaged(const char *path, struct why *why)
 {
-    return why_set(why, ERR_DAMAGED,
-                   "\"%s\" is damaged; restore the data folder from a backup",
-                   path);
+    return why_set(why, ERR_DAMAGED, "\"%s\" is damaged", path);
 }
 
 static void stable_encode_term(const struct stable_term *term, uint64_t number,

@@ -89,7 +89,7 @@ static enum err storage_check_log(struct storage *storage,
     if (report->damaged_offset >= 0) {
         return why_set(why, ERR_DAMAGED,
                        "entry %lld is damaged: file \"%s/log/%s\", position "
-                       "%llu; restore the data folder from a backup",
+                       "%llu",
                        (long long)report->damaged_offset, storage->folder,
                        report->damaged_file,
                        (unsigned long long)report->damaged_position);
@@ -145,11 +145,9 @@ static enum err storage_scan_range(struct storage *storage,
     err = log_read(storage->log, (int64_t)before + 1, STORAGE_READ_BYTES, true,
                    &range);
     if (err != ERR_NONE || range.bytes == 0) {
-        return why_set(
-            why, err == ERR_NONE ? ERR_DAMAGED : err,
-            "could not read entry %llu from \"%s/log\"%s",
-            (unsigned long long)before + 1, storage->folder,
-            err == ERR_DISK ? "" : "; restore the data folder from a backup");
+        return why_set(why, err == ERR_NONE ? ERR_DAMAGED : err,
+                       "could not read entry %llu from \"%s/log\"",
+                       (unsigned long long)before + 1, storage->folder);
     }
     into = arena_raw(&block->arena, range.bytes);
     err = log_range_read(&range, into, why);
@@ -245,8 +243,7 @@ static enum err storage_vouch(const struct storage *storage, struct why *why)
         (last_term == kept->mark_term && tail->last < kept->mark_index)) {
         return why_set(why, ERR_DAMAGED,
                        "the log of entries ends at %llu of term %d, but %llu "
-                       "of term %d was on disk: this node must not vote; "
-                       "restore the data folder from a backup",
+                       "of term %d was on disk: this node must not vote",
                        (unsigned long long)tail->last, (int)last_term,
                        (unsigned long long)kept->mark_index,
                        (int)kept->mark_term);

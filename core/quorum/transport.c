@@ -63,6 +63,7 @@ static uint32_t transport_send_entries(struct quorum *q, struct arena *arena,
                        },
                        arena, entries, &got, &why);
     if (err != ERR_NONE) {
+        q->is_damaged = err != ERR_DISK;
         quorum_fail(q, &why);
         return 0;
     }

@@ -6,8 +6,9 @@ import sqlite3
 import calls
 import records
 from cluster import until
+from folders import follow_remedy
 
-REMEDY = "move this node's data folder away"
+REMEDY = "Keep log/"
 
 
 def tables(node):
@@ -78,11 +79,11 @@ def test_a_controller_that_differs_stops_and_the_remedy_works(cluster):
     until("a warning", lambda: "of broker 1 differs" in behind.log.read_text())
     second.start()
     assert odd.ended(60) > 0
-    assert f"differs from that of 2 other brokers: {REMEDY}" in odd.told()
+    assert f"differs from that of 2 other brokers\n{REMEDY}" in odd.told()
     assert len(cluster.running()) == 2
     cluster.produce("t", [b"after"])
 
-    odd.lose_disk()
+    follow_remedy(odd)
     cluster.start()
     cluster.wait_in_sync("t", copies=3)
     assert equal_tables(cluster)["topic_configs"] == []

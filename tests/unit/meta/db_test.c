@@ -999,7 +999,7 @@ static void a_member_of_a_cluster_refuses_edited_tables(void **unused)
         node_close(&n);
         node_expect(&n, edits[i], "");
         assert_int_equal(node_try_open(&n), ERR_DAMAGED);
-        assert_non_null(strstr(n.why.text, WITNESS_REMEDY));
+        assert_non_null(strstr(n.why.text, "was edited or damaged"));
         world_fini(&w);
         node_fini(&n);
     }

@@ -58,7 +58,7 @@ static void a_node_stops_when_most_brokers_agree_against_it(void **unused)
     assert_int_equal(world_do(&w, envelope(&w, 2, 5)), ERR_NONE);
     assert_int_equal(world_do(&w, envelope(&w, 3, 5)), ERR_NONE);
     assert_int_equal(world_do(&w, c), ERR_DAMAGED);
-    assert_non_null(strstr(w.why.text, WITNESS_REMEDY));
+    assert_non_null(strstr(w.why.text, "differs from that of 3 other"));
     world_fini(&w);
 }
 

@@ -1,0 +1,67 @@
+"""Copies of data folders, and the remedies that brokers print."""
+import os
+import shutil
+import subprocess
+
+from cluster import until
+
+
+def copy_folder(node, name="copy"):
+    """Copies the data folder. A running broker is paused meanwhile, so that
+    the copy is a snapshot."""
+    is_running = node.alive()
+    if is_running:
+        node.pause()
+        os.waitpid(node.process.pid, os.WUNTRACED)
+    copy = shutil.copytree(node.data, node.folder / name,
+                           ignore=shutil.ignore_patterns("*.sock", ".reserve"))
+    if is_running:
+        node.resume()
+    return copy
+
+
+def put_back(node, copy):
+    node.lose_disk()
+    shutil.copytree(copy, node.data)
+
+
+def said(node):
+    return node.log.read_text(errors="replace")
+
+
+def wait_says(node, words):
+    until(f"broker {node.id} says {words}", lambda: words in said(node))
+
+
+def remedy(node):
+    """The commands that the broker printed when it last refused to run."""
+    refusal = said(node).rpartition("tidemark: ")[2]
+    return [line.strip() for line in refusal.splitlines()
+            if line.startswith("    ")]
+
+
+def follow_remedy(node):
+    commands = remedy(node)
+    assert commands, node.told()
+    subprocess.run(["sh", "-ec", "\n".join(commands)], check=True, cwd="/")
+
+
+def values(cluster, topic, index=0):
+    return [value for _, value in cluster.read(topic, index)]
+
+
+def wait_equal(cluster, topic):
+    """Until all brokers are in sync and store the same batches."""
+    cluster.wait_in_sync(topic, copies=len(cluster.nodes))
+    until("the copies are equal", lambda: len(
+        {tuple(node.on_disk(topic)) for node in cluster}) == 1)
+
+
+def create_on(cluster, topic, node):
+    """A topic whose only replica is on this broker."""
+    made = node.call("CreateTopics", 7, timeoutMs=15000, Topics=[{
+        "Name": topic, "NumPartitions": -1, "ReplicationFactor": -1,
+        "Assignments": [{"PartitionIndex": 0, "BrokerIds": [node.id]}]}])
+    assert made["Topics"][0]["ErrorCode"] == 0, made
+    cluster.leader(topic)
+    return topic
