@@ -56,6 +56,13 @@ enum err compact_note(struct compact_rules *rules, const uint8_t *batch,
     return record_iter_finish(&iter);
 }
 
+bool compact_is_past_horizon(const struct compact_rules *rules,
+                             const struct batch_header *h)
+{
+    return (h->attributes & BATCH_DELETE_HORIZON) != 0 &&
+           rules->wall_ms >= h->base_timestamp;
+}
+
 static bool compact_keeps(const struct compact_rules *rules,
                           const struct batch_header *h,
                           const struct record *record)
@@ -70,8 +77,7 @@ static bool compact_keeps(const struct compact_rules *rules,
         return false;
     }
     return record->value.ptr != NULL || compact_is_transactional(h) ||
-           (h->attributes & BATCH_DELETE_HORIZON) == 0 ||
-           rules->wall_ms < h->base_timestamp;
+           !compact_is_past_horizon(rules, h);
 }
 
 /* The decisions about a batch, before it is rebuilt. */

@@ -49,6 +49,10 @@ MUST_USE enum err compact_note(struct compact_rules *rules,
                                const struct batch_header *h,
                                struct arena *arena, bool *full);
 
+/* Whether the run drops the tombstones of the batch. */
+bool compact_is_past_horizon(const struct compact_rules *rules,
+                             const struct batch_header *h);
+
 /* Decides about the batch. out: the one that takes its place, in the arena.
  * Errors: as above. */
 MUST_USE enum err compact_batch(const struct compact_rules *rules,

@@ -65,3 +65,18 @@ bool compact_fits(const struct compact_group *group,
            group->index_bytes + next->index_bytes <= group->index_bytes_max &&
            next->end_offset - group->base <= INT32_MAX;
 }
+
+void compact_widen(struct compact_level own, struct compact_level source,
+                   int64_t start, int64_t *from, int64_t *to)
+{
+    /* The source may hold a value whose tombstone this copy has dropped: take
+     * the tombstones as well. */
+    if (own.purged_end > MAX(*to, source.clean_end)) {
+        *to = own.purged_end;
+    }
+    /* The source may have dropped a tombstone whose older value this copy still
+     * holds: take all that lies before it as well. */
+    if (MIN(source.purged_end, *to) > MAX(*from, own.clean_end)) {
+        *from = start;
+    }
+}

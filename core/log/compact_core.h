@@ -55,4 +55,15 @@ struct compact_group {
 bool compact_fits(const struct compact_group *group,
                   const struct compact_segment *next);
 
+/* How far one copy of a log is compacted. */
+struct compact_level {
+    int64_t clean_end;  /* records below it have displaced their older ones */
+    int64_t purged_end; /* tombstones below it may be gone */
+};
+
+/* Widens the range [*from, *to) that a log takes from another copy, so that no
+ * deleted key comes back. start: of the log. */
+void compact_widen(struct compact_level own, struct compact_level source,
+                   int64_t start, int64_t *from, int64_t *to);
+
 #endif

@@ -3,15 +3,12 @@
 
 #include "base/mem.h"
 #include "base/must.h"
-#include "log/compact_swap.h"
 #include "log/names.h"
 #include "log/producer_files_core.h"
 
 enum {
     COMPACT_KEYS_MAX = 1536 << 10, /* in 48 MiB */
     COMPACT_SLICE_BYTES = 1 << 20, /* some milliseconds */
-    COMPACT_OUT_BYTES = 256 << 10,
-    COMPACT_SYNC_BYTES = 2 << 20, /* keeps syncs short for others on the disk */
 };
 
 /* ---- the life of a run ---- */
@@ -82,7 +79,7 @@ struct compact_run *compact_run_open(struct log *log, uint32_t count,
                                           : COMPACT_KEYS_MAX);
     run->segment_bytes = config->segment_bytes;
     run->segment_index_bytes = config->segment_index_bytes;
-    run->index_interval_bytes = config->index_interval_bytes;
+    run->writer.index_interval_bytes = config->index_interval_bytes;
     run->reserve_bytes = config->reserve_bytes;
     run->count = count;
     run->end_offset = sizes[count - 1].end_offset;
@@ -146,7 +143,7 @@ void compact_run_close(struct compact_run *run, bool removes_files)
     mem_free((void *)run->segments);
     mem_free(run->sizes);
     mem_free(run->bytes);
-    mem_free(run->out);
+    compact_writer_fini(&run->writer);
     mem_free(run);
 }
 
@@ -252,52 +249,11 @@ enum err compact_run_map(struct compact_run *run, bool *done, struct why *why)
 
 /* ---- writing ---- */
 
-/* Writes and indexes the gathered batches. */
-static enum err compact_run_spill(struct compact_run *run, struct why *why)
-{
-    struct iovec part = {run->out, run->out_bytes};
-    struct batch_header h;
-    enum err err = ERR_NONE;
-
-    if (run->out_bytes == 0) {
-        return ERR_NONE;
-    }
-    if (segment_bytes(run->fresh) + run->out_bytes > INT32_MAX) {
-        return why_set(why, ERR_TOO_LARGE, "segment %lld would be too large",
-                       (long long)run->fresh->base);
-    }
-    err = segment_write(run->fresh, &part, 1, why);
-    for (size_t at = 0; !err && at < run->out_bytes; at += (uint32_t)h.bytes) {
-        err = batch_header_parse(run->out + at, run->out_bytes - at, &h);
-        must(err == ERR_NONE);
-        err = segment_note(run->fresh, &h, run->index_interval_bytes, why);
-    }
-    run->unsynced_bytes += run->out_bytes;
-    run->out_bytes = 0;
-    if (!err && run->unsynced_bytes >= COMPACT_SYNC_BYTES) {
-        run->unsynced_bytes = 0;
-        err = segment_sync(run->fresh, false, why);
-    }
-    return err;
-}
-
 static enum err compact_run_put(struct compact_run *run, const void *batch,
                                 size_t bytes, struct why *why)
 {
-    enum err err = ERR_NONE;
-
-    if (run->out_bytes > 0 && run->out_bytes + bytes > COMPACT_OUT_BYTES) {
-        err = compact_run_spill(run, why);
-    }
-    if (run->out_bytes + bytes > run->out_capacity) {
-        run->out_capacity =
-            MAX(run->out_bytes + bytes, (size_t)COMPACT_OUT_BYTES);
-        run->out = mem_realloc(run->out, run->out_capacity);
-    }
-    memcpy(run->out + run->out_bytes, batch, bytes);
-    run->out_bytes += bytes;
     run->has_tail = false;
-    return err;
+    return compact_writer_put(&run->writer, run->fresh, batch, bytes, why);
 }
 
 /* The header of the batch stays; there may have been no more before. */
@@ -351,6 +307,10 @@ static enum err compact_run_write(struct compact_run *run, struct why *why)
         compact_batch(&run->rules, run->bytes, h, &run->arena, &fate, &out),
         why);
 
+    if (!err && fate != COMPACT_AS_IS &&
+        compact_is_past_horizon(&run->rules, h)) {
+        run->purged_end = batch_last_offset(h) + 1;
+    }
     if (!err && fate == COMPACT_NONE) {
         err = compact_run_leave_out(run, h, why);
     } else if (!err) {
@@ -401,7 +361,7 @@ static bool compact_run_grow(struct compact_run *run)
     const struct compact_group group = {
         .base = run->fresh->base,
         .count = run->group,
-        .bytes = segment_bytes(run->fresh) + run->out_bytes,
+        .bytes = segment_bytes(run->fresh) + run->writer.bytes,
         .index_bytes = (uint64_t)index_count(&run->fresh->times) *
                        index_entry_bytes(INDEX_TIMES),
         .bytes_max = (uint64_t)run->segment_bytes,
@@ -426,11 +386,9 @@ static enum err compact_run_end(struct compact_run *run, struct why *why)
         err = compact_run_put_header(run, &run->tail, why);
     }
     if (!err && run->changed) {
-        err = compact_run_spill(run, why);
-        err = err ? err : segment_seal(run->fresh, why);
-        err = err ? err : segment_sync(run->fresh, true, why);
+        err = compact_writer_seal(&run->writer, run->fresh, why);
     }
-    run->out_bytes = 0;
+    run->writer.bytes = 0;
     if (!err && (!run->changed || segment_bytes(run->fresh) == 0)) {
         compact_run_drop_fresh(run, true);
     }
@@ -462,19 +420,18 @@ enum err compact_run_copy(struct compact_run *run, bool *done, struct why *why)
 
 enum err compact_run_swap(struct compact_run *run, struct why *why)
 {
-    struct segment *const *old = run->segments + run->first;
+    const struct compact_swap swap = {.fresh = &run->fresh,
+                                      .fresh_count = 1,
+                                      .old = run->segments + run->first,
+                                      .old_count = run->group};
     enum err err = ERR_NONE;
 
-    for (uint32_t i = 0; !err && !run->decided && i < run->group; i++) {
-        err = segment_hold(old[i], why);
+    if (!run->decided) {
+        err = small_files_raise_purged(run->log->env->disk, run->log->folder,
+                                       run->purged_end, why);
     }
-    err = err ? err
-              : compact_swap(run->log->env->disk, run->log->folder, old,
-                             run->group, &run->decided, why);
-    if (!err) {
-        segment_settle(run->fresh);
-        run->swapped = true;
-    }
+    err = err ? err : compact_swap(&swap, &run->decided, why);
+    run->swapped = !err;
     return err;
 }
 

@@ -19,6 +19,7 @@
 
 #include "log/compact_batch_core.h"
 #include "log/compact_core.h"
+#include "log/compact_swap.h"
 #include "log/log_private.h"
 #include "log/producer_state_core.h"
 
@@ -35,7 +36,6 @@ struct compact_run {
     int64_t end_offset;    /* of the last segment */
     int64_t segment_bytes; /* the log's config, as the run began */
     int64_t segment_index_bytes;
-    int64_t index_interval_bytes;
     int64_t reserve_bytes;
     /* The batch that is read: */
     uint32_t at;                /* in segments */
@@ -48,10 +48,8 @@ struct compact_run {
     struct arena arena;
     /* The new segment: */
     struct segment *fresh; /* NULL: none */
-    uint8_t *out;          /* batches that are not written yet */
-    size_t out_bytes;
-    size_t out_capacity;
-    uint64_t unsynced_bytes;
+    struct compact_writer writer;
+    int64_t purged_end; /* tombstones below it were left out; 0: none */
     struct batch_header tail; /* the last batch that was left out ... */
     bool has_tail;            /* ... since one was written */
     bool changed;             /* the group is not as it was */

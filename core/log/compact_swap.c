@@ -1,13 +1,87 @@
-/* compact_swap.c - renames, in the order that survives a crash. */
+/* compact_swap.c - writes new segments, and renames them in the order that
+ * survives a crash. */
 #include "log/compact_swap.h"
 
 #include "base/mem.h"
+#include "base/must.h"
 #include "base/trace.h"
 #include "log/names.h"
 #include "log/scan.h"
 
 static const char *const compact_suffixes[] = {
     NAMES_LOG, NAMES_INDEX, NAMES_TIMES, NAMES_SNAPSHOT, NAMES_DEEP};
+
+enum {
+    COMPACT_OUT_BYTES = 256 << 10,
+    COMPACT_SYNC_BYTES = 2 << 20, /* keeps syncs short for others on the disk */
+};
+
+/* ---- writing a new segment ---- */
+
+/* Writes and indexes the gathered batches. */
+static enum err compact_writer_spill(struct compact_writer *writer,
+                                     struct segment *fresh, struct why *why)
+{
+    struct iovec part = {writer->out, writer->bytes};
+    struct batch_header h;
+    enum err err = ERR_NONE;
+
+    if (writer->bytes == 0) {
+        return ERR_NONE;
+    }
+    if (segment_bytes(fresh) + writer->bytes > INT32_MAX) {
+        return why_set(why, ERR_TOO_LARGE, "segment %lld would be too large",
+                       (long long)fresh->base);
+    }
+    err = segment_write(fresh, &part, 1, why);
+    for (size_t at = 0; !err && at < writer->bytes; at += (uint32_t)h.bytes) {
+        err = batch_header_parse(writer->out + at, writer->bytes - at, &h);
+        must(err == ERR_NONE);
+        err = segment_note(fresh, &h, writer->index_interval_bytes, why);
+    }
+    writer->unsynced_bytes += writer->bytes;
+    writer->bytes = 0;
+    if (!err && writer->unsynced_bytes >= COMPACT_SYNC_BYTES) {
+        writer->unsynced_bytes = 0;
+        err = segment_sync(fresh, false, why);
+    }
+    return err;
+}
+
+enum err compact_writer_put(struct compact_writer *writer,
+                            struct segment *fresh, const void *batch,
+                            size_t bytes, struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    if (writer->bytes + bytes > COMPACT_OUT_BYTES) {
+        err = compact_writer_spill(writer, fresh, why);
+    }
+    if (writer->bytes + bytes > writer->capacity) {
+        writer->capacity =
+            MAX(writer->bytes + bytes, (size_t)COMPACT_OUT_BYTES);
+        writer->out = mem_realloc(writer->out, writer->capacity);
+    }
+    memcpy(writer->out + writer->bytes, batch, bytes);
+    writer->bytes += bytes;
+    return err;
+}
+
+enum err compact_writer_seal(struct compact_writer *writer,
+                             struct segment *fresh, struct why *why)
+{
+    enum err err = compact_writer_spill(writer, fresh, why);
+
+    err = err ? err : segment_seal(fresh, why);
+    return err ? err : segment_sync(fresh, true, why);
+}
+
+void compact_writer_fini(struct compact_writer *writer)
+{
+    mem_free(writer->out);
+}
+
+/* ---- the swap ---- */
 
 /* Gives the file its name without the tail. One that is not there has got it
  * already. */
@@ -67,25 +141,73 @@ static enum err compact_swap_finish(struct disk *disk, const char *folder,
     return err ? err : disk_sync_folder(disk, folder, why);
 }
 
-enum err compact_swap(struct disk *disk, const char *folder,
-                      struct segment *const *old, uint32_t count, bool *decided,
-                      struct why *why)
+/* Step 2 for one segment. */
+static enum err compact_swap_mark(struct disk *disk, const char *folder,
+                                  int64_t base, struct why *why)
 {
-    int64_t base = old[0]->base;
+    return compact_rename(disk, folder, base, NAMES_LOG NAMES_CLEANED,
+                          NAMES_LOG NAMES_SWAP, why);
+}
+
+static enum err compact_swap_decide(const struct compact_swap *swap,
+                                    struct why *why)
+{
+    const struct segment *first = swap->fresh[0];
     enum err err = ERR_NONE;
 
-    if (!*decided) {
-        err = disk_sync_folder(disk, folder, why);
-        err = err ? err
-                  : compact_rename(disk, folder, base, NAMES_LOG NAMES_CLEANED,
-                                   NAMES_LOG NAMES_SWAP, why);
-        *decided = !err;
+    for (uint32_t i = 0; !err && i < swap->old_count; i++) {
+        err = segment_hold(swap->old[i], why);
     }
+    err = err ? err : disk_sync_folder(first->disk, first->folder, why);
+    return err ? err
+               : compact_swap_mark(first->disk, first->folder, first->base,
+                                   why);
+}
+
+/* Removes the old segments whose names no new segment takes. */
+static enum err compact_swap_remove(const struct compact_swap *swap,
+                                    struct why *why)
+{
+    uint32_t at = 0;
+    enum err err = ERR_NONE;
+
+    for (uint32_t i = 0; !err && i < swap->old_count; i++) {
+        const struct segment *old = swap->old[i];
+
+        while (at + 1 < swap->fresh_count &&
+               swap->fresh[at]->base < old->base) {
+            at++;
+        }
+        if (swap->fresh[at]->base != old->base) {
+            err = compact_remove_all(old->disk, old->folder, old->base, why);
+        }
+    }
+    return err;
+}
+
+enum err compact_swap(const struct compact_swap *swap, bool *decided,
+                      struct why *why)
+{
+    struct disk *disk = swap->fresh[0]->disk;
+    const char *folder = swap->fresh[0]->folder;
+    enum err err = *decided ? ERR_NONE : compact_swap_decide(swap, why);
+
+    *decided = !err;
     err = err ? err : disk_sync_folder(disk, folder, why);
-    for (uint32_t i = 1; !err && i < count; i++) {
-        err = compact_remove_all(disk, folder, old[i]->base, why);
+    for (uint32_t i = 1; !err && i < swap->fresh_count; i++) {
+        err = compact_swap_mark(disk, folder, swap->fresh[i]->base, why);
     }
-    return err ? err : compact_swap_finish(disk, folder, base, why);
+    if (!err && swap->fresh_count > 1) {
+        err = disk_sync_folder(disk, folder, why);
+    }
+    err = err ? err : compact_swap_remove(swap, why);
+    for (uint32_t i = 0; !err && i < swap->fresh_count; i++) {
+        err = compact_swap_finish(disk, folder, swap->fresh[i]->base, why);
+    }
+    for (uint32_t i = 0; !err && i < swap->fresh_count; i++) {
+        segment_settle(swap->fresh[i]);
+    }
+    return err;
 }
 
 void compact_swap_forget(struct disk *disk, const char *folder, int64_t base)
@@ -106,7 +228,7 @@ void compact_swap_forget(struct disk *disk, const char *folder, int64_t base)
 struct compact_recovery {
     struct disk *disk;
     const char *folder;
-    int64_t base; /* of a .log.swap; -1: none was found */
+    int64_t base; /* of the first .log.swap; -1: none was found */
     int64_t end;  /* where its batches end */
     struct why *why;
     enum err err;
@@ -117,8 +239,21 @@ static void compact_find_swap(void *arg, const char *name, bool is_folder)
     struct compact_recovery *r = arg;
     int64_t base;
 
-    if (!is_folder && names_parse(name, NAMES_LOG NAMES_SWAP, &base)) {
+    if (!is_folder && names_parse(name, NAMES_LOG NAMES_SWAP, &base) &&
+        (r->base < 0 || base < r->base)) {
         r->base = base;
+    }
+}
+
+/* A new segment behind a .log.swap is complete, and part of the same swap. */
+static void compact_mark_later(void *arg, const char *name, bool is_folder)
+{
+    struct compact_recovery *r = arg;
+    int64_t base;
+
+    if (!is_folder && !r->err &&
+        names_parse(name, NAMES_LOG NAMES_CLEANED, &base) && base > r->base) {
+        r->err = compact_swap_mark(r->disk, r->folder, base, r->why);
     }
 }
 
@@ -212,9 +347,13 @@ enum err compact_swap_recover(struct disk *disk, const char *folder,
         if (err || r.base < 0) {
             break;
         }
-        trace(TRACE_INFO, "\"%s\": completes the compaction of segment %lld",
+        trace(TRACE_INFO, "\"%s\": completes the replacement of segment %lld",
               folder, (long long)r.base);
-        err = compact_swap_end(&r);
+        err = disk_sync_folder(disk, folder, why);
+        err = err ? err : disk_list(disk, folder, compact_mark_later, &r, why);
+        err = err ? err : r.err;
+        err = err ? err : disk_sync_folder(disk, folder, why);
+        err = err ? err : compact_swap_end(&r);
         err = err ? err : disk_list(disk, folder, compact_remove_old, &r, why);
         err = err ? err : r.err;
         err = err ? err : compact_take_indexes(&r);

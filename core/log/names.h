@@ -29,6 +29,7 @@ enum {
 #define NAMES_STATE    "producer-state"
 #define NAMES_CLEAN    "compacted"
 #define NAMES_DAMAGE   "damage"
+#define NAMES_PURGED   "purged"
 #define NAMES_METADATA "partition.metadata"
 #define NAMES_EPOCHS   "leader-epoch-checkpoint"
 

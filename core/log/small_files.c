@@ -258,11 +258,56 @@ int64_t small_files_load_clean(struct disk *disk, const char *folder)
     return err ? -1 : offset;
 }
 
+/* *is_stored: it is from its own file. */
+static enum err small_files_find_purged(struct disk *disk, const char *folder,
+                                        int64_t *offset, bool *is_stored,
+                                        struct why *why)
+{
+    enum err err = small_files_load_offset(disk, folder, NAMES_PURGED,
+                                           small_files_clean_head, offset, why);
+
+    *is_stored = *offset >= 0;
+    if (!*is_stored && err != ERR_LIMIT && err != ERR_DISK) {
+        err = small_files_load_offset(disk, folder, NAMES_CLEAN,
+                                      small_files_clean_head, offset, why);
+    }
+    *offset = MAX(*offset, 0);
+    return err == ERR_LIMIT || err == ERR_DISK ? err : ERR_NONE;
+}
+
+enum err small_files_load_purged(struct disk *disk, const char *folder,
+                                 int64_t *offset, struct why *why)
+{
+    bool is_stored;
+
+    return small_files_find_purged(disk, folder, offset, &is_stored, why);
+}
+
+enum err small_files_raise_purged(struct disk *disk, const char *folder,
+                                  int64_t offset, struct why *why)
+{
+    int64_t known;
+    bool is_stored;
+    enum err err =
+        small_files_find_purged(disk, folder, &known, &is_stored, why);
+
+    if (err || (is_stored && known >= offset)) {
+        return err;
+    }
+    return small_files_save_offset(disk, folder, NAMES_PURGED,
+                                   small_files_clean_head, MAX(known, offset),
+                                   why);
+}
+
 enum err small_files_save_clean(struct disk *disk, const char *folder,
                                 int64_t offset, struct why *why)
 {
-    return small_files_save_offset(disk, folder, NAMES_CLEAN,
-                                   small_files_clean_head, offset, why);
+    /* Without that file, the new offset would count as purged. */
+    enum err err = small_files_raise_purged(disk, folder, 0, why);
+
+    return err ? err
+               : small_files_save_offset(disk, folder, NAMES_CLEAN,
+                                         small_files_clean_head, offset, why);
 }
 
 /* The topic id in the text of a partition.metadata; false: not readable. */

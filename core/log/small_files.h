@@ -4,6 +4,7 @@
  *                      each synced; a third, at 1024, that is not
  *   log-start          "version: 0", "start_offset: N"
  *   compacted          "version: 0", "end_offset: N"
+ *   purged             "version: 0", "end_offset: N"
  *   partition.metadata Kafka's: "version: 0", "topic_id: <base64>"
  *   producer-state, <offset>.producers   ours: offset, CRC, the deep bytes
  *   <offset>.snapshot  Kafka's own, with its own CRC
@@ -97,6 +98,15 @@ MUST_USE enum err small_files_load_damage(struct disk *disk, const char *folder,
 MUST_USE enum err small_files_save_damage(struct disk *disk, const char *folder,
                                           const struct damage_list *list,
                                           struct why *why);
+/* Below which offset compaction may have dropped tombstones; 0: it has dropped
+ * none. Older versions do not store it: then it is the compacted end.
+ * Errors: ERR_LIMIT, ERR_DISK. */
+MUST_USE enum err small_files_load_purged(struct disk *disk, const char *folder,
+                                          int64_t *offset, struct why *why);
+/* Stores that offset, unless a higher one is stored. Durable on return. */
+MUST_USE enum err small_files_raise_purged(struct disk *disk,
+                                           const char *folder, int64_t offset,
+                                           struct why *why);
 
 /* Makes partition.metadata where there is none that can be read. *made: it was,
  * and wants small_files_sync_claim() before the first record counts as flushed:
