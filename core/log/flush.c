@@ -195,6 +195,18 @@ void flush_point_now(struct flush *flush)
     flush_kick_point(flush);
 }
 
+bool flush_store_from(struct flush *flush, int64_t base)
+{
+    if (flush->stored.base >= base) {
+        return true;
+    }
+    if (flush->flushed.base >= base && !flush->point_busy) {
+        flush->stored.offset = -1;
+        flush_point_now(flush);
+    }
+    return false;
+}
+
 void flush_close(struct flush *flush, bool complete)
 {
     flush->closing = true;

@@ -138,6 +138,9 @@ const struct point_file *flush_pending_state(const struct flush *flush,
 void flush_now(struct flush *flush);
 /* Stores the point now, if it is behind. */
 void flush_point_now(struct flush *flush);
+/* Whether the stored point lies in a segment that begins at base or above. If
+ * only the flushed end does, stores it, even if its offset has not changed. */
+bool flush_store_from(struct flush *flush, int64_t base);
 /* Before bytes are cut off: mark becomes the stored point, unless it lies above
  * the flushed end, as the point never does; jobs in flight store nothing above
  * it any more. Blocks. */

@@ -92,6 +92,42 @@ void log_publish(struct log *log)
     view_publish(&log->view, &log->retire, log->segments, log->segment_count);
 }
 
+void log_replace_segments(struct log *log, uint32_t at, uint32_t count,
+                          struct segment *const *fresh, uint32_t fresh_count)
+{
+    struct view_mark visible = view_visible(&log->view);
+    struct segment **old = log->segments;
+    uint32_t old_count = log->segment_count;
+    bool holds_visible =
+        visible.base >= old[at]->base && visible.base < old[at + count]->base;
+
+    if (holds_visible) {
+        /* Its position is of an old file. This mark fits both lists. */
+        visible.base = MIN(old[at]->base, fresh[0]->base);
+        visible.position = 0;
+        view_set_visible(&log->view, visible);
+    }
+    log->segments = NULL;
+    log->segment_count = 0;
+    log->segment_capacity = 0;
+    for (uint32_t i = 0; i < old_count; i++) {
+        for (uint32_t k = 0; i == at && k < fresh_count; k++) {
+            segment_ref(fresh[k]);
+            log_push_segment(log, fresh[k]);
+        }
+        if (i >= at && i < at + count) {
+            segment_unref(old[i]);
+        } else {
+            log_push_segment(log, old[i]);
+        }
+    }
+    mem_free(old);
+    log_publish(log);
+    if (holds_visible) {
+        log_show(log, visible.offset);
+    }
+}
+
 enum err log_save_epochs(struct log *log, struct why *why)
 {
     char path[NAMES_PATH_BYTES];
@@ -120,6 +156,7 @@ static void log_close_fire(struct env_timer *timer)
 static void log_free(struct log *log)
 {
     log_compact_free(log);
+    log_repair_free(log);
     log_damage_fini(log);
     for (uint32_t i = 0; i < log->segment_count; i++) {
         segment_unref(log->segments[i]);
@@ -326,6 +363,7 @@ void log_close(struct log *log, void (*done)(void *arg), void *arg)
     log->closed = done;
     log->closed_arg = arg;
     log_compact_stop(log);
+    log_repair_stop(log);
     log_doomed_stop(log);
     flush_close(&log->flush, false);
     if (!log->broken && !log->unchanged) {
@@ -376,7 +414,7 @@ void log_abandon(struct log *log)
 void log_close_step(struct log *log)
 {
     if (log->state == LOG_OPEN || !flush_is_idle(&log->flush) ||
-        log_compact_is_busy(log)) {
+        log_compact_is_busy(log) || log->repair != NULL) {
         return;
     }
     if (!log->broken && !log->removing && !log->unchanged) {
@@ -423,6 +461,7 @@ void log_remove(struct log *log, void (*done)(void *arg), void *arg)
     log->closed_arg = arg;
     log->flush.broken = true; /* nobody waits for what goes */
     log_compact_stop(log);
+    log_repair_stop(log);
     log_doomed_stop(log);
     env_random(log->env, random, sizeof(random));
     log->removed_as = uuid_v4(random);

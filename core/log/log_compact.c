@@ -16,7 +16,7 @@
  * Failure modes:
  * - No disk space, no descriptors: the run ends, a later call starts another.
  * - A batch cannot be read: its keys are unknown, so the log is not compacted
- *   until the next start.
+ *   until it is repaired, or until the next start.
  * - A swap fails half way: the log fails, as after a failed write; the next
  *   start completes the swap. */
 #include "log/compact_run.h"
@@ -85,6 +85,15 @@ static void log_compact_unlock(struct log_compaction *c)
 bool log_compact_is_busy(const struct log *log)
 {
     return log->compaction != NULL && log->compaction->phase != COMPACT_IDLE;
+}
+
+/* Whether the run is to end early. */
+static bool log_compact_stops(const struct log_compaction *c)
+{
+    const struct log *log = c->log;
+
+    return c->is_void || log->state != LOG_OPEN || log->broken ||
+           log->repair != NULL;
 }
 
 /* ---- on a disk thread ---- */
@@ -166,17 +175,10 @@ static void log_compact_install(struct log_compaction *c)
         at++;
         must(at + run->group < log->segment_count);
     }
-    for (uint32_t i = at; i < at + run->group; i++) {
-        segment_unref(log->segments[i]);
-    }
     run->fresh->created_ms = run->segments[run->first]->created_ms;
-    log->segments[at] = run->fresh;
+    log_replace_segments(log, at, run->group, &run->fresh, 1);
+    segment_unref(run->fresh);
     run->fresh = NULL;
-    log->segment_count -= run->group - 1;
-    for (uint32_t i = at + 1; i < log->segment_count; i++) {
-        log->segments[i] = log->segments[i + run->group - 1];
-    }
-    log_publish(log);
 }
 
 /* The run ends because of err, which may pass. */
@@ -203,8 +205,7 @@ static void log_compact_tell(struct log_compaction *c)
 /* Goes on with the next group, or ends the run. */
 static void log_compact_step(struct log_compaction *c)
 {
-    bool goes_on =
-        !c->is_void && !c->err && c->log->state == LOG_OPEN && !c->log->broken;
+    bool goes_on = !c->err && !log_compact_stops(c);
 
     if (goes_on && compact_run_next(c->run)) {
         log_compact_enter(c, COMPACT_COPIES);
@@ -267,7 +268,7 @@ static void log_compact_ended(struct log_compaction *c)
 static void log_compact_done(struct work *work)
 {
     struct log_compaction *c = container_of(work, struct log_compaction, work);
-    bool stops = c->is_void || c->log->state != LOG_OPEN || c->log->broken;
+    bool stops = log_compact_stops(c);
 
     if (c->phase == COMPACT_ENDS) {
         log_compact_ended(c);
@@ -355,7 +356,8 @@ static void log_compact_look(struct log_compaction *c)
     uint32_t count;
 
     env_timer_stop(log->env, &c->timer);
-    if (!config->compact || c->is_blocked) {
+    if (!config->compact || c->is_blocked || log->repair != NULL ||
+        log_is_damaged(log)) {
         return;
     }
     sizes = mem_alloc(log->segment_count * sizeof(sizes[0]));
@@ -411,6 +413,21 @@ void log_compact(struct log *log, int64_t retention_wall_ms)
     if (c->phase == COMPACT_IDLE) {
         log_compact_look(c);
     }
+}
+
+void log_compact_resume(struct log *log, bool is_changed)
+{
+    struct log_compaction *c = log->compaction;
+
+    if (c == NULL || c->phase != COMPACT_IDLE) {
+        return;
+    }
+    if (is_changed) {
+        c->is_blocked = false;
+        c->clean_end = MIN(
+            c->clean_end, small_files_load_clean(log->env->disk, log->folder));
+    }
+    env_timer_set(log->env, &c->timer, COMPACT_TURN_MS);
 }
 
 /* ---- truncation and closing ---- */

@@ -107,7 +107,8 @@ enum err log_truncate(struct log *log, int64_t offset, struct why *why)
     if (offset >= log->end_offset) {
         return ERR_NONE;
     }
-    err = log_compact_void(log, why);
+    err = log_repair_void(log, why);
+    err = err ? err : log_compact_void(log, why);
     if (err) {
         return log_cut_failed(log, err, why);
     }
@@ -178,7 +179,8 @@ enum err log_restart_at(struct log *log, int64_t offset, struct why *why)
     why = why == NULL ? &own : why;
     must(log->state == LOG_OPEN && offset >= 0);
     log_append_drop(log, ERR_CANCELLED);
-    err = log_compact_void(log, why);
+    err = log_repair_void(log, why);
+    err = err ? err : log_compact_void(log, why);
     err =
         err ? err
             : small_files_save_start(log->env->disk, log->folder, offset, why);
@@ -292,7 +294,7 @@ static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
     uint32_t count;
     enum err err = ERR_NONE;
 
-    if (log_compact_is_busy(log)) {
+    if (log_compact_is_busy(log) || log_repair_holds_segments(log)) {
         *next_ms = LOG_RETAIN_RETRY_MS;
         return ERR_NONE;
     }

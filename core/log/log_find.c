@@ -119,10 +119,11 @@ static enum err log_find_in(const struct log_find *find,
 enum err log_find_time(struct log *log, int64_t timestamp_ms,
                        struct log_found *out, struct why *why)
 {
-    struct view_list *list = view_take(&log->view);
+    struct view_mark visible;
+    struct view_list *list = view_take_at(&log->view, &visible);
     struct log_find find = {.log = log,
                             .start_offset = log_start_offset(log),
-                            .visible = view_visible(&log->view),
+                            .visible = visible,
                             .time = timestamp_ms,
                             .out = out};
     bool found = false;
@@ -176,10 +177,11 @@ static enum err log_find_largest(struct log *log, struct segment *segment,
 enum err log_find_max_timestamp(struct log *log, struct log_found *out,
                                 struct why *why)
 {
-    struct view_list *list = view_take(&log->view);
+    struct view_mark visible;
+    struct view_list *list = view_take_at(&log->view, &visible);
     struct log_find find = {.log = log,
                             .start_offset = log_start_offset(log),
-                            .visible = view_visible(&log->view),
+                            .visible = visible,
                             .time = -1,
                             .out = out};
     struct segment *where = NULL;

@@ -10,6 +10,8 @@
  *   log_handover.c the producers' state, from a leader to an empty copy
  *   log_cut.c      truncation, the start, retention, removal of files
  *   log_compact.c  compaction: compact_run.c reads and writes
+ *   log_piece.c    verified batches for the repair of another copy
+ *   log_repair.c   a repair: log_repair_run.c reads and writes
  *   log_damage.c   the list of damaged ranges
  *   log_read.c     ranges for readers
  *   log_find.c     searches by time
@@ -103,6 +105,7 @@ struct log {
     int64_t drop_wall_ms;
     struct list doomed;
     struct log_compaction *compaction; /* NULL: nobody has looked yet */
+    struct log_repair_job *repair;     /* NULL: none is running */
     struct work remove_work;
     struct uuid removed_as;
     char *gone; /* the folder's name on its way out; NULL: it has its own */
@@ -153,6 +156,10 @@ void log_check(const struct log *log);
 void log_fail(struct log *log, const struct why *why);
 void log_push_segment(struct log *log, struct segment *segment);
 void log_publish(struct log *log);
+/* After compact_swap(): publishes the new segments in the place of count closed
+ * ones, from at on. Takes its own references. */
+void log_replace_segments(struct log *log, uint32_t at, uint32_t count,
+                          struct segment *const *fresh, uint32_t fresh_count);
 /* Changes of the epochs; give whether something changed. What is cut is saved
  * by the caller, what is assigned goes with the next flush. */
 bool log_assign_epoch(struct log *log, int32_t epoch, int64_t offset);
@@ -263,7 +270,20 @@ bool log_compact_is_busy(const struct log *log);
 MUST_USE enum err log_compact_void(struct log *log, struct why *why);
 /* The log closes: log_close_step() follows when it is not busy any more. */
 void log_compact_stop(struct log *log);
+/* A repair has ended. is_changed: it has replaced segments. */
+void log_compact_resume(struct log *log, bool is_changed);
 void log_compact_free(struct log *log);
+
+/* log_repair.c */
+/* Whether segments may be replaced: none is taken out of the log meanwhile. */
+bool log_repair_holds_segments(const struct log *log);
+/* Cancels the repair, unless its swap is due. If the log closes,
+ * log_close_step() follows when the repair has ended. */
+void log_repair_stop(struct log *log);
+/* Before the log is cut at its end: cancels the repair, or completes a swap
+ * that has begun. Blocks. Errors: ERR_DISK, ERR_FULL, ERR_LIMIT. */
+MUST_USE enum err log_repair_void(struct log *log, struct why *why);
+void log_repair_free(struct log *log);
 
 /* log_remove.c */
 /* Takes count segments from at on out of the log: renames their files now,

@@ -1,8 +1,8 @@
 /* log_read.c - what readers on any loop may have: a stretch of a file.
  *
- * The list of segments and the visible mark are read apart: either may be newer
- * than the other. A mark in a segment that the list has not yet, or has no
- * more, only means that less is visible for this once.
+ * The list of segments and the visible mark are published apart. A mark in a
+ * segment that the list does not have only means that less is visible for this
+ * once.
  *
  * Bytes from before this process began are checked before they are given out
  * for the first time (checked.h): a batch that went bad on the disk is reported
@@ -357,8 +357,8 @@ static uint64_t log_fit(const struct log_place *place, uint32_t max_bytes,
 enum err log_read(struct log *log, int64_t offset, uint32_t max_bytes,
                   bool whole_first, struct log_range *out)
 {
-    struct view_mark visible = view_visible(&log->view);
-    struct view_list *list = view_list(&log->view);
+    struct view_mark visible;
+    struct view_list *list = view_list_at(&log->view, &visible);
     struct log_place place;
     uint64_t bytes;
     enum err err;
@@ -428,8 +428,8 @@ enum err log_read_written(struct log *log, int64_t offset, uint32_t max_bytes,
 
 uint64_t log_readable_bytes(struct log *log, int64_t offset, uint64_t limit)
 {
-    struct view_mark visible = view_visible(&log->view);
-    struct view_list *list = view_list(&log->view);
+    struct view_mark visible;
+    struct view_list *list = view_list_at(&log->view, &visible);
     struct log_place place;
     uint64_t bytes;
 

@@ -63,17 +63,16 @@ static void log_rebuild_report_bytes(struct log_rebuild *r,
     log_rebuild_report(r, &damage, what);
 }
 
-void log_rebuild_cut_path(struct log_rebuild *r, int64_t base,
-                          char path[NAMES_PATH_BYTES])
+void log_cut_path(const struct log *log, int64_t base,
+                  char path[NAMES_PATH_BYTES])
 {
     char suffix[32];
 
-    names_path(path, r->log->folder, base, NAMES_CUT);
+    names_path(path, log->folder, base, NAMES_CUT);
     for (int i = 1;
-         disk_exists(r->log->env->disk, path) && i < LOG_REBUILD_CUTS_MAX;
-         i++) {
+         disk_exists(log->env->disk, path) && i < LOG_REBUILD_CUTS_MAX; i++) {
         (void)snprintf(suffix, sizeof(suffix), ".%d" NAMES_CUT, i);
-        names_path(path, r->log->folder, base, suffix);
+        names_path(path, log->folder, base, suffix);
     }
 }
 
@@ -89,7 +88,7 @@ static enum err log_rebuild_cut_tail(struct log_rebuild *r,
     struct lazy_handle *handle = NULL;
     enum err err = segment_take(segment, &handle, why);
 
-    log_rebuild_cut_path(r, segment->base, path);
+    log_cut_path(r->log, segment->base, path);
     if (!err) {
         err = file_open(r->log->env->disk, path, FILE_WRITE, &file, why);
     }

@@ -36,7 +36,7 @@ static enum err log_recover_away(struct log_recover *r,
     if (found->bytes == 0) {
         err = disk_remove(r->b.log->env->disk, from, why);
     } else {
-        log_rebuild_cut_path(&r->b, found->base, to);
+        log_cut_path(r->b.log, found->base, to);
         err = disk_rename(r->b.log->env->disk, from, to, why);
     }
     log_folder_remove(&r->folder, found->base, NAMES_INDEX);

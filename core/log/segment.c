@@ -139,6 +139,10 @@ enum err segment_hold(struct segment *segment, struct why *why)
                 ? ERR_NONE
                 : lazy_file_take(files[i], FILE_READ, &segment->held[i], why);
 
+        if (err == ERR_NOT_FOUND && i == 0) {
+            /* Its readers must not open the file that takes its name. */
+            err = lazy_file_take(files[i], FILE_WRITE, &segment->held[i], why);
+        }
         /* An index without entries need not have a file. */
         if (err && (i == 0 || err != ERR_NOT_FOUND)) {
             return err;

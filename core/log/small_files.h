@@ -98,6 +98,7 @@ MUST_USE enum err small_files_load_damage(struct disk *disk, const char *folder,
 MUST_USE enum err small_files_save_damage(struct disk *disk, const char *folder,
                                           const struct damage_list *list,
                                           struct why *why);
+
 /* Below which offset compaction may have dropped tombstones; 0: it has dropped
  * none. Older versions do not store it: then it is the compacted end.
  * Errors: ERR_LIMIT, ERR_DISK. */

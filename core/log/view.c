@@ -134,6 +134,30 @@ struct view_mark view_visible(struct view *view)
     return mark;
 }
 
+struct view_list *view_list_at(struct view *view, struct view_mark *visible)
+{
+    struct view_list *list;
+
+    do {
+        list = view_list(view);
+        *visible = view_visible(view);
+    } while (list != view_list(view));
+    return list;
+}
+
+struct view_list *view_take_at(struct view *view, struct view_mark *visible)
+{
+    for (;;) {
+        struct view_list *list = view_take(view);
+
+        *visible = view_visible(view);
+        if (list == view_list(view)) {
+            return list;
+        }
+        view_list_unref(list);
+    }
+}
+
 bool view_hint(struct view *view, int64_t offset, struct view_mark *out)
 {
     for (int i = 0; i < VIEW_HINTS; i++) {

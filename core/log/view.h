@@ -66,6 +66,10 @@ struct view_list *view_list(struct view *view);
 struct view_list *view_take(struct view *view);
 void view_list_unref(struct view_list *list);
 struct view_mark view_visible(struct view *view);
+/* view_list() and view_take(), with a visible end whose position is of that
+ * list's segment: a repair may replace the segment that holds it. */
+struct view_list *view_list_at(struct view *view, struct view_mark *visible);
+struct view_list *view_take_at(struct view *view, struct view_mark *visible);
 static inline int64_t view_visible_offset(const struct view *view)
 {
     return atomic_load_explicit(&view->visible.offset, memory_order_acquire);
