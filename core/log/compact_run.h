@@ -49,7 +49,7 @@ struct compact_run {
     /* The new segment: */
     struct segment *fresh; /* NULL: none */
     struct compact_writer writer;
-    int64_t purged_end; /* tombstones below it were left out; 0: none */
+    int64_t purged_end;       /* tombstones below it were left out; 0: none */
     struct batch_header tail; /* the last batch that was left out ... */
     bool has_tail;            /* ... since one was written */
     bool changed;             /* the group is not as it was */

@@ -424,8 +424,8 @@ void log_compact_resume(struct log *log, bool is_changed)
     }
     if (is_changed) {
         c->is_blocked = false;
-        c->clean_end = MIN(
-            c->clean_end, small_files_load_clean(log->env->disk, log->folder));
+        c->clean_end = MIN(c->clean_end,
+                           small_files_load_clean(log->env->disk, log->folder));
     }
     env_timer_set(log->env, &c->timer, COMPACT_TURN_MS);
 }

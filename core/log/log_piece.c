@@ -114,23 +114,12 @@ static enum err log_walk_read(struct log_walk *walk, struct why *why)
     return err;
 }
 
-enum err log_walk_next(struct log_walk *walk)
+/* Reports and skips the bad bytes at which the scan stands. */
+static void log_walk_report(struct log_walk *walk, const char *what)
 {
     struct log_damage damage;
-    struct why why = {"the file is gone"};
-    enum err err = walk->low < walk->high ? ERR_TORN : ERR_NOT_FOUND;
 
-    if (walk->handle != NULL) {
-        err = log_walk_read(walk, &why);
-    }
-    if (!err) {
-        walk->low = batch_last_offset(&walk->batch.header) + 1;
-    }
-    if (!err || err == ERR_NOT_FOUND) {
-        return err;
-    }
     walk->bad = (struct segment_damage){.offset = walk->low};
-    walk->is_unreadable = err == ERR_DISK;
     if (walk->handle != NULL) {
         walk->bad.position = walk->scan.position;
         log_walk_skip(walk);
@@ -144,8 +133,39 @@ enum err log_walk_next(struct log_walk *walk)
         damage.cause =
             walk->is_unreadable ? LOG_DAMAGE_UNREADABLE : LOG_DAMAGE_MISSING;
     }
-    walk->is_new = log_damage_found(walk->log, walk->segment, &damage, why.text);
+    walk->is_new = log_damage_found(walk->log, walk->segment, &damage, what);
+}
+
+enum err log_walk_next(struct log_walk *walk)
+{
+    struct why why = {"the file is gone"};
+    enum err err = walk->low < walk->high ? ERR_TORN : ERR_NOT_FOUND;
+
+    if (walk->handle != NULL) {
+        err = log_walk_read(walk, &why);
+    }
+    if (!err) {
+        walk->low = batch_last_offset(&walk->batch.header) + 1;
+    }
+    if (!err || err == ERR_NOT_FOUND) {
+        return err;
+    }
+    walk->is_unreadable = err == ERR_DISK;
+    log_walk_report(walk, why.text);
     return ERR_DAMAGED;
+}
+
+bool log_walk_reject(struct log_walk *walk)
+{
+    if (walk->batch.position == 0 ||
+        walk->batch.position != walk->bad.end_position) {
+        return false;
+    }
+    walk->scan.position = walk->batch.position;
+    walk->low = walk->bad.offset;
+    walk->is_unreadable = false;
+    log_walk_report(walk, "its base offset is wrong");
+    return true;
 }
 
 enum err log_walk_take(struct log_walk *walk, const uint8_t **out,
@@ -203,8 +223,9 @@ static void log_piece_reach(struct log_piece_job *job, int64_t offset)
     int64_t to = MIN(offset, job->to);
     struct log_damage lacking = {.from = job->next, .to = to};
 
-    if (job->next < to && (!job->may_have_gaps ||
-                           damage_find(&job->damage, job->next, to, &lacking))) {
+    if (job->next < to &&
+        (!job->may_have_gaps ||
+         damage_find(&job->damage, job->next, to, &lacking))) {
         lacking.from = MAX(lacking.from, job->next);
         if (lacking.from > job->read->from) {
             log_piece_end(job, LOG_PIECE_BATCHES, lacking.from);
@@ -249,8 +270,8 @@ static enum err log_piece_add(struct log_piece_job *job)
 static enum err log_piece_open_segment(struct log_piece_job *job)
 {
     const struct view_list *list = job->list;
-    struct segment *segment = job->at < list->count ? list->segments[job->at]
-                                                    : NULL;
+    struct segment *segment =
+        job->at < list->count ? list->segments[job->at] : NULL;
 
     if (segment == NULL || segment->base >= job->to) {
         log_piece_reach(job, job->to);

@@ -292,7 +292,8 @@ static void log_repair_wait(struct log_repair_job *job)
         job->err = log_roll(log, &job->why);
     }
     if (!job->err && env_now_ms(log->env) > job->wait_until_ms) {
-        job->err = why_set(&job->why, ERR_FULL, "cannot store the flushed point");
+        job->err =
+            why_set(&job->why, ERR_FULL, "cannot store the flushed point");
     }
     if (job->err) {
         log_repair_enter(job, REPAIR_ENDS);
@@ -367,7 +368,8 @@ static void log_repair_widen(struct log_repair_job *job,
     int64_t start = MIN(log_start_offset(job->log), piece->from);
 
     job->has_first = true;
-    job->first = (struct compact_level){piece->compacted_end, piece->purged_end};
+    job->first =
+        (struct compact_level){piece->compacted_end, piece->purged_end};
     run->source = job->first;
     own.purged_end = MIN(own.purged_end, run->end_offset);
     if (!repair->is_last_resort) {
@@ -479,8 +481,8 @@ enum err log_repair_finish(struct log_repair *repair)
     }
     must(job->phase == REPAIR_IDLES);
     if (repair->accepts_loss) {
-        log_repair_merge(job, &(struct log_piece){.from = repair->from,
-                                                  .to = repair->to});
+        log_repair_merge(
+            job, &(struct log_piece){.from = repair->from, .to = repair->to});
     } else if (job->run->covered_count == 0 ||
                (job->run->is_widened && repair->want_from < repair->want_to)) {
         repair->repaired_offsets = 0;

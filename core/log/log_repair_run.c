@@ -104,8 +104,9 @@ static enum err repair_run_begin(struct repair_run *run, int64_t base,
     enum err err = run->fresh_count > 0 ? repair_run_seal(run, why) : ERR_NONE;
 
     compact_swap_forget(disk, run->log->folder, base);
-    err = err ? err
-              : segment_create_beside(disk, run->log->folder, base, &fresh, why);
+    err =
+        err ? err
+            : segment_create_beside(disk, run->log->folder, base, &fresh, why);
     if (!err) {
         fresh->created_ms = run->wall_ms;
         run->fresh = (struct segment **)mem_realloc(
@@ -266,6 +267,15 @@ static enum err repair_run_peek(struct repair_run *run, int64_t limit,
     return err;
 }
 
+/* The batch that was read overlaps a batch of a piece. */
+static enum err repair_run_reject(struct repair_run *run, struct why *why)
+{
+    run->has_own = false;
+    return log_walk_reject(&run->walk)
+               ? repair_run_note_bad(run, why)
+               : repair_run_diverges(&run->walk.batch.header, why);
+}
+
 /* Copies the batch that was read, unless the pieces replace it. */
 static enum err repair_run_keep(struct repair_run *run, struct why *why)
 {
@@ -280,6 +290,9 @@ static enum err repair_run_keep(struct repair_run *run, struct why *why)
     if (last < run->low ||
         (run->is_widened && last >= piece->from && last < piece->to)) {
         return ERR_NONE;
+    }
+    if (h->base_offset < run->low && h->record_count > 0) {
+        return repair_run_reject(run, why);
     }
     if (run->accepts_loss) {
         err = repair_run_put_gap(run, piece->from,
@@ -353,7 +366,7 @@ static enum err repair_run_take(struct repair_run *run, struct why *why)
     }
     if (run->has_own && run->walk.batch.header.record_count > 0 &&
         run->walk.batch.header.base_offset < h.base_offset) {
-        return repair_run_diverges(&h, why);
+        return repair_run_reject(run, why);
     }
     run->piece_at += (uint32_t)h.bytes;
     run->slice_bytes += (uint32_t)h.bytes;
