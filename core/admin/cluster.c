@@ -7,6 +7,7 @@
 #include "admin/ask.h"
 #include "base/trace.h"
 #include "cluster/features.h"
+#include "cluster/membership.h"
 #include "rpc/mesh.h"
 
 static void cluster_write_member(struct admin_call *call,
@@ -17,9 +18,13 @@ static void cluster_write_member(struct admin_call *call,
                         mesh_state(controller_mesh(controller), member->node_id,
                                    MESH_RAFT) == MESH_UP;
 
-    fprintf(call->out, "{\"id\":%d,\"voter\":%s,\"reachable\":%s}",
+    fprintf(call->out, "{\"id\":%d,\"voter\":%s,\"reachable\":%s%s}",
             member->node_id, member->is_voter ? "true" : "false",
-            is_reachable ? "true" : "false");
+            is_reachable ? "true" : "false",
+            membership_has_lost_disk(controller_membership(controller),
+                                     member->node_id)
+                ? ",\"lost_disk\":true"
+                : "");
     admin_end_row(call);
 }
 

@@ -39,13 +39,18 @@ static enum err recover_lock(struct recovery *r, struct why *why)
     return ERR_NONE;
 }
 
-static void recover_clear_state(struct recovery *r)
+static void recover_init_state(struct recovery *r)
 {
     struct topic_settings defaults;
 
     topic_settings_init(&defaults);
-    state_fini(&r->state);
     state_init(&r->state, &defaults);
+}
+
+static void recover_clear_state(struct recovery *r)
+{
+    state_fini(&r->state);
+    recover_init_state(r);
 }
 
 /* A missing or damaged meta.db leaves the state empty. */
@@ -57,7 +62,6 @@ static enum err recover_load_db(struct recovery *r, struct why *why)
                        ? db_open_reader(path, &db, why)
                        : why_set(why, ERR_DAMAGED, "\"%s\" is missing", path);
 
-    recover_clear_state(r);
     if (!err) {
         err = db_check(db, why);
         err = err ? err : db_load(db, &r->state, why);
@@ -88,17 +92,20 @@ static enum err recover_replay(void *arg, uint64_t index, int32_t term,
     return err;
 }
 
-static void recover_list_peers(struct recovery *r, const struct voters *voters)
+static void recover_list_peers(struct recovery *r)
 {
-    r->peers = arena_array(&r->arena, voters->count, sizeof(*r->peers));
-    for (uint32_t i = 0; i < voters->count; i++) {
-        const struct voters_server *server = &voters->servers[i];
+    const struct brokers *brokers = r->state.brokers;
+    int32_t count = brokers == NULL ? 0 : brokers->count;
 
-        if (quorum_node_id(server->id) != r->node_id) {
-            r->peers[r->peers_count++] =
-                (struct recover_peer){.node_id = quorum_node_id(server->id),
-                                      .address = server->address,
-                                      .votes = server->role == VOTERS_VOTER};
+    r->peers = arena_array(&r->arena, (size_t)count, sizeof(*r->peers));
+    for (int32_t i = 0; i < count; i++) {
+        const struct broker *broker = &brokers->items[i];
+
+        if (broker->id != r->node_id && broker->listeners_count > 0) {
+            r->peers[r->peers_count++] = (struct recover_peer){
+                .node_id = broker->id,
+                .host = arena_str(&r->arena, broker->listeners->host),
+                .port = (uint16_t)broker->listeners->port};
         }
     }
 }
@@ -140,8 +147,7 @@ static enum err recover_load_entries(struct recovery *r, struct why *why)
     struct offline_reader reader = {.after = r->state.index,
                                     .term = r->state.term,
                                     .apply = recover_replay,
-                                    .arg = r,
-                                    .arena = &r->arena};
+                                    .arg = r};
     enum err err =
         offline_read(disk_real(), recover_path(r, "quorum"), &reader, why);
 
@@ -158,7 +164,7 @@ static enum err recover_load_entries(struct recovery *r, struct why *why)
         rows_clear(&r->rows, 0);
     }
     err = recover_choose_node(r, why);
-    recover_list_peers(r, &reader.voters);
+    recover_list_peers(r);
     if (r->source == RECOVER_FROM_FOLDERS) {
         recover_clear_state(r);
     }
@@ -217,6 +223,7 @@ enum err recover_prepare(const struct recover_options *options,
     enum err err;
 
     *r = (struct recovery){.options = *options, .node_id = -1, .lock_fd = -1};
+    recover_init_state(r);
     if (!recover_has(r, "log") && !recover_has(r, "meta.db") &&
         !recover_has(r, RECOVER_UNFINISHED)) {
         return recover_nothing_there(r, why);

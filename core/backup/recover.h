@@ -32,11 +32,11 @@ enum recover_source {
     RECOVER_FROM_EARLIER, /* an interrupted recovery; the plan is empty */
 };
 
-/* Another member of the old quorum. */
+/* Another broker of the old cluster, and its address for clients. */
 struct recover_peer {
     int32_t node_id;
-    const char *address; /* HOST:PORT for brokers */
-    bool votes;
+    struct str host;
+    uint16_t port;
 };
 
 struct recovery {
@@ -48,7 +48,7 @@ struct recovery {
     uint64_t last_index;     /* of the last entry of the old cluster here */
     uint64_t replayed;       /* commands that meta.db lacked */
     struct recover_peer *peers;
-    uint32_t peers_count;
+    int32_t peers_count;
     struct recover_report report;
     const char *kept; /* after the commit: the folder with the old metadata */
 

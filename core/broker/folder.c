@@ -6,6 +6,7 @@
  * removed, says nothing false, and no start waits for its removal. */
 #include "broker/folder.h"
 
+#include "backup/recover.h"
 #include "base/mem.h"
 
 #include <errno.h>
@@ -242,6 +243,19 @@ static char *folder_find_log(const char *path)
                       realpath(path, absolute) == NULL ? path : absolute);
 }
 
+static enum err folder_check_recovery(const char *path, struct why *why)
+{
+    char *unfinished = mem_printf("%s/" RECOVER_UNFINISHED, path);
+    bool is_there = disk_exists(disk_real(), unfinished);
+
+    mem_free(unfinished);
+    return is_there ? why_set(why, ERR_INVALID,
+                              "a recovery was interrupted; complete it with "
+                              "`tidemark cluster recover --data %s`",
+                              path)
+                    : ERR_NONE;
+}
+
 enum err folder_open(const char *path, struct folder **out,
                      uint64_t *clean_start, struct why *why)
 {
@@ -254,6 +268,9 @@ enum err folder_open(const char *path, struct folder **out,
     err = folder_make(path, why);
     if (err == ERR_NONE) {
         err = folder_lock(folder, why);
+    }
+    if (err == ERR_NONE) {
+        err = folder_check_recovery(path, why);
     }
     if (err != ERR_NONE) {
         folder_close(folder);

@@ -11,7 +11,8 @@ struct folder;
  * and locks it.
  * clean_start: the run whose clean stop was marked; 0: none was.
  * Errors: ERR_IN_USE (why names the process), ERR_EXISTS (it has the files of
- *         other programs), ERR_DENIED, ERR_DISK. */
+ *         other programs), ERR_INVALID (a recovery was interrupted),
+ *         ERR_DENIED, ERR_DISK. */
 MUST_USE enum err folder_open(const char *path, struct folder **out,
                               uint64_t *clean_start, struct why *why);
 /* Another run has begun: the mark says nothing any more. */

@@ -39,9 +39,12 @@ const char *cluster_health_of_broker(const struct cluster_view *view,
         return "unknown";
     }
     if (view->controller < 0) { /* nobody updates the state */
-        return cluster_view_member(view, broker->id).is_reachable
-                   ? "live"
-                   : "unreachable";
+        struct cluster_member member = cluster_view_member(view, broker->id);
+
+        if (member.has_lost_disk) {
+            return "empty";
+        }
+        return member.is_reachable ? "live" : "unreachable";
     }
     if (broker->state == BROKER_FENCED) {
         return "down";
@@ -63,8 +66,11 @@ static void health_check_quorum(struct health *h)
     int reached = 0;
 
     for (int32_t i = 0; i < view->members_count; i++) {
-        voters += view->members[i].is_voter;
-        reached += view->members[i].is_voter && view->members[i].is_reachable;
+        const struct cluster_member *member = &view->members[i];
+
+        voters += member->is_voter;
+        reached +=
+            member->is_voter && member->is_reachable && !member->has_lost_disk;
     }
     if (!view->is_running) {
         health_add(h,
@@ -82,8 +88,13 @@ static void health_check_quorum(struct health *h)
                 "there is no controller: broker %d reaches %d of %d voters and "
                 "needs %d; leaders and replicas may be out of date",
                 view->self, reached, voters, voters / 2 + 1),
-            STR_LIT("start the unreachable brokers with their data, or repair "
-                    "the network to their peer ports"));
+            arena_printf(
+                h->arena,
+                "start the other brokers with their data, or repair "
+                "the network to their peer ports; an empty broker has "
+                "no vote. If too many disks are lost, stop this broker "
+                "and run `tidemark cluster recover --data %s`",
+                view->folder));
     }
 }
 

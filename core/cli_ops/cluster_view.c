@@ -20,7 +20,8 @@ static void view_take_quorum(void *arg, const struct jsontree *row,
         view->members[view->members_count++] = (struct cluster_member){
             .id = (int32_t)jsontree_number(row, "id"),
             .is_voter = jsontree_member(row, "voter")->whole != 0,
-            .is_reachable = jsontree_member(row, "reachable")->whole != 0};
+            .is_reachable = jsontree_member(row, "reachable")->whole != 0,
+            .has_lost_disk = jsontree_member(row, "lost_disk")->whole != 0};
     }
 }
 

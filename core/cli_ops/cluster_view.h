@@ -13,6 +13,7 @@ struct cluster_member {
     int32_t id;
     bool is_voter;
     bool is_reachable; /* from the broker of this view */
+    bool has_lost_disk; /* it runs with another data folder, so cannot vote */
 };
 
 struct cluster_partition {

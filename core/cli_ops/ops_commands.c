@@ -65,6 +65,13 @@ static const struct args_option cluster_elect_options[] = {
     CLI_DATA,
 };
 
+static const struct args_option cluster_recover_options[] = {
+    {"data", "FOLDER", "the data folder of the stopped broker; required"},
+    {"node", "ID", "its node.id, if the folder no longer says it"},
+    CLI_CHANGE,
+    CLI_JSON,
+};
+
 static const struct args_command ops_table[] = {
     {.name = "doctor",
      .about = "Finds out why clients do not get through to a broker, or get no "
@@ -148,6 +155,17 @@ static const struct args_command ops_table[] = {
      .example = "tidemark cluster elect orders --partition 0 --broker 2",
      OPTIONS(cluster_elect_options),
      .run = cluster_verb_elect},
+    {.name = "cluster recover",
+     .about = "Makes a new cluster of one stopped broker. Use it when half of "
+              "the brokers or\n"
+              "more have lost their disks, or a single broker has lost its "
+              "metadata. Says\n"
+              "what may be lost and asks first. Keeps all records and the old "
+              "metadata.\n"
+              "Other brokers then join with empty data folders.",
+     .example = "tidemark cluster recover --data /var/lib/tidemark",
+     OPTIONS(cluster_recover_options),
+     .run = cluster_verb_recover},
 };
 
 const struct args_group ops_commands = {ops_table, ARRAY_COUNT(ops_table)};

@@ -115,12 +115,35 @@ static void controller_peers_changed(void *arg, int32_t node,
     controller_peers_review(controller);
 }
 
+/* Two old members could otherwise serve a second history beside the recovered
+ * one. A broker that still serves with a majority is left running. */
+static void controller_peers_check_successor(struct controller *controller)
+{
+    const struct controller_options *options = &controller->options;
+    int32_t node = mesh_successor(controller->mesh);
+    struct why why;
+
+    if (node < 0 ||
+        (controller->opened && controller_peers_have_majority(controller))) {
+        return;
+    }
+    why_set(&why, ERR_INVALID,
+            "broker %d was recovered without this broker (`tidemark cluster "
+            "recover`). Keep this data folder: it may hold records that broker "
+            "%d lacks. To join, move meta.db* and quorum/ out of \"%s\" and "
+            "start again. If the recovery was a mistake, stop broker %d "
+            "instead",
+            node, node, options->data_folder, node);
+    options->failed(options->arg, &why);
+}
+
 static void controller_peers_tick(struct env_timer *timer)
 {
     struct controller *controller =
         container_of(timer, struct controller, tick);
 
     env_timer_set(controller->env, timer, LIVENESS_TICK_MS);
+    controller_peers_check_successor(controller);
     liveness_tick(controller->liveness);
     forward_review(controller->forward);
     catch_up_review(controller->catch_up);

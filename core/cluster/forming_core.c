@@ -3,6 +3,9 @@
 
 #include <stdio.h>
 
+#define FORMING_RECOVER                                                        \
+    "If too many disks are lost, see `tidemark help cluster recover`"
+
 int64_t forming_digest(int64_t digest, int32_t node_id)
 {
     uint64_t mixed = quorum_id(node_id) * 0x9e3779b97f4a7c15U;
@@ -113,13 +116,14 @@ static enum forming_action forming_wait(const struct forming_view *view,
 
     if (s->silent[0] != '\0') {
         why_set(why, ERR_BUSY, "waiting for %s: %s", s->silent,
-                has_data ? "the cluster needs a majority of its brokers"
+                has_data ? "the cluster needs a majority of its "
+                           "brokers. " FORMING_RECOVER
                          : "a new cluster forms only when every peer answers");
     } else if (has_data) {
         why_set(why, ERR_BUSY,
                 "waiting for a controller: node %d has the cluster's data, and "
                 "needs the votes of a majority. Brokers that lost their data "
-                "folder cannot vote",
+                "folder cannot vote. " FORMING_RECOVER,
                 view->has_data ? quorum_node_id(view->id)
                                : s->with_data->node_id);
     } else if (s->with_other_list != NULL) {

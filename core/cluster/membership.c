@@ -186,7 +186,8 @@ static enum err membership_check_alone(struct membership *m, struct why *why)
     return why_set(why, ERR_INVALID,
                    "\"%s\" belongs to a cluster of several brokers, but "
                    "cluster.peers is not set: set it again, or choose another "
-                   "data folder",
+                   "data folder. If the other brokers are lost, see `tidemark "
+                   "help cluster recover`",
                    m->options.data_folder);
 }
 

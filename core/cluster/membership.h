@@ -59,6 +59,10 @@ void membership_close(struct membership *membership, void (*done)(void *arg),
 struct quorum *membership_quorum(const struct membership *membership);
 /* Whether this node has become a voter. A broker should not register before. */
 bool membership_is_voter(const struct membership *membership);
+/* Whether a member's node answers with another data folder, which has no vote.
+ * Known only while this node has no leader. */
+bool membership_has_lost_disk(const struct membership *membership,
+                              int32_t node_id);
 /* Takes a new cluster.peers; the mesh is configured already. It removes no
  * member. */
 void membership_set_peers(struct membership *membership,

@@ -245,6 +245,19 @@ static void ask_round(struct env_timer *timer)
     ask_perform(m, &plan);
 }
 
+bool membership_has_lost_disk(const struct membership *m, int32_t node_id)
+{
+    list_each(node, &m->contacts)
+    {
+        const struct forming_peer *peer = &ask_contact(node)->peer;
+
+        if (peer->node_id == node_id && peer->has_answered) {
+            return (uint64_t)peer->answer.id != membership_find(m, node_id).id;
+        }
+    }
+    return false;
+}
+
 void membership_ask_start(struct membership *m)
 {
     if (m->is_asking || m->address == NULL || !ask_has_reason(m)) {

@@ -41,7 +41,10 @@ static void extent_read_small(struct disk *disk, const char *folder,
     char *list = extent_load(disk, folder, NAMES_EPOCHS);
     const char *id = metadata == NULL ? NULL : strstr(metadata, key);
     struct epochs epochs = {0};
+    struct damage_list damage;
 
+    out->is_damaged = small_files_load_damage(disk, folder, &damage, NULL) ||
+                      damage.count > 0;
     if (id != NULL) {
         id += strlen(key);
         if (!uuid_parse(str_sub(id, strcspn(id, "\n")), &out->topic_id)) {
@@ -81,7 +84,7 @@ static enum err extent_scan(struct file *file,
         out->end = batch_last_offset(&batch.header) + 1;
     }
     scan_fini(&scan);
-    out->is_damaged = out->end < point->offset;
+    out->is_damaged |= out->end < point->offset;
     return err == ERR_DISK ? err : ERR_NONE;
 }
 

@@ -25,15 +25,6 @@ uint64_t offline_read_id(struct disk *disk, const char *folder)
     return offline_load_term(disk, folder, &term, NULL) ? 0 : term.id;
 }
 
-static void offline_take_voters(struct offline_reader *reader, struct str bytes)
-{
-    struct voters voters;
-
-    if (voters_parse(arena_str(reader->arena, bytes), &voters) == ERR_NONE) {
-        reader->voters = voters;
-    }
-}
-
 /* A cut that a crash interrupted can leave entries of an older term. */
 static enum err offline_take_entry(struct offline_reader *reader,
                                    uint64_t index, const struct entry *entry,
@@ -41,9 +32,6 @@ static enum err offline_take_entry(struct offline_reader *reader,
 {
     enum err err = ERR_NONE;
 
-    if (entry->type == ENTRY_CHANGE) {
-        offline_take_voters(reader, entry->payload);
-    }
     if (index != reader->last + 1 || entry->term < reader->term) {
         return ERR_NONE;
     }
@@ -149,16 +137,15 @@ static enum err offline_read_log(struct disk *disk, const char *folder,
 enum err offline_read(struct disk *disk, const char *folder,
                       struct offline_reader *reader, struct why *why)
 {
-    const char *log = arena_printf(reader->arena, "%s/log", folder).ptr;
+    struct arena arena = {0};
+    const char *log = arena_printf(&arena, "%s/log", folder).ptr;
     struct stable_checkpoint checkpoint;
     struct stable_term term = {0};
     int64_t end = 0;
     enum err err;
 
     reader->last = reader->after;
-    if (!stable_load_checkpoint(disk, folder, reader->arena, &checkpoint,
-                                NULL)) {
-        offline_take_voters(reader, checkpoint.voters);
+    if (!stable_load_checkpoint(disk, folder, &arena, &checkpoint, NULL)) {
         end = (int64_t)checkpoint.index + 1;
         if (checkpoint.command_index <= reader->after) {
             reader->last = MAX(reader->after, checkpoint.index);
@@ -169,10 +156,11 @@ enum err offline_read(struct disk *disk, const char *folder,
         end = MAX(end, (int64_t)term.mark_index + 1);
     }
     if (!err && (int64_t)reader->last + 1 < end) {
-        return why_set(why, ERR_DAMAGED,
-                       "entry %llu of \"%s\" is missing or damaged",
-                       (unsigned long long)reader->last + 1, log);
+        err = why_set(why, ERR_DAMAGED,
+                      "entry %llu of \"%s\" is missing or damaged",
+                      (unsigned long long)reader->last + 1, log);
     }
+    arena_reset(&arena);
     return err;
 }
 

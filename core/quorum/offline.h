@@ -3,8 +3,7 @@
 #ifndef QUORUM_OFFLINE_H
 #define QUORUM_OFFLINE_H
 
-#include "base/arena.h"
-#include "quorum/voters_core.h"
+#include "base/str.h"
 #include "run/file.h"
 
 struct offline_reader {
@@ -14,9 +13,7 @@ struct offline_reader {
     enum err (*apply)(void *arg, uint64_t index, int32_t term,
                       struct str command, struct why *why);
     void *arg;
-    struct arena *arena;  /* holds the addresses of the voters */
-    uint64_t last;        /* out: the last entry that the machine has now */
-    struct voters voters; /* out: the newest membership; none: unknown */
+    uint64_t last; /* out: the last entry that the machine has now */
 };
 
 /* The id of the member that owns the folder; 0: it cannot be read. */

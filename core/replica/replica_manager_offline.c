@@ -25,7 +25,9 @@ static bool rescue_is_orphan(const struct local_topic *local, int32_t index)
 {
     const struct topic_partition *p = &local->topic->partitions[index];
 
-    return p->leader < 0 && p->elr_count == 0 && !local->topic->is_lanes;
+    /* A recovery leaves such a move behind: the records are on a lost disk. */
+    return p->leader < 0 && p->elr_count == 0 && !local->topic->is_lanes &&
+           !topic_partition_is_moving(p);
 }
 
 static bool rescue_must_resign(const struct local_topic *local, int32_t index)

@@ -83,10 +83,31 @@ static void mesh_link_frame(void *arg, struct link *link,
     }
 }
 
+static bool mesh_is_succeeded_by(const struct mesh *mesh,
+                                 const struct link_identity *peer)
+{
+    struct uuid own;
+    struct uuid other;
+
+    return uuid_parse(str_of(mesh->cluster_id), &own) &&
+           uuid_parse(str_of(peer->cluster_id), &other) &&
+           uuid_succeeds(other, own);
+}
+
+int32_t mesh_successor(const struct mesh *mesh)
+{
+    return mesh->successor;
+}
+
 static void mesh_link_closed(void *arg, struct link *link,
                              enum link_fault fault)
 {
-    (void)arg;
+    struct mesh_loop *here = arg;
+
+    if (fault == LINK_WRONG_CLUSTER && here == &here->mesh->loops[0] &&
+        mesh_is_succeeded_by(here->mesh, link_peer(link))) {
+        here->mesh->successor = link_peer(link)->node;
+    }
     if (link_is_dialled(link)) {
         mesh_channel_closed(link_context(link), fault);
     } else {
@@ -165,6 +186,7 @@ struct mesh *mesh_new(struct loops *loops, int32_t node_id)
     struct mesh *mesh = MEM_NEW(struct mesh);
 
     mesh->node_id = node_id;
+    mesh->successor = -1;
     mesh->loop_count = loops_count(loops);
     mesh->review.fire = mesh_review;
     pthread_mutex_init(&mesh->lock, NULL);

@@ -112,6 +112,9 @@ void mesh_set_levels(struct mesh *mesh, struct mesh_levels levels);
  * An address from mesh_configure() has priority. (A node in neither list can be
  * reached once it has dialled this node, at the address that it gave.) */
 void mesh_set_peer(struct mesh *mesh, int32_t node, const char *address);
+/* A peer that was found in a cluster that `cluster recover` has made of this
+ * node's cluster; -1: none. */
+int32_t mesh_successor(const struct mesh *mesh);
 /* Closes the port and all links: calls fail with ERR_STOPPING, also later ones,
  * and open requests are gone. No handler runs after done. */
 void mesh_stop(struct mesh *mesh, void (*done)(void *arg), void *arg);

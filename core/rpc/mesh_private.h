@@ -70,6 +70,7 @@ struct mesh {
     struct mesh_handler handlers[MESH_PURPOSES];
 
     struct link_port *port; /* the control loop's from here on */
+    int32_t successor;
     struct env_timer review;
     unsigned loops_stopping;
     struct mail stopped;
