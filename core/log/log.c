@@ -156,7 +156,9 @@ static void log_close_fire(struct env_timer *timer)
 static void log_free(struct log *log)
 {
     log_compact_free(log);
-    log_repair_free(log);
+    if (log->repair != NULL) {
+        log->repair->forget(log->repair);
+    }
     log_damage_fini(log);
     for (uint32_t i = 0; i < log->segment_count; i++) {
         segment_unref(log->segments[i]);

@@ -52,6 +52,19 @@ struct producer_state;
 
 enum log_state { LOG_OPEN, LOG_CLOSING, LOG_FENCED };
 
+/* What a log knows of its running repair. */
+struct log_repair_hooks {
+    /* Cancels it, unless its swap is due. If the log closes, log_close_step()
+     * follows when the repair has ended. */
+    void (*stop)(struct log_repair_hooks *hooks);
+    /* Before the log is cut at its end: cancels it, or completes a swap that
+     * has begun. Blocks. Errors: ERR_DISK, ERR_FULL, ERR_LIMIT. */
+    enum err (*cut)(struct log_repair_hooks *hooks, struct why *why);
+    /* Frees it, after a simulated crash. */
+    void (*forget)(struct log_repair_hooks *hooks);
+    bool holds_segments; /* none may be taken out of the log */
+};
+
 struct log_damage_state {
     pthread_mutex_t lock;     /* guards list and is_posted */
     struct damage_list *list; /* NULL until the first range */
@@ -105,7 +118,7 @@ struct log {
     int64_t drop_wall_ms;
     struct list doomed;
     struct log_compaction *compaction; /* NULL: nobody has looked yet */
-    struct log_repair_job *repair;     /* NULL: none is running */
+    struct log_repair_hooks *repair;   /* NULL: none is running */
     struct work remove_work;
     struct uuid removed_as;
     char *gone; /* the folder's name on its way out; NULL: it has its own */
@@ -274,16 +287,25 @@ void log_compact_stop(struct log *log);
 void log_compact_resume(struct log *log, bool is_changed);
 void log_compact_free(struct log *log);
 
-/* log_repair.c */
-/* Whether segments may be replaced: none is taken out of the log meanwhile. */
-bool log_repair_holds_segments(const struct log *log);
-/* Cancels the repair, unless its swap is due. If the log closes,
- * log_close_step() follows when the repair has ended. */
-void log_repair_stop(struct log *log);
-/* Before the log is cut at its end: cancels the repair, or completes a swap
- * that has begun. Blocks. Errors: ERR_DISK, ERR_FULL, ERR_LIMIT. */
-MUST_USE enum err log_repair_void(struct log *log, struct why *why);
-void log_repair_free(struct log *log);
+/* Whether a repair is running and needs all segments to stay. */
+static inline bool log_repair_holds_segments(const struct log *log)
+{
+    return log->repair != NULL && log->repair->holds_segments;
+}
+
+/* The hook stop(), if a repair is running. */
+static inline void log_repair_stop(struct log *log)
+{
+    if (log->repair != NULL) {
+        log->repair->stop(log->repair);
+    }
+}
+
+/* The hook cut(), if a repair is running. */
+static inline enum err log_repair_void(struct log *log, struct why *why)
+{
+    return log->repair == NULL ? ERR_NONE : log->repair->cut(log->repair, why);
+}
 
 /* log_remove.c */
 /* Takes count segments from at on out of the log: renames their files now,

@@ -40,6 +40,7 @@ enum repair_phase {
 };
 
 struct log_repair_job {
+    struct log_repair_hooks hooks;
     struct log *log;
     struct log_repair *repair; /* NULL: the caller has left */
     struct repair_run *run;    /* NULL while it waits */
@@ -65,7 +66,7 @@ static const char log_repair_key;
 
 /* ---- on a disk thread ---- */
 
-static void log_repair_run(struct work *work)
+static void log_repair_work(struct work *work)
 {
     struct log_repair_job *job =
         container_of(work, struct log_repair_job, work);
@@ -73,24 +74,24 @@ static void log_repair_run(struct work *work)
     job->done = true;
     switch (job->phase) {
     case REPAIR_LOADS:
-        job->err = repair_run_load(job->run, &job->why);
+        job->err = log_repair_run_load(job->run, &job->why);
         break;
     case REPAIR_MERGES:
-        job->err = repair_run_merge(job->run, &job->done, &job->why);
+        job->err = log_repair_run_merge(job->run, &job->done, &job->why);
         break;
     case REPAIR_COMPLETES:
-        job->err = repair_run_complete(job->run, &job->done, &job->why);
+        job->err = log_repair_run_complete(job->run, &job->done, &job->why);
         break;
     case REPAIR_SWAPS:
         must(pthread_mutex_lock(&job->lock) == 0);
-        job->err =
-            job->is_cancelled ? ERR_NONE : repair_run_swap(job->run, &job->why);
+        job->err = job->is_cancelled ? ERR_NONE
+                                     : log_repair_run_swap(job->run, &job->why);
         must(pthread_mutex_unlock(&job->lock) == 0);
         break;
     case REPAIR_ENDS:
         /* Closing a removed file takes long, so it happens here. */
         if (job->run != NULL) {
-            repair_run_close(job->run, true);
+            log_repair_run_close(job->run, true);
             job->run = NULL;
         }
         break;
@@ -199,26 +200,21 @@ static void log_repair_swapped(struct log_repair_job *job)
     env_fence(log->env, &job->fence);
 }
 
-bool log_repair_holds_segments(const struct log *log)
+static struct log_repair_job *log_repair_of(struct log_repair_hooks *hooks)
 {
-    const struct log_repair_job *job = log->repair;
-
-    return job != NULL && job->phase != REPAIR_WAITS;
+    return container_of(hooks, struct log_repair_job, hooks);
 }
 
-void log_repair_free(struct log *log)
+static void log_repair_free(struct log_repair_hooks *hooks)
 {
-    struct log_repair_job *job = log->repair;
+    struct log_repair_job *job = log_repair_of(hooks);
 
-    if (job == NULL) {
-        return;
-    }
     if (job->run != NULL) { /* after a simulated crash */
-        repair_run_close(job->run, false);
+        log_repair_run_close(job->run, false);
     }
+    job->log->repair = NULL;
     (void)pthread_mutex_destroy(&job->lock);
     mem_free(job);
-    log->repair = NULL;
 }
 
 static void log_repair_ended(struct log_repair_job *job)
@@ -235,7 +231,7 @@ static void log_repair_ended(struct log_repair_job *job)
         repair->job = NULL;
         repair->why = job->why;
     }
-    log_repair_free(log);
+    log_repair_free(&job->hooks);
     if (log->state != LOG_OPEN) {
         env_timer_set(log->env, &log->close_timer, 0);
     } else if (!log->broken) {
@@ -245,6 +241,53 @@ static void log_repair_ended(struct log_repair_job *job)
     if (repair != NULL) {
         repair->done(repair, err);
     }
+}
+
+/* ---- ending early ---- */
+
+void log_repair_abandon(struct log_repair *repair)
+{
+    struct log_repair_job *job = repair->job;
+
+    if (job == NULL) {
+        return;
+    }
+    job->repair = NULL;
+    repair->job = NULL;
+    if (job->phase == REPAIR_IDLES) {
+        log_repair_enter(job, REPAIR_ENDS);
+    }
+}
+
+static void log_repair_cancel(struct log_repair_hooks *hooks)
+{
+    struct log_repair_job *job = log_repair_of(hooks);
+
+    if (job->phase != REPAIR_SWAPS) {
+        job->is_cancelled = true;
+        if (job->phase == REPAIR_IDLES) {
+            log_repair_abandon(job->repair);
+        }
+    }
+}
+
+static enum err log_repair_cut(struct log_repair_hooks *hooks, struct why *why)
+{
+    struct log_repair_job *job = log_repair_of(hooks);
+    enum err err = ERR_NONE;
+
+    if (job->phase != REPAIR_SWAPS) {
+        log_repair_cancel(hooks);
+        return ERR_NONE;
+    }
+    must(pthread_mutex_lock(&job->lock) == 0); /* a running swap ends first */
+    job->is_cancelled = true;
+    must(pthread_mutex_unlock(&job->lock) == 0);
+    if (job->run->decided && !job->run->swapped) {
+        err = log_repair_run_swap(job->run, why);
+    }
+    log_repair_install(job);
+    return err;
 }
 
 /* ---- the steps ---- */
@@ -299,7 +342,8 @@ static void log_repair_wait(struct log_repair_job *job)
         log_repair_enter(job, REPAIR_ENDS);
     } else if (flush_store_from(&log->flush, job->repair->to) &&
                !log_compact_is_busy(log)) {
-        job->run = repair_run_open(log);
+        job->hooks.holds_segments = true;
+        job->run = log_repair_run_open(log);
         job->run->accepts_loss = job->repair->accepts_loss;
         log_repair_enter(job, REPAIR_LOADS);
     } else {
@@ -341,11 +385,15 @@ enum err log_repair_begin(struct log_repair *repair)
     repair->want_to = repair->to;
     repair->repaired_offsets = 0;
     repair->repaired_bytes = 0;
-    job = repair->job = log->repair = MEM_NEW(struct log_repair_job);
+    job = repair->job = MEM_NEW(struct log_repair_job);
+    job->hooks = (struct log_repair_hooks){.stop = log_repair_cancel,
+                                           .cut = log_repair_cut,
+                                           .forget = log_repair_free};
+    log->repair = &job->hooks;
     job->log = log;
     job->repair = repair;
     job->wait_until_ms = env_now_ms(log->env) + REPAIR_WAIT_MS;
-    job->work = (struct work){.run = log_repair_run,
+    job->work = (struct work){.run = log_repair_work,
                               .done = log_repair_done,
                               .key = (uint64_t)(uintptr_t)&log_repair_key};
     job->fence.done = log_repair_fenced;
@@ -442,7 +490,7 @@ static void log_repair_merge(struct log_repair_job *job,
         MAX(MIN(piece->to, repair->to) - MAX(piece->from, repair->from), 0);
     repair->repaired_bytes += piece->batches.len;
     repair->want_from = MIN(piece->to, repair->want_to);
-    repair_run_feed(job->run, piece);
+    log_repair_run_feed(job->run, piece);
     log_repair_enter(job, REPAIR_MERGES);
 }
 
@@ -492,51 +540,4 @@ enum err log_repair_finish(struct log_repair *repair)
         log_repair_enter(job, REPAIR_COMPLETES);
     }
     return ERR_NONE;
-}
-
-/* ---- ending early ---- */
-
-void log_repair_abandon(struct log_repair *repair)
-{
-    struct log_repair_job *job = repair->job;
-
-    if (job == NULL) {
-        return;
-    }
-    job->repair = NULL;
-    repair->job = NULL;
-    if (job->phase == REPAIR_IDLES) {
-        log_repair_enter(job, REPAIR_ENDS);
-    }
-}
-
-void log_repair_stop(struct log *log)
-{
-    struct log_repair_job *job = log->repair;
-
-    if (job != NULL && job->phase != REPAIR_SWAPS) {
-        job->is_cancelled = true;
-        if (job->phase == REPAIR_IDLES) {
-            log_repair_abandon(job->repair);
-        }
-    }
-}
-
-enum err log_repair_void(struct log *log, struct why *why)
-{
-    struct log_repair_job *job = log->repair;
-    enum err err = ERR_NONE;
-
-    log_repair_stop(log);
-    if (job == NULL || job->phase != REPAIR_SWAPS) {
-        return ERR_NONE;
-    }
-    must(pthread_mutex_lock(&job->lock) == 0); /* a running swap ends first */
-    job->is_cancelled = true;
-    must(pthread_mutex_unlock(&job->lock) == 0);
-    if (job->run->decided && !job->run->swapped) {
-        err = repair_run_swap(job->run, why);
-    }
-    log_repair_install(job);
-    return err;
 }

@@ -12,7 +12,7 @@ enum {
     REPAIR_CUT_BYTES = 256 << 10,
 };
 
-struct repair_run *repair_run_open(struct log *log)
+struct repair_run *log_repair_run_open(struct log *log)
 {
     struct repair_run *run = MEM_NEW(struct repair_run);
 
@@ -27,7 +27,7 @@ struct repair_run *repair_run_open(struct log *log)
     return run;
 }
 
-void repair_run_close(struct repair_run *run, bool removes_files)
+void log_repair_run_close(struct repair_run *run, bool removes_files)
 {
     log_walk_close(&run->walk);
     file_close(run->cut_file);
@@ -49,7 +49,7 @@ void repair_run_close(struct repair_run *run, bool removes_files)
     mem_free(run);
 }
 
-enum err repair_run_load(struct repair_run *run, struct why *why)
+enum err log_repair_run_load(struct repair_run *run, struct why *why)
 {
     struct disk *disk = run->log->env->disk;
 
@@ -58,7 +58,7 @@ enum err repair_run_load(struct repair_run *run, struct why *why)
                                    why);
 }
 
-void repair_run_feed(struct repair_run *run, const struct log_piece *piece)
+void log_repair_run_feed(struct repair_run *run, const struct log_piece *piece)
 {
     uint32_t count = run->covered_count;
 
@@ -388,7 +388,8 @@ static enum err repair_run_begin_slice(struct repair_run *run, struct why *why)
                : ERR_NONE;
 }
 
-enum err repair_run_merge(struct repair_run *run, bool *done, struct why *why)
+enum err log_repair_run_merge(struct repair_run *run, bool *done,
+                              struct why *why)
 {
     const struct log_piece *piece = &run->piece;
     enum err err = repair_run_begin_slice(run, why);
@@ -501,8 +502,8 @@ static enum err repair_run_store_level(struct repair_run *run, struct why *why)
     return err;
 }
 
-enum err repair_run_complete(struct repair_run *run, bool *done,
-                             struct why *why)
+enum err log_repair_run_complete(struct repair_run *run, bool *done,
+                                 struct why *why)
 {
     enum err err = repair_run_begin_slice(run, why);
 
@@ -520,7 +521,7 @@ enum err repair_run_complete(struct repair_run *run, bool *done,
     return err ? err : repair_run_store_level(run, why);
 }
 
-enum err repair_run_swap(struct repair_run *run, struct why *why)
+enum err log_repair_run_swap(struct repair_run *run, struct why *why)
 {
     const struct compact_swap swap = {.fresh = run->fresh,
                                       .fresh_count = run->fresh_count,

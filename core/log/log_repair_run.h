@@ -65,25 +65,25 @@ struct repair_run {
 };
 
 /* Owner loop. No segment of the log may be replaced or removed meanwhile. */
-struct repair_run *repair_run_open(struct log *log);
+struct repair_run *log_repair_run_open(struct log *log);
 /* Removes the new segments, unless the swap has begun or the process is dead.
  */
-void repair_run_close(struct repair_run *run, bool removes_files);
+void log_repair_run_close(struct repair_run *run, bool removes_files);
 /* Loads run->own. Errors: ERR_LIMIT, ERR_DISK. */
-MUST_USE enum err repair_run_load(struct repair_run *run, struct why *why);
+MUST_USE enum err log_repair_run_load(struct repair_run *run, struct why *why);
 
-/* Owner loop. Copies a piece with batches, for repair_run_merge(). */
-void repair_run_feed(struct repair_run *run, const struct log_piece *piece);
+/* Owner loop. Copies a piece with batches, for log_repair_run_merge(). */
+void log_repair_run_feed(struct repair_run *run, const struct log_piece *piece);
 /* The next slice of that piece. *done: it was the last one.
  * Errors: ERR_CORRUPT (the piece), ERR_FULL, ERR_LIMIT, ERR_DISK. */
-MUST_USE enum err repair_run_merge(struct repair_run *run, bool *done,
-                                   struct why *why);
+MUST_USE enum err log_repair_run_merge(struct repair_run *run, bool *done,
+                                       struct why *why);
 /* After the last piece: the next slice of the rest. When it is done, the new
  * segments are on the disk. Errors: the same. */
-MUST_USE enum err repair_run_complete(struct repair_run *run, bool *done,
-                                      struct why *why);
+MUST_USE enum err log_repair_run_complete(struct repair_run *run, bool *done,
+                                          struct why *why);
 /* Errors: ERR_FULL, ERR_LIMIT (once run->decided, call it again later); all
  * others are final. */
-MUST_USE enum err repair_run_swap(struct repair_run *run, struct why *why);
+MUST_USE enum err log_repair_run_swap(struct repair_run *run, struct why *why);
 
 #endif
