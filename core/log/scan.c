@@ -187,21 +187,34 @@ enum err scan_next(struct scan *scan, struct scan_batch *out, struct why *why)
     return err ? err : scan_check_epoch(scan, out, why);
 }
 
-/* Whether the batch at scan->position begins in (low, last]. */
-static bool scan_is_overtaken(struct scan *scan, int64_t low, int64_t last)
+/* Reads the header at position; false: there is none. */
+static bool scan_peek(struct scan *scan, uint64_t position,
+                      struct batch_header *out)
 {
     const uint8_t *at = NULL;
-    struct batch_header next;
     size_t got = 0;
 
-    if (scan->position >= scan->end ||
-        scan_window(scan, scan->position, BATCH_HEADER_BYTES, &at, &got,
-                    NULL) ||
-        got < BATCH_HEADER_BYTES ||
-        batch_header_parse(at, (size_t)(scan->end - scan->position), &next)) {
+    return position < scan->end &&
+           !scan_window(scan, position, BATCH_HEADER_BYTES, &at, &got, NULL) &&
+           got == BATCH_HEADER_BYTES &&
+           !batch_header_parse(at, (size_t)(scan->end - position), out);
+}
+
+/* Whether the batch at scan->position begins in (low, last]. If it fits exactly
+ * between last and the batch behind it, its own base offset is the wrong one.
+ */
+static bool scan_is_overtaken(struct scan *scan, int64_t low, int64_t last)
+{
+    struct batch_header next;
+    struct batch_header third;
+
+    if (!scan_peek(scan, scan->position, &next) || next.base_offset <= low ||
+        next.base_offset > last) {
         return false;
     }
-    return next.base_offset > low && next.base_offset <= last;
+    return !scan_peek(scan, scan->position + (uint32_t)next.bytes, &third) ||
+           third.base_offset <= last ||
+           third.base_offset - last - 2 != next.last_offset_delta;
 }
 
 enum err scan_next_in(struct scan *scan, int64_t low, int64_t high,
