@@ -40,6 +40,7 @@ storage = {
                     -- before that, as Kafka does it
   -- segment = "1GiB",
   -- retention_check = "5m",
+  -- scan_rate = "8MiB", -- a second: the background scan for damage; 0: none
 }
 
 limits = {

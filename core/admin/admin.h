@@ -24,6 +24,7 @@ struct coordinator;
 struct net;
 struct plugin_manager;
 struct request_counts;
+struct scrub;
 struct settings;
 struct admin;
 struct admin_verb;
@@ -48,6 +49,7 @@ struct admin_options {
     struct net *net;
     struct controller *controller;
     struct replicas *replicas;
+    struct scrub *scrub;
     struct coordinator *coordinator;
     struct plugin_manager *plugins;
     struct plugin_errors *plugin_errors;
@@ -118,6 +120,7 @@ extern const struct admin_verb admin_steps_verbs[];
 extern const struct admin_verb admin_live_verbs[];
 extern const struct admin_verb admin_group_verbs[];
 extern const struct admin_verb admin_cluster_verbs[];
+extern const struct admin_verb admin_verify_verbs[];
 
 /* A member of the request; NULL: it is not there, or null. */
 const struct jsontree *admin_member(const struct admin_call *call,

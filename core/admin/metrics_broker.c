@@ -4,6 +4,7 @@
 #include "admin/problems.h"
 #include "base/must.h"
 #include "base/version.h"
+#include "scrub/scrub.h"
 #include "net/net.h"
 #include "wire/request_counts.h"
 
@@ -103,6 +104,7 @@ bool metrics_gather_broker(struct metrics *m)
 {
     const struct controller *controller = m->options->controller;
     struct controller_quorum quorum = controller_quorum(controller);
+    struct scrub_stats scan = scrub_stats(m->options->scrub);
     uint64_t accepted;
     uint64_t refused;
 
@@ -119,6 +121,9 @@ bool metrics_gather_broker(struct metrics *m)
         m->broker[BROKER_BROKERS_LIVE] +=
             m->image->brokers->items[i].state == BROKER_LIVE;
     }
+    m->broker[BROKER_SCAN_BYTES] = (double)scan.scanned_bytes;
+    m->broker[BROKER_SCAN_REBUILT] = (double)scan.rebuilt_files;
+    m->broker[BROKER_SCAN_ENDED] = (double)scan.round_ended_ms / 1000;
     m->broker[BROKER_WAL_BYTES] = (double)controller_db_wal(controller).bytes;
     m->broker[BROKER_QUORUM_TERM] = quorum.term;
     m->broker[BROKER_QUORUM_COMMITTED] = (double)quorum.committed_end - 1;

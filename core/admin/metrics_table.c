@@ -55,6 +55,18 @@ static const struct metric broker[BROKER_VALUES] = {
     [BROKER_DISK_FULL] = {"tidemark_disk_full", "gauge",
                           "1: the volume is full and records are refused.",
                           NULL},
+    [BROKER_SCAN_BYTES] = {"tidemark_scan_read_bytes_total", "counter",
+                           "Bytes that the background scan and `cluster "
+                           "verify` have read.",
+                           NULL},
+    [BROKER_SCAN_REBUILT] = {"tidemark_scan_rebuilt_files_total", "counter",
+                             "Missing or wrong files that they have rebuilt.",
+                             NULL},
+    [BROKER_SCAN_ENDED] = {"tidemark_scan_last_round_timestamp_seconds",
+                           "gauge",
+                           "When the background scan last ended a whole round; "
+                           "0: never, or not known yet.",
+                           NULL},
     [BROKER_WAL_BYTES] = {"tidemark_metadata_wal_size_bytes", "gauge",
                           "Used size of the WAL of meta.db.", NULL},
     [BROKER_QUORUM_LEADER] = {"tidemark_quorum_is_leader", "gauge",

@@ -52,6 +52,8 @@ void problems_add(struct problems *problems, const struct problem *problem);
 const char *problem_kind_name(enum problem_kind kind);
 
 /* The sources, each in a file problems_*.c. */
+void problems_find_conflicts(struct problems *problems);
+void problems_find_damaged_metadata(struct problems *problems);
 void problems_find_held_wal(struct problems *problems);
 
 #endif

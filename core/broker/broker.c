@@ -241,6 +241,7 @@ static void broker_open_admin(struct server *server)
         .coordinator = server->coordinator,
         .plugins = server->plugins,
         .plugin_errors = server->plugin_errors,
+        .scrub = server->scrub,
         .topic_defaults = settings_create_defaults(server->settings),
         .reserve_bytes = folder_reserve_bytes(server->folder),
         .counts = server->counts,
@@ -288,6 +289,12 @@ static void broker_metadata_ready(void *arg,
         route_open(&(struct route_options){.controller = server->controller,
                                            .replicas = server->replicas,
                                            .plugins = server->plugins});
+    server->scrub = scrub_open(&(struct scrub_options){
+        .controller = server->controller,
+        .replicas = server->replicas,
+        .data_folder = settings->node.data_dir,
+        .bytes_per_second = settings->storage.scan_bytes_per_second,
+        .pause_ms = settings->storage.scan_pause_ms});
     broker_show_settings(server);
     broker_open_admin(server);
     broker_open_api(server);

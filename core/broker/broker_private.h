@@ -16,6 +16,7 @@
 #include "coord/coordinator.h"
 #include "net/net.h"
 #include "replica/replica_manager.h"
+#include "scrub/scrub.h"
 #include "route/route.h"
 
 #include <time.h>
@@ -38,6 +39,7 @@ struct server {
     struct controller_task *internal_topics;
     struct controller_task *digest_check;
     struct controller_task *auto_balance;
+    struct scrub *scrub;
     struct coordinator *coordinator;
     struct plugin_manager *plugins;
     struct plugin_errors *plugin_errors;

@@ -96,11 +96,16 @@ static void broker_coordinator_closed(void *arg)
     reload_close(server->reload, broker_reload_closed, server);
 }
 
-static void broker_admin_closed(void *arg)
+static void broker_scrub_closed(void *arg)
 {
     struct server *server = arg;
 
     coordinator_close(server->coordinator, broker_coordinator_closed, server);
+}
+
+static void broker_admin_closed(void *arg)
+{
+    scrub_close(((struct server *)arg)->scrub, broker_scrub_closed, arg);
 }
 
 static void broker_http_closed(void *arg)

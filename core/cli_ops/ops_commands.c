@@ -33,6 +33,14 @@ static const struct args_option cluster_status_options[] = {
     CLI_DATA,
 };
 
+static const struct args_option cluster_verify_options[] = {
+    {"rate", "SIZE",
+     "bytes a second that each broker may read (default:\nno limit)"},
+    CLUSTER_TIMEOUT,
+    CLI_JSON,
+    CLI_DATA,
+};
+
 static const struct args_option cluster_join_options[] = {
     CLUSTER_TIMEOUT,
     CLI_JSON,
@@ -113,6 +121,17 @@ static const struct args_command ops_table[] = {
      .example = "tidemark cluster status --server 127.0.0.1:9092",
      OPTIONS(cluster_status_options),
      .run = cluster_verb_status},
+    {.name = "cluster verify",
+     .operands = "[TOPIC...]",
+     .operands_max = ARGS_ANY,
+     .about = "Reads all copies from their disks and compares them. Checks each "
+              "broker's\nmetadata too, and waits for the repair of damage. "
+              "Clients go on meanwhile, and\nCtrl-C is harmless.\n\n"
+              "Exits with 0 if all copies are intact and equal at the end, 1 "
+              "if a problem\nremains, 3 if some copies could not be checked.",
+     .example = "tidemark cluster verify orders --rate 100MiB",
+     OPTIONS(cluster_verify_options),
+     .run = cluster_verb_verify},
     {.name = "cluster join",
      .operands = "[ID...]",
      .operands_max = CLUSTER_MEMBERS_MAX,

@@ -474,6 +474,11 @@ struct db_wal controller_db_wal(const struct controller *controller)
     return meta_db_wal(controller->meta);
 }
 
+struct quorum_files controller_quorum_files(const struct controller *controller)
+{
+    return quorum_files(controller->quorum);
+}
+
 struct loop *controller_loop(const struct controller *controller)
 {
     return loops_at(controller->options.loops, 0);

@@ -259,6 +259,9 @@ const struct state *controller_state(const struct controller *controller);
 void controller_wait_db(struct controller *controller, struct db_wait *wait);
 /* Control loop only. */
 struct db_wal controller_db_wal(const struct controller *controller);
+/* Control loop only. */
+struct quorum_files
+controller_quorum_files(const struct controller *controller);
 struct loop *controller_loop(const struct controller *controller);
 /* Control loop, from ready on: the number of this run, for the next one's
  * options.clean_start. */

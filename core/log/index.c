@@ -44,8 +44,7 @@ static void index_encode(const struct index *index, struct index_entry entry,
     }
 }
 
-static struct index_entry index_decode(const struct index *index,
-                                       const uint8_t *at)
+struct index_entry index_decode(const struct index *index, const uint8_t *at)
 {
     struct index_entry entry;
 

@@ -82,6 +82,8 @@ static inline bool index_is_ahead(const struct index *index)
 
 /* Of one entry in the file. */
 uint32_t index_entry_bytes(enum index_kind kind);
+/* The entry that these bytes of the file stand for. */
+struct index_entry index_decode(const struct index *index, const uint8_t *at);
 /* The entry at the place. Errors: ERR_NOT_FOUND (none there), ERR_DISK. */
 MUST_USE enum err index_get(struct index *index, uint32_t at,
                             struct index_entry *out, struct why *why);

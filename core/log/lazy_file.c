@@ -122,6 +122,19 @@ enum err lazy_file_take(struct lazy_file *lazy, enum file_mode mode,
     return err;
 }
 
+struct lazy_handle *lazy_file_peek(struct lazy_file *lazy)
+{
+    struct lazy_handle *handle;
+
+    lazy_file_lock(lazy);
+    handle = lazy->handle;
+    if (handle != NULL) {
+        (void)atomic_fetch_add_explicit(&handle->refs, 1, memory_order_relaxed);
+    }
+    lazy_file_unlock(lazy);
+    return handle;
+}
+
 bool lazy_file_is_open(struct lazy_file *lazy)
 {
     bool is_open;

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "log/names.h"
 
 static void point_lock(pthread_mutex_t *lock)
 {
@@ -159,6 +160,50 @@ enum err point_note(struct point *point, uint32_t cuts,
     }
     point_unlock(&point->lock);
     return file_err_passes(err) ? ERR_NONE : err;
+}
+
+bool point_is_replaced(struct point *point)
+{
+    char path[NAMES_PATH_BYTES];
+    struct file *named = NULL;
+    bool is_replaced;
+    enum err err;
+
+    names_join(path, point->folder, NAMES_POINT);
+    point_lock(&point->lock);
+    err = point->file == NULL
+              ? ERR_CLOSED
+              : file_open(point->disk, path, FILE_READ, &named, NULL);
+    is_replaced =
+        err ? err == ERR_NOT_FOUND : file_inode(named) != file_inode(point->file);
+    point_unlock(&point->lock);
+    file_close(named);
+    return is_replaced;
+}
+
+enum err point_rewrite(struct point *point, struct why *why)
+{
+    char path[NAMES_PATH_BYTES];
+    struct small_files_point noted;
+    enum err err;
+
+    names_join(path, point->folder, NAMES_POINT);
+    point_lock(&point->storing);
+    point_lock(&point->lock);
+    if (point->file != NULL) {
+        open_files_remove(&point->open);
+        file_close(point->file);
+        point->file = NULL;
+    }
+    err = disk_remove(point->disk, path, why);
+    noted = point->noted;
+    point_unlock(&point->lock);
+    err = err == ERR_NOT_FOUND ? ERR_NONE : err;
+    if (!err && noted.offset >= 0) {
+        err = point_write(point, &noted, true, why);
+    }
+    point_unlock(&point->storing);
+    return err ? err : disk_sync_folder(point->disk, point->folder, why);
 }
 
 enum err point_file_save(struct disk *disk, const struct point_file *file,

@@ -91,6 +91,11 @@ MUST_USE enum err point_lower(struct point *point,
                               int64_t flushed_end, bool in_flight,
                               bool *lowered, struct why *why);
 
+/* Any thread. Whether the open file was deleted or replaced. */
+bool point_is_replaced(struct point *point);
+/* Owner; blocks. Writes the file anew, with the last point that was noted. */
+MUST_USE enum err point_rewrite(struct point *point, struct why *why);
+
 /* Any thread; does not wait. Closes the file if nothing was stored since the
  * last call; gives whether it is open still. */
 bool point_close_idle(struct point *point);

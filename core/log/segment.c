@@ -15,8 +15,7 @@ struct segment_damages {
     struct segment_damage list[SEGMENT_DAMAGES_MAX];
 };
 
-static struct segment *segment_new(struct disk *disk, const char *folder,
-                                   int64_t base)
+struct segment *segment_new(struct disk *disk, const char *folder, int64_t base)
 {
     struct segment *segment = MEM_NEW(struct segment);
 

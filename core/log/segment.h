@@ -47,6 +47,7 @@ struct segment {
     uint64_t unindexed_bytes; /* appended since the last index entry */
     uint64_t room_end; /* of the zeros behind the last batch; 0: never any */
     bool dirty;        /* waits for the next sync: flush.c */
+    bool is_rebuilt;   /* by verify/, which has not checked it again yet */
 };
 
 struct scan;
@@ -61,6 +62,9 @@ struct segment_spot {
     bool is_empty; /* compaction has left its header only */
 };
 
+/* An empty segment in memory only, one reference. */
+struct segment *segment_new(struct disk *disk, const char *folder,
+                            int64_t base);
 /* Makes an empty segment, one reference.
  * Errors: ERR_EXISTS (a file of that name has bytes), ERR_DISK, ERR_FULL. */
 MUST_USE enum err segment_create(struct disk *disk, const char *folder,

@@ -310,8 +310,7 @@ enum err small_files_save_clean(struct disk *disk, const char *folder,
                                          small_files_clean_head, offset, why);
 }
 
-/* The topic id in the text of a partition.metadata; false: not readable. */
-static bool small_files_parse_claim(struct str text, struct uuid *out)
+bool small_files_parse_claim(struct str text, struct uuid *out)
 {
     struct str head = STR_LIT("version: 0\ntopic_id: ");
     size_t n = head.len;

@@ -109,6 +109,8 @@ MUST_USE enum err small_files_raise_purged(struct disk *disk,
                                            const char *folder, int64_t offset,
                                            struct why *why);
 
+/* The topic id in the text of a partition.metadata; false: not readable. */
+bool small_files_parse_claim(struct str text, struct uuid *out);
 /* Makes partition.metadata where there is none that can be read. *made: it was,
  * and wants small_files_sync_claim() before the first record counts as flushed:
  * a folder that lost it after a power failure would look like nobody's.

@@ -63,6 +63,12 @@ MUST_USE enum err db_check(struct db *db, struct why *why);
 MUST_USE enum err db_write_file(const char *path, const struct rows *rows,
                                 const struct state *state, struct why *why);
 
+/* Checks the file of a running broker with db_check(), and loads it
+ * as a start does. It must have applied index_min. Blocks; any thread.
+ * Errors: ERR_DAMAGED, and those of db_open_reader(). */
+MUST_USE enum err db_check_file(const char *path, uint64_t index_min,
+                                struct why *why);
+
 /* Whether a version of this plugin is attached to the topic. False also if the
  * table cannot be read. Blocks. */
 bool db_has_attachment(struct db *db, const char *topic, const char *plugin);

@@ -573,6 +573,11 @@ uint64_t quorum_starts(const struct quorum *q)
     return storage_starts(q->storage);
 }
 
+struct quorum_files quorum_files(const struct quorum *q)
+{
+    return storage_files(q->storage);
+}
+
 bool quorum_was_clean(const struct quorum *q)
 {
     return storage_was_clean(q->storage);

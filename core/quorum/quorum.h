@@ -204,6 +204,19 @@ int32_t quorum_term(const struct quorum *quorum);
 /* The number of this run of the node, once it leads or follows: a run raises it
  * on disk before it changes anything there. */
 uint64_t quorum_starts(const struct quorum *quorum);
+
+/* What its files hold at least, for a check while it runs. Borrowed. */
+struct quorum_files {
+    const char *folder;
+    struct log *log;
+    uint64_t starts;
+    uint64_t term_number; /* of the last write to the file `term` */
+    uint64_t term_inode;  /* 0: unknown */
+    uint64_t checkpoint_index;
+    uint64_t command_index; /* the machine is durable up to here */
+};
+
+struct quorum_files quorum_files(const struct quorum *quorum);
 /* From open on: the last run was the one of options.clean_start. */
 bool quorum_was_clean(const struct quorum *quorum);
 /* In options.failed: whether the cause is a damaged entry on disk. */

@@ -28,6 +28,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "quorum/quorum.h"
 #include "quorum/storage_private.h"
 
 enum {
@@ -206,6 +207,20 @@ enum storage_room storage_room(struct storage *storage, uint64_t reserve_bytes,
 uint64_t storage_log_bytes(const struct storage *storage)
 {
     return log_bytes(storage->log);
+}
+
+struct quorum_files storage_files(const struct storage *storage)
+{
+    const struct file *term = storage->slots.file;
+
+    return (struct quorum_files){
+        .folder = storage->folder,
+        .log = storage->log,
+        .starts = storage->kept.starts,
+        .term_number = storage->slots.number,
+        .term_inode = term == NULL ? 0 : file_inode(term),
+        .checkpoint_index = storage->checkpoint.index,
+        .command_index = storage->checkpoint.command_index};
 }
 
 uint64_t storage_starts(const struct storage *storage)

@@ -50,6 +50,7 @@ uint64_t storage_vote(const struct storage *storage);
 /* How often this node started; this time counts from the first
  * storage_keep_term() on. */
 uint64_t storage_starts(const struct storage *storage);
+struct quorum_files storage_files(const struct storage *storage);
 /* The run before this one was the one of options.clean_start. */
 bool storage_was_clean(const struct storage *storage);
 /* Nothing was ever kept here. */

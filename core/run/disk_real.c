@@ -24,7 +24,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-enum { FILE_MODE = 0600, FILE_FOLDER_MODE = 0700 };
+enum { FILE_MODE = 0600, FILE_FOLDER_MODE = 0700, FILE_DIRECT_BYTES = 4096 };
 
 /* What a person can do about it; "" where the text of the error says it. */
 static const char *real_remedy(int number)
@@ -111,6 +111,30 @@ static void real_close(struct file *file)
     mem_free(file);
 }
 
+/* O_DIRECT wants position, size and memory aligned. False: the read was refused
+ * or short, and the caller goes on through the page cache. */
+static bool real_read_direct(struct file *file, uint64_t position, void *into,
+                             size_t bytes, size_t *got)
+{
+    size_t before = position % FILE_DIRECT_BYTES;
+    size_t span = (before + bytes + FILE_DIRECT_BYTES - 1) / FILE_DIRECT_BYTES *
+                  FILE_DIRECT_BYTES;
+    char *memory = mem_alloc(span + FILE_DIRECT_BYTES);
+    char *block =
+        memory + FILE_DIRECT_BYTES - (uintptr_t)memory % FILE_DIRECT_BYTES;
+    ssize_t count = TEMP_FAILURE_RETRY(
+        pread(file->fd, block, span, (off_t)(position - before)));
+    int number = count < 0 ? errno : 0;
+
+    if (count > (ssize_t)before) {
+        *got = MIN((size_t)count - before, bytes);
+        memcpy(into, block + before, *got);
+    }
+    mem_free(memory);
+    errno = number;
+    return count >= 0 && *got == bytes;
+}
+
 /* Goes on after a short read: less than wanted is the end of the file. */
 static enum err real_read(struct file *file, uint64_t position, void *into,
                           size_t bytes, size_t *got, struct why *why)
@@ -118,6 +142,14 @@ static enum err real_read(struct file *file, uint64_t position, void *into,
     char *at = into;
 
     *got = 0;
+    if (file->is_direct &&
+        !real_read_direct(file, position, into, bytes, got)) {
+        if (errno == EIO) {
+            return real_failed("read", file->path, why);
+        }
+        file->is_direct = false;
+        (void)fcntl(file->fd, F_SETFL, 0);
+    }
     while (*got < bytes) {
         ssize_t count = TEMP_FAILURE_RETRY(
             pread(file->fd, at + *got, bytes - *got, (off_t)(position + *got)));
@@ -387,4 +419,24 @@ struct disk *disk_real(void)
     static struct disk disk = {&real_ops};
 
     return &disk;
+}
+
+void file_bypass_cache(struct file *file)
+{
+    file->is_direct =
+        file->disk == disk_real() && fcntl(file->fd, F_SETFL, O_DIRECT) == 0;
+}
+
+uint64_t file_inode(const struct file *file)
+{
+    struct stat info;
+
+    return file->fd >= 0 && fstat(file->fd, &info) == 0 ? info.st_ino : 0;
+}
+
+uint64_t disk_real_inode(const char *path)
+{
+    struct stat info;
+
+    return stat(path, &info) == 0 ? info.st_ino : 0;
 }

@@ -22,6 +22,7 @@ struct file {
     struct disk *disk;
     int fd;     /* for sendfile(); -1 on a simulated disk */
     char *path; /* for messages */
+    bool is_direct; /* private: see file_bypass_cache() */
 };
 
 enum file_mode {
@@ -97,6 +98,13 @@ MUST_USE enum err file_read(struct file *file, uint64_t position, void *into,
 /* The same, where fewer bytes are ERR_TORN. */
 MUST_USE enum err file_read_whole(struct file *file, uint64_t position,
                                   void *into, size_t bytes, struct why *why);
+/* From now on reads come from the device, and leave the page cache as it is.
+ * Does nothing where the file system cannot do that. Only for FILE_READ. */
+void file_bypass_cache(struct file *file);
+/* Tells the files of a volume apart; 0 where nobody knows. */
+uint64_t file_inode(const struct file *file);
+/* The same for a path of the machine's disk, which is not opened. */
+uint64_t disk_real_inode(const char *path);
 /* Writes all parts at position with as few calls as it takes. */
 MUST_USE enum err file_write(struct file *file, uint64_t position,
                              const struct iovec *parts, int count,

@@ -129,6 +129,8 @@ struct settings {
 
     struct {
         int64_t retention_check_ms;
+        int64_t scan_bytes_per_second; /* 0: no background scan */
+        int64_t scan_pause_ms;
     } storage;
 
     struct {

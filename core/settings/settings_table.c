@@ -119,6 +119,13 @@ const struct setting settings_scalars[] = {
     SETTING("storage.retention_check", DURATION, storage.retention_check_ms,
             "5m", 10, DAY, "log.retention.check.interval.ms", "1m",
             "How often the broker looks for log files that it may delete."),
+    SETTING("storage.scan_rate", SIZE, storage.scan_bytes_per_second, "8MiB", 0,
+            INT64_MAX, NULL, "50MiB",
+            "Bytes a second that the background scan reads to find damaged "
+            "files; 0 turns the scan off."),
+    SETTING("storage.scan_pause", DURATION, storage.scan_pause_ms, "6h", 10,
+            365 * (int64_t)DAY, NULL, "7d",
+            "Pause between two rounds of the background scan."),
 
     SETTING("defaults.partitions", INT, defaults.partitions, "1", 1, 100000,
             "num.partitions", "3",

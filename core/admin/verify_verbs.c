@@ -1,0 +1,272 @@
+/* verify_verbs.c - the verbs verify.*, with which `tidemark cluster verify`
+ * reads and compares this broker's copies. README.md has their members. */
+#include "admin/live.h"
+
+#include "admin/ask.h"
+#include "scrub/scrub_request.h"
+#include "verify/verify.h"
+#include <inttypes.h>
+
+enum { VERIFY_ANSWER_MS = 3000 }; /* well within the time limit of a relay */
+
+static void verify_take_copy(struct members *members, struct uuid *topic_id,
+                             int32_t *partition)
+{
+    if (!uuid_parse(members_text(members, "topic_id"), topic_id)) {
+        members_refuse(members, "topic_id", "the id of a topic");
+    }
+    *partition = (int32_t)members_number(members, "partition", 0, INT32_MAX);
+}
+
+/* The array "copies". NULL: refused. */
+static const struct jsontree *verify_take_list(struct members *members)
+{
+    const struct jsontree *list =
+        members_kind(members, "copies", JSONTREE_ARRAY, "an array");
+
+    if (members_count(list) > ASK_PARTITIONS_MAX) {
+        members_refuse(members, "copies", "at most 1,000 entries");
+    }
+    return members->err ? NULL : list;
+}
+
+/* Whether the metadata assigns the copy to this broker. */
+static bool verify_is_assigned(const struct admin_call *call,
+                               struct uuid topic_id, int32_t partition)
+{
+    const struct controller *controller = call->options->controller;
+    const struct topic *topic =
+        topics_find_id(&controller_state(controller)->topics, topic_id);
+
+    return topic != NULL && partition < topic->partitions_count &&
+           broker_ids_have(topic->partitions[partition].replicas,
+                           topic->partitions[partition].replicas_count,
+                           controller_node_id(controller));
+}
+
+/* ---- verify.copies ---- */
+
+static void verify_write_damage(struct admin_call *call, struct log *log)
+{
+    struct log_damage ranges[LOG_DAMAGE_MAX];
+    uint32_t count = log_damage_list(log, ranges);
+
+    fputs(",\"damage\":[", call->out);
+    for (uint32_t i = 0; i < count; i++) {
+        fprintf(call->out, "%s{\"from\":%" PRId64 ",\"to\":%" PRId64 "}",
+                i == 0 ? "" : ",", ranges[i].from, ranges[i].to);
+    }
+    fputc(']', call->out);
+}
+
+static void verify_write_copy(struct admin_call *call, struct uuid topic_id,
+                              int32_t partition)
+{
+    struct replica *replica =
+        replicas_find(call->options->replicas, topic_id, partition);
+    struct log *log = replica == NULL ? NULL : replica_log(replica);
+
+    if (log == NULL) {
+        fprintf(call->out, ",\"state\":\"%s\"}",
+                verify_is_assigned(call, topic_id, partition) ? "closed"
+                                                              : "gone");
+        return;
+    }
+    live_number(call, ",\"state\":\"open\",\"start\":", log_start_offset(log));
+    live_number(call, ",\"committed\":", log_visible_end(log));
+    live_number(call, ",\"end\":", log_end_offset(log));
+    live_number(call, ",\"bytes\":", (int64_t)log_bytes(log));
+    verify_write_damage(call, log);
+    fprintf(call->out, ",\"conflict\":%s}",
+            scrub_has_conflict(call->options->scrub, topic_id, partition)
+                ? "true"
+                : "false");
+}
+
+static void verify_copies(struct admin_call *call)
+{
+    struct why why;
+    struct members members = admin_members(call, &why);
+    const struct jsontree *list = verify_take_list(&members);
+    int64_t index = 0;
+
+    for (const struct jsontree *at = list == NULL ? NULL : list->first;
+         at != NULL && !members.err; at = at->next) {
+        struct members entry = members_enter(&members, at, "copies");
+        struct uuid topic_id = {0};
+        int32_t partition;
+
+        verify_take_copy(&entry, &topic_id, &partition);
+        members_leave(&members, &entry);
+        if (!members.err) {
+            live_number(call, "{\"copy\":", index++);
+            verify_write_copy(call, topic_id, partition);
+            admin_end_row(call);
+        }
+    }
+    if (members.err) {
+        admin_fail(call, "%s", why.text);
+    } else {
+        admin_done(call);
+    }
+}
+
+/* ---- verify.read ---- */
+
+static void verify_write_batches(struct admin_call *call,
+                                 const struct scrub_result *result)
+{
+    fputs(",\"batches\":[", call->out);
+    for (size_t i = 0; i < result->count; i++) {
+        const struct compare_batch *b = &result->batches[i];
+
+        fprintf(call->out,
+                "%s[%" PRId64 ",%" PRId64 ",%" PRId64 ",%" PRId64 ",%" PRId64
+                ",%" PRId64 "]",
+                i == 0 ? "" : ",", b->from, b->to, b->hash, b->identity,
+                b->offsets, b->records);
+    }
+    fputc(']', call->out);
+}
+
+static const char *verify_result_state(const struct admin_call *call,
+                                       const struct scrub_result *result)
+{
+    const struct scrub_range *range = result->range;
+
+    if (result->err == ERR_CLOSED && !uuid_is_zero(range->topic_id) &&
+        !verify_is_assigned(call, range->topic_id, range->partition)) {
+        return "gone";
+    }
+    return result->err == ERR_DAMAGED ? "damaged"
+           : result->err              ? "failed"
+           : result->is_of_files      ? "files"
+                                      : "read";
+}
+
+static void verify_answer(void *arg, bool has_ended)
+{
+    struct admin_call *call = arg;
+    struct scrub_request *request = call->own;
+
+    if (!has_ended) {
+        live_number(call, "{\"ticket\":", scrub_request_ticket(request));
+        fputc('}', call->out);
+        admin_end_row(call);
+        admin_done(call);
+        return;
+    }
+    for (const struct scrub_result *result = scrub_request_results(request);
+         result != NULL; result = result->later) {
+        live_number(call, "{\"copy\":", (int64_t)result->index);
+        live_text(call,
+                  ",\"state\":", str_of(verify_result_state(call, result)));
+        live_number(call, ",\"begin\":", result->begin);
+        live_number(call, ",\"damaged\":", result->damaged);
+        live_number(call, ",\"next\":", result->next);
+        live_number(call, ",\"bytes\":", result->read_bytes);
+        live_text(call, ",\"text\":", result->text);
+        verify_write_batches(call, result);
+        fprintf(call->out, ",\"compacted\":%s}",
+                result->is_compacted ? "true" : "false");
+        admin_end_row(call);
+    }
+    scrub_request_free(request);
+    admin_done(call);
+}
+
+static struct scrub_range verify_take_range(struct members *entry)
+{
+    struct scrub_range range = {.checks_files = members_bool(entry, "files")};
+
+    verify_take_copy(entry, &range.topic_id, &range.partition);
+    range.from = members_number(entry, "from", 0, INT64_MAX);
+    range.to = members_number(entry, "to", 0, INT64_MAX);
+    range.detail = (enum scrub_detail)members_number(entry, "detail",
+                                                     SCRUB_SUMS, SCRUB_RECORDS);
+    if (range.detail == SCRUB_SUMS) {
+        range.sum_from = members_number(entry, "sum_from", 0, INT64_MAX);
+        range.sum_to = members_number(entry, "sum_to", 0, INT64_MAX);
+        range.sum_width = members_number(entry, "sum_width", 1, INT64_MAX);
+    }
+    return range;
+}
+
+static void verify_read(struct admin_call *call)
+{
+    struct why why;
+    struct members members = admin_members(call, &why);
+    int64_t bytes = members_number(&members, "bytes", 1, INT64_MAX);
+    const struct jsontree *list = verify_take_list(&members);
+    struct scrub_range *ranges =
+        arena_array(&call->arena, members_count(list) + 1, sizeof(*ranges));
+    size_t count = 0;
+
+    for (const struct jsontree *at = list == NULL ? NULL : list->first;
+         at != NULL; at = at->next) {
+        struct members entry = members_enter(&members, at, "copies");
+
+        ranges[count++] = verify_take_range(&entry);
+        members_leave(&members, &entry);
+    }
+    if (members.err) {
+        admin_fail(call, "%s", why.text);
+        return;
+    }
+    call->own = scrub_request_start(call->options->scrub, ranges, count, bytes);
+    scrub_request_wait(call->own, VERIFY_ANSWER_MS, verify_answer, call);
+}
+
+static void verify_wait(struct admin_call *call)
+{
+    call->own = scrub_request_find(call->options->scrub,
+                                   jsontree_number(call->request, "ticket"));
+    if (call->own == NULL) {
+        admin_fail(call, "the ticket has expired, or the broker has restarted");
+    } else {
+        scrub_request_wait(call->own, VERIFY_ANSWER_MS, verify_answer, call);
+    }
+}
+
+/* ---- verify.mark ---- */
+
+static void verify_mark(struct admin_call *call)
+{
+    struct why why;
+    struct members members = admin_members(call, &why);
+    bool is_conflict = members_bool(&members, "conflict");
+    struct scrub_conflict range = {0};
+    struct replica *replica;
+
+    verify_take_copy(&members, &range.topic_id, &range.partition);
+    range.from = members_number(&members, "from", 0, INT64_MAX);
+    range.to = members_number(&members, "to", 0, INT64_MAX);
+    if (members.err) {
+        admin_fail(call, "%s", why.text);
+        return;
+    }
+    replica =
+        replicas_find(call->options->replicas, range.topic_id, range.partition);
+    if (replica != NULL && is_conflict) {
+        scrub_set_conflict(call->options->scrub, &range);
+    } else if (replica != NULL) {
+        verify_report_outvoted(replica_log(replica), range.from, range.to);
+    }
+    admin_done(call);
+}
+
+const struct admin_verb admin_verify_verbs[] = {
+    {"verify.copies", "The offsets and the damage of \"copies\".",
+     verify_copies, ADMIN_HERE},
+    {"verify.read",
+     "Verifies ranges of \"copies\", up to \"bytes\", and describes their "
+     "batches.",
+     verify_read, ADMIN_HERE},
+    {"verify.wait", "The answer of the verify.read that gave this \"ticket\".",
+     verify_wait, ADMIN_HERE},
+    {"verify.mark",
+     "Lists the offsets \"from\" and below \"to\" of a copy as damaged, or as "
+     "a \"conflict\".",
+     verify_mark, ADMIN_HERE},
+    {NULL, NULL, NULL, ADMIN_HERE},
+};
