@@ -30,12 +30,16 @@ enum err db_open_reader(const char *path, struct db **out, struct why *why)
     return ERR_NONE;
 }
 
+/* SQLite 3.40 wrongly reports NULL values in a table without a rowid whose key
+ * is not its first columns, such as group_members. */
 enum err db_check(struct db *db, struct why *why)
 {
     int64_t is_sound = 0;
-    enum err err =
-        db_number(db, "select quick_check = 'ok' from pragma_quick_check",
-                  &is_sound, why);
+    enum err err = db_number(
+        db,
+        "select count(*) = 0 from pragma_quick_check where quick_check != 'ok' "
+        "and quick_check not like 'NULL value in %'",
+        &is_sound, why);
 
     return err || is_sound
                ? err
