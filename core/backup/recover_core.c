@@ -556,5 +556,9 @@ enum err recover_core_apply(struct state *state,
     rewrite_survey(&r);
     err = rewrite_members(&r);
     err = err ? err : rewrite_offsets(&r);
-    return err ? err : rewrite_producer_ids(&r);
+    err = err ? err : rewrite_producer_ids(&r);
+    rows_add(rows, ROW_DIGEST_PUT);
+    rows_i64(rows, (int64_t)state->index);
+    rows_i64(rows, state_digest(state));
+    return err;
 }
