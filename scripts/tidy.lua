@@ -42,8 +42,7 @@ local FOR_TESTS = {
         "state_find_offset reserve_is_held",
     ["the text of a transcript"] = "row_kind_name",
     ["a step of the simulator or of a fuzzer"] =
-        "log_abandon log_producers_open log_producers_close " ..
-        "group_effects_clear",
+        "log_abandon group_effects_clear",
     ["the slow way, beside the fast one"] = "crc32c_tables group_check",
     ["tests that provoke errors are silent"] = "trace_level_set",
     ["lanes: a step of the simulator"] = "lane_check",

@@ -25,11 +25,7 @@ static const struct admin_verb admin_help_verbs[] = {
     {NULL, NULL, NULL, ADMIN_HERE},
 };
 
-const struct admin_verb *const admin_verbs[] = {admin_help_verbs,
-                                                admin_live_verbs,
-                                                admin_verify_verbs,
-                                                admin_group_verbs,
-                                                admin_plugin_verbs,
-                                                admin_steps_verbs,
-                                                admin_cluster_verbs,
-                                                NULL};
+const struct admin_verb *const admin_verbs[] = {
+    admin_help_verbs,  admin_live_verbs,    admin_verify_verbs,
+    admin_group_verbs, admin_backup_verbs,  admin_plugin_verbs,
+    admin_steps_verbs, admin_cluster_verbs, NULL};

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { ASK_ROW_BYTES_MAX = 16 << 20 };
+enum { ASK_ROW_BYTES_MAX = 16 << 20, ASK_ATTACHED_BYTES_MAX = 64 << 20 };
 
 struct ask {
     int fd;
@@ -98,8 +98,58 @@ static enum err ask_send(const struct ask *ask, struct str request,
     return ERR_NONE;
 }
 
-/* A row, or the end of the answer. */
-static enum err ask_line(struct ask *ask, struct str line, struct why *why)
+/* Waits for the next bytes, and adds their number to *count. */
+static enum err ask_read(const struct ask *ask, char *into, size_t capacity,
+                         size_t *count, struct why *why)
+{
+    struct pollfd poller = {.fd = ask->fd, .events = POLLIN};
+    int ready = poll(&poller, 1, ASK_TIMEOUT_MS);
+    ssize_t got;
+
+    if (ready == 0) {
+        return why_set(why, ERR_TIMEOUT, "the broker has not answered for %d s",
+                       ASK_TIMEOUT_MS / 1000);
+    }
+    got = recv(ask->fd, into + *count, capacity - *count, 0);
+    if (got < 0 && errno == EINTR) {
+        return ERR_NONE;
+    }
+    if (got <= 0) {
+        return why_set(why, ERR_CLOSED,
+                       "the broker went away before the end of its answer");
+    }
+    *count += (size_t)got;
+    return ERR_NONE;
+}
+
+/* Takes the raw bytes behind a row: first from rest, then from the socket. */
+static enum err ask_attached(struct ask *ask, const struct jsontree *row,
+                             struct str *rest, struct why *why)
+{
+    size_t bytes = (size_t)row->first->whole;
+    size_t count = MIN(bytes, rest->len);
+    enum err err = ERR_NONE;
+    char *into;
+
+    if (bytes > ASK_ATTACHED_BYTES_MAX) {
+        return why_set(why, ERR_INVALID, "the broker's answer is too long");
+    }
+    into = mem_alloc(bytes);
+    memcpy(into, rest->ptr, count);
+    *rest = str_sub(rest->ptr + count, rest->len - count);
+    while (!err && count < bytes) {
+        err = ask_read(ask, into, bytes, &count, why);
+    }
+    if (!err && ask->row != NULL) {
+        ask->row(ask->arg, row, str_sub(into, bytes));
+    }
+    mem_free(into);
+    return err;
+}
+
+/* A row, or the end of the answer. rest: the bytes behind the line. */
+static enum err ask_line(struct ask *ask, struct str line, struct str *rest,
+                         struct why *why)
 {
     struct arena arena = {0};
     struct jsontree *tree;
@@ -112,6 +162,8 @@ static enum err ask_line(struct ask *ask, struct str line, struct why *why)
         err = why_set(why, ERR_INVALID, "%.*s", STR_ARG(first->text));
     } else if (first != NULL && str_eq(first->name, STR_LIT("done"))) {
         ask->is_done = true;
+    } else if (first != NULL && str_eq(first->name, STR_LIT("attached"))) {
+        err = ask_attached(ask, tree, rest, why);
     } else if (ask->row != NULL) {
         ask->row(ask->arg, tree, line);
     }
@@ -122,38 +174,27 @@ static enum err ask_line(struct ask *ask, struct str line, struct why *why)
 /* Waits for bytes and takes the whole lines. */
 static enum err ask_receive(struct ask *ask, struct why *why)
 {
-    struct pollfd poller = {.fd = ask->fd, .events = POLLIN};
-    int ready = poll(&poller, 1, ASK_TIMEOUT_MS);
-    char *begin = ask->bytes;
-    enum err err = ERR_NONE;
-    ssize_t got;
-    char *end;
+    const char *end;
+    struct str rest;
+    enum err err;
 
-    if (ready == 0) {
-        return why_set(why, ERR_TIMEOUT, "the broker has not answered for %d s",
-                       ASK_TIMEOUT_MS / 1000);
+    if (ask->count > ASK_ROW_BYTES_MAX) {
+        return why_set(why, ERR_CLOSED, "the broker's answer is too long");
     }
     if (ask->count == ask->capacity) {
         ask->capacity = MAX(ask->capacity * 2, (size_t)65536);
-        ask->bytes = begin = mem_realloc(ask->bytes, ask->capacity);
+        ask->bytes = mem_realloc(ask->bytes, ask->capacity);
     }
-    got = recv(ask->fd, ask->bytes + ask->count, ask->capacity - ask->count, 0);
-    if (got < 0 && errno == EINTR) {
-        return ERR_NONE;
+    err = ask_read(ask, ask->bytes, ask->capacity, &ask->count, why);
+    rest = str_sub(ask->bytes, ask->count);
+    while (!err && (end = memchr(rest.ptr, '\n', rest.len)) != NULL) {
+        struct str line = str_sub(rest.ptr, (size_t)(end - rest.ptr));
+
+        rest = str_sub(end + 1, rest.len - line.len - 1);
+        err = ask_line(ask, line, &rest, why);
     }
-    if (got <= 0 || ask->count > ASK_ROW_BYTES_MAX) {
-        return why_set(why, ERR_CLOSED,
-                       "the broker went away before the end of its answer");
-    }
-    ask->count += (size_t)got;
-    end = ask->bytes + ask->count;
-    for (char *at = memchr(begin, '\n', (size_t)(end - begin));
-         !err && at != NULL; at = memchr(begin, '\n', (size_t)(end - begin))) {
-        err = ask_line(ask, str_sub(begin, (size_t)(at - begin)), why);
-        begin = at + 1;
-    }
-    ask->count = (size_t)(end - begin);
-    memmove(ask->bytes, begin, ask->count);
+    ask->count = rest.len;
+    memmove(ask->bytes, rest.ptr, rest.len);
     return err;
 }
 

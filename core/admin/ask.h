@@ -9,12 +9,14 @@ enum {
     /* That one group.reset, .undo or .delete may change: the control loop does
      * nothing else meanwhile. */
     ASK_GROUP_OFFSETS_MAX = 20000,
-    ASK_PARTITIONS_MAX = 1000, /* in one cluster.move or cluster.elect */
+    ASK_PARTITIONS_MAX = 1000, /* in one request that lists partitions */
 };
 
 /* Sends a request to the broker that runs with this data folder. Calls row for
  * each row of the answer, as a tree and as it came; both are valid until it
  * returns.
+ * If a row begins with "attached":N, N raw bytes follow its line, and row gets
+ * them in place of the text.
  * request: a JSON object. row: NULL ignores the rows.
  * Errors: ERR_CLOSED (no broker runs there, or it went away), ERR_DENIED,
  *         ERR_TIMEOUT, ERR_INVALID (the broker refuses; why has its words).

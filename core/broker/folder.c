@@ -7,6 +7,7 @@
 #include "broker/folder.h"
 
 #include "backup/recover.h"
+#include "backup/restore.h"
 #include "base/mem.h"
 
 #include <errno.h>
@@ -256,6 +257,19 @@ static enum err folder_check_recovery(const char *path, struct why *why)
                     : ERR_NONE;
 }
 
+static enum err folder_check_restore(const char *path, struct why *why)
+{
+    char *unfinished = mem_printf("%s/" RESTORE_UNFINISHED, path);
+    bool is_there = disk_exists(disk_real(), unfinished);
+
+    mem_free(unfinished);
+    return is_there ? why_set(why, ERR_INVALID,
+                              "a restore was interrupted; repeat it with "
+                              "`tidemark restore BACKUP --data %s`",
+                              path)
+                    : ERR_NONE;
+}
+
 enum err folder_open(const char *path, struct folder **out,
                      uint64_t *clean_start, struct why *why)
 {
@@ -271,6 +285,9 @@ enum err folder_open(const char *path, struct folder **out,
     }
     if (err == ERR_NONE) {
         err = folder_check_recovery(path, why);
+    }
+    if (err == ERR_NONE) {
+        err = folder_check_restore(path, why);
     }
     if (err != ERR_NONE) {
         folder_close(folder);

@@ -19,6 +19,24 @@ static const struct args_option doctor_options[] = {
     {"config", "FILE", "its config file; by default that of `tidemark serve`"},
 };
 
+static const struct args_option backup_options[] = {
+    {"rate", "SIZE", "bytes a second to copy at most (default: no\nlimit)"},
+    {"quick", NULL, "do not read the earlier backup to find damage"},
+    {"partial", NULL,
+     "finish the backup even if some partitions cannot\nbe copied"},
+    {"timeout", "DURATION",
+     "give up after so long without progress\n(default: 30s)"},
+    CLI_JSON,
+    CLI_DATA,
+};
+
+static const struct args_option restore_options[] = {
+    {"data", "FOLDER", "the data folder to make; new or empty"},
+    {"node-id", "ID", "the node.id of its broker (default: 1)"},
+    {"check", NULL, "only check the backup"},
+    CLI_JSON,
+};
+
 static const struct args_option log_dump_options[] = {
     {"records", NULL, "show each record, too"},
     CLI_JSON,
@@ -90,6 +108,30 @@ static const struct args_command ops_table[] = {
      .example = "tidemark doctor --server localhost:9092",
      OPTIONS(doctor_options),
      .run = doctor_verb},
+    {.name = "backup",
+     .operands = "FOLDER",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Copies a running broker or cluster into a folder. Copies "
+              "records, topics,\nplugins and committed offsets; run it on the "
+              "machine of any broker. A later\nrun copies only the changes. "
+              "A run that fails leaves the earlier backup whole.\n\n"
+              "Exits with 0 if the backup is complete, otherwise with 1.",
+     .example = "tidemark backup /mnt/backup/tidemark --rate 50MiB",
+     OPTIONS(backup_options),
+     .run = backup_verb},
+    {.name = "restore",
+     .operands = "BACKUP",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Checks a backup and makes a data folder of it. The result is a "
+              "new cluster of\none broker, to which other brokers can be "
+              "added.\n\n"
+              "Exits with 1 if the backup is damaged.",
+     .example =
+         "tidemark restore /mnt/backup/tidemark --data /var/lib/tidemark",
+     OPTIONS(restore_options),
+     .run = restore_verb},
     {.name = "log dump",
      .operands = "FOLDER",
      .operands_min = 1,
@@ -124,11 +166,12 @@ static const struct args_command ops_table[] = {
     {.name = "cluster verify",
      .operands = "[TOPIC...]",
      .operands_max = ARGS_ANY,
-     .about = "Reads all copies from their disks and compares them. Checks each "
-              "broker's\nmetadata too, and waits for the repair of damage. "
-              "Clients go on meanwhile, and\nCtrl-C is harmless.\n\n"
-              "Exits with 0 if all copies are intact and equal at the end, 1 "
-              "if a problem\nremains, 3 if some copies could not be checked.",
+     .about =
+         "Reads all copies from their disks and compares them. Checks each "
+         "broker's\nmetadata too, and waits for the repair of damage. "
+         "Clients go on meanwhile, and\nCtrl-C is harmless.\n\n"
+         "Exits with 0 if all copies are intact and equal at the end, 1 "
+         "if a problem\nremains, 3 if some copies could not be checked.",
      .example = "tidemark cluster verify orders --rate 100MiB",
      OPTIONS(cluster_verify_options),
      .run = cluster_verb_verify},

@@ -55,6 +55,12 @@ MUST_USE enum err db_load(struct db *db, struct state *state, struct why *why);
 MUST_USE enum err db_open_reader(const char *path, struct db **out,
                                  struct why *why);
 
+/* Loads such a file into an uninitialised state, with the default settings of
+ * topics. Call state_fini() unless it fails. Errors: those of db_open_reader()
+ * and db_load(). */
+MUST_USE enum err db_read_state(const char *path, struct state *state,
+                                struct why *why);
+
 /* Checks the structure of all tables. Blocks. Errors: ERR_DAMAGED, ERR_DISK. */
 MUST_USE enum err db_check(struct db *db, struct why *why);
 

@@ -5,27 +5,26 @@
 #include "base/must.h"
 #include "meta/db_private.h"
 
-static enum err db_copy_write(struct db_copy *copy)
+enum err db_copy_file(struct disk *disk, const char *from, const char *to,
+                      struct why *why)
 {
     struct db *reader;
     struct file *file;
     char *sql;
     /* SQLite would make the file readable for everybody. */
-    enum err err = file_open(copy->db->env->disk, copy->path, FILE_CREATE,
-                             &file, &copy->why);
+    enum err err = file_open(disk, to, FILE_CREATE, &file, why);
 
     if (err != ERR_NONE) {
         return err;
     }
     file_close(file);
-    err = db_open_reader(copy->db->path, &reader, &copy->why);
+    err = db_open_reader(from, &reader, why);
     if (err != ERR_NONE) {
         return err;
     }
-    sql =
-        sqlite3_mprintf("pragma synchronous = off; vacuum into %Q", copy->path);
+    sql = sqlite3_mprintf("pragma synchronous = off; vacuum into %Q", to);
     must(sql != NULL);
-    err = db_exec(reader, sql, &copy->why);
+    err = db_exec(reader, sql, why);
     sqlite3_free(sql);
     db_abandon(reader);
     return err;
@@ -50,7 +49,8 @@ static void db_copy_out_run(struct work *work)
     struct db_copy *copy = container_of(work, struct db_copy, work);
     struct db *made = NULL;
 
-    copy->err = db_copy_write(copy);
+    copy->err = db_copy_file(copy->db->env->disk, copy->db->path, copy->path,
+                             &copy->why);
     if (copy->err == ERR_NONE) {
         copy->err = db_open_reader(copy->path, &made, &copy->why);
     }

@@ -25,6 +25,11 @@ struct db_copy {
  * meanwhile. Errors: ERR_DISK, ERR_FULL, ERR_BUSY, ERR_DENIED. */
 void db_copy_out(struct db *db, struct db_copy *copy);
 
+/* The same for any program, from the file of a broker that may be running. The
+ * copy is not synced. Blocks. Errors: as above, and ERR_EXISTS. */
+MUST_USE enum err db_copy_file(struct disk *disk, const char *from,
+                               const char *to, struct why *why);
+
 /* Loads the file into state, which is fresh from state_init(). Then replaces
  * all tables in one synced transaction, so open readers go on. Nothing may be
  * applied or checkpointed until done.

@@ -46,10 +46,9 @@ enum err db_check(struct db *db, struct why *why)
                : why_set(why, ERR_DAMAGED, "\"%s\" is damaged", db->path);
 }
 
-enum err db_check_file(const char *path, uint64_t index_min, struct why *why)
+enum err db_read_state(const char *path, struct state *state, struct why *why)
 {
     struct topic_settings defaults;
-    struct state state;
     struct db *db = NULL;
     enum err err = db_open_reader(path, &db, why);
 
@@ -57,14 +56,28 @@ enum err db_check_file(const char *path, uint64_t index_min, struct why *why)
         return err;
     }
     topic_settings_init(&defaults);
-    state_init(&state, &defaults);
+    state_init(state, &defaults);
     err = db_check(db, why);
-    err = err ? err : db_load(db, &state, why);
-    if (!err && state.index < index_min) {
+    err = err ? err : db_load(db, state, why);
+    db_abandon(db);
+    if (err) {
+        state_fini(state);
+    }
+    return err;
+}
+
+enum err db_check_file(const char *path, uint64_t index_min, struct why *why)
+{
+    struct state state;
+    enum err err = db_read_state(path, &state, why);
+
+    if (err) {
+        return err;
+    }
+    if (state.index < index_min) {
         err = why_set(why, ERR_DAMAGED, "\"%s\" is an older one", path);
     }
     state_fini(&state);
-    db_abandon(db);
     return err;
 }
 

@@ -1,0 +1,25 @@
+/* report.h - how a backup or a restore tells its caller what it is doing. */
+#ifndef BACKUP_REPORT_H
+#define BACKUP_REPORT_H
+
+#include "base/base.h"
+
+struct report {
+    /* Called often. phase: "checking", "copying" or "restoring". In bytes. */
+    void (*progress)(void *arg, const char *phase, int64_t done, int64_t total);
+    /* subject: a partition or a file. A problem makes the command fail. */
+    void (*note)(void *arg, bool is_problem, const char *subject,
+                 const char *text);
+    void *arg;
+};
+
+/* What a backup holds. */
+struct report_summary {
+    int64_t began_ms;
+    int64_t partitions; /* without journals */
+    int64_t incomplete; /* partitions */
+    int64_t bytes;
+    int64_t copied_bytes; /* by this run */
+};
+
+#endif

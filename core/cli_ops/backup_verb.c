@@ -1,0 +1,229 @@
+/* backup_verb.c - `tidemark backup` and `restore`: options and output.
+ * core/backup does the work. */
+#include "backup/backup.h"
+#include "backup/restore.h"
+#include "base/mem.h"
+#include "base/units.h"
+#include "cli/cli_private.h"
+#include "cli/folder.h"
+#include "cli/print.h"
+#include "cli_ops/ops_commands.h"
+#include <inttypes.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+    BACKUP_TIMEOUT_MS = 30000,
+    BACKUP_BAR_MS = 200,   /* between two updates on a terminal */
+    BACKUP_LINE_MS = 5000, /* between lines of progress elsewhere */
+    BACKUP_NOTES_MAX = 50, /* of each kind, unless the output is JSON */
+};
+
+struct backup_output {
+    bool is_json;
+    bool is_bar;
+    bool is_bar_shown;
+    int64_t shown_ms;
+    int64_t notes[2]; /* by is_problem */
+};
+
+static void output_clear_bar(struct backup_output *out)
+{
+    if (out->is_bar_shown) {
+        fputs("\r\033[K", stderr);
+        out->is_bar_shown = false;
+    }
+}
+
+static void output_progress(void *arg, const char *phase, int64_t done,
+                            int64_t total)
+{
+    struct backup_output *out = arg;
+    struct arena arena = {0};
+    int64_t most = MAX(total, (int64_t)1);
+
+    if (client_now_ms() - out->shown_ms <
+        (out->is_bar ? BACKUP_BAR_MS : BACKUP_LINE_MS)) {
+        return;
+    }
+    out->shown_ms = client_now_ms();
+    if (out->is_json) {
+        printf("{\"kind\":\"progress\",\"phase\":\"%s\",\"bytes\":%" PRId64
+               ",\"total_bytes\":%" PRId64 "}\n",
+               phase, done, total);
+        fflush(stdout);
+        return;
+    }
+    output_clear_bar(out);
+    fprintf(stderr, "[%s] %3d %%  %s %s of %s%s",
+            print_bar(&arena, done, most, 20).ptr, (int)(100 * done / most),
+            phase, units_size_about(&arena, done),
+            units_size_about(&arena, total), out->is_bar ? "" : "\n");
+    out->is_bar_shown = out->is_bar;
+    arena_reset(&arena);
+}
+
+static void output_note(void *arg, bool is_problem, const char *subject,
+                        const char *text)
+{
+    struct backup_output *out = arg;
+    const char *kind = is_problem ? "problem" : "note";
+
+    if (out->is_json) {
+        printf("{\"kind\":\"%s\",\"subject\":", kind);
+        print_json_text(stdout, str_of(subject));
+        fputs(",\"text\":", stdout);
+        print_json_text(stdout, str_of(text));
+        fputs("}\n", stdout);
+        return;
+    }
+    output_clear_bar(out);
+    if (++out->notes[is_problem] <= BACKUP_NOTES_MAX) {
+        fprintf(stderr, "%s: %s: ", kind, subject);
+        print_text(stderr, str_of(text));
+        fputc('\n', stderr);
+    } else if (out->notes[is_problem] == BACKUP_NOTES_MAX + 1) {
+        fprintf(stderr, "there are more %ss; --json lists all\n", kind);
+    }
+}
+
+static struct report output_open(const struct args *args,
+                                 struct backup_output *out)
+{
+    *out = (struct backup_output){.is_json = args_has(args, "json"),
+                                  .shown_ms = client_now_ms()};
+    out->is_bar = !out->is_json && isatty(STDERR_FILENO);
+    cli_catch_signals();
+    return (struct report){output_progress, output_note, out};
+}
+
+/* "Restored 3 partitions, 1.2 MiB, as of 2026-11-25T10:00:00.123Z." */
+static void output_summary(const struct args *args, const char *verb,
+                           const struct report_summary *summary)
+{
+    char time[PRINT_TIME_BYTES];
+
+    if (args_has(args, "json")) {
+        printf("{\"kind\":\"summary\",\"began_at\":%" PRId64
+               ",\"partitions\":%" PRId64 ",\"incomplete\":%" PRId64
+               ",\"bytes\":%" PRId64 ",\"copied_bytes\":%" PRId64 "}\n",
+               summary->began_ms, summary->partitions, summary->incomplete,
+               summary->bytes, summary->copied_bytes);
+        return;
+    }
+    printf("%s %s partition%s, %s, as of %s.\n", verb,
+           print_number(args->arena, summary->partitions).ptr,
+           summary->partitions == 1 ? "" : "s",
+           units_size_about(args->arena, summary->bytes),
+           print_time(summary->began_ms, time));
+}
+
+/* False: misuse, which it has reported. */
+static bool backup_read_limits(const struct args *args,
+                               struct backup_options *options)
+{
+    const char *rate = args_value(args, "rate");
+    const char *timeout = args_value(args, "timeout");
+
+    if (rate != NULL &&
+        (!units_size(str_of(rate), &options->rate) || options->rate < 0)) {
+        (void)args_misused(args->command,
+                           "--rate: \"%s\" is not a size, such as 50MiB", rate);
+        return false;
+    }
+    if (timeout != NULL &&
+        !units_duration(str_of(timeout), &options->timeout_ms)) {
+        (void)args_misused(args->command,
+                           "--timeout: \"%s\" is not a duration, such as 10m",
+                           timeout);
+        return false;
+    }
+    return true;
+}
+
+int backup_verb(const struct args *args)
+{
+    struct backup_options options = {.folder = args->operands[0],
+                                     .timeout_ms = BACKUP_TIMEOUT_MS,
+                                     .is_quick = args_has(args, "quick"),
+                                     .is_partial = args_has(args, "partial")};
+    struct report_summary summary = {0};
+    struct backup_output out;
+    struct why why = {{0}};
+    char *data_folder;
+    enum err err;
+
+    if (!backup_read_limits(args, &options)) {
+        return ARGS_MISUSED;
+    }
+    data_folder = folder_find(args);
+    if (data_folder == NULL) {
+        return ARGS_FAILED;
+    }
+    options.data_folder = data_folder;
+    options.report = output_open(args, &out);
+    err = backup_run(&options, &summary, &why);
+    mem_free(data_folder);
+    output_clear_bar(&out);
+    if (summary.began_ms > 0) {
+        output_summary(args, "The backup holds", &summary);
+    }
+    if (summary.began_ms > 0 && !out.is_json) {
+        printf("This run copied %s.\n",
+               units_size_about(args->arena, summary.copied_bytes));
+    }
+    fflush(stdout);
+    return err ? cli_failed(&why) : ARGS_DONE;
+}
+
+static void restore_show_next(const struct restore_options *options)
+{
+    struct stat info;
+
+    if (geteuid() == 0 && stat(options->data_folder, &info) == 0 &&
+        info.st_uid == 0) {
+        printf("The files belong to root. If the broker runs as another user, "
+               "run: chown -R USER: %s\n",
+               options->data_folder);
+    }
+    printf("Start the broker with node.id = %d and this data folder. It is a "
+           "new cluster of one broker.\n",
+           options->node_id);
+}
+
+int restore_verb(const struct args *args)
+{
+    struct restore_options options = {.folder = args->operands[0],
+                                      .data_folder = args_value(args, "data")};
+    bool is_check = args_has(args, "check");
+    struct report_summary summary = {0};
+    struct backup_output out;
+    struct why why = {{0}};
+    int64_t node_id;
+    enum err err;
+
+    if (!args_number(args, "node-id", 0, INT32_MAX - 1, 1, &node_id)) {
+        return ARGS_MISUSED;
+    }
+    if (is_check) {
+        options.data_folder = NULL;
+    } else if (options.data_folder == NULL || options.data_folder[0] == '\0') {
+        return args_misused(args->command,
+                            "name the new data folder with --data, or say "
+                            "--check");
+    }
+    options.node_id = (int32_t)node_id;
+    options.report = output_open(args, &out);
+    err = restore_run(&options, &summary, &why);
+    output_clear_bar(&out);
+    fflush(stdout);
+    if (err) {
+        return cli_failed(&why);
+    }
+    output_summary(args, is_check ? "The backup is whole:" : "Restored",
+                   &summary);
+    if (!is_check && !out.is_json) {
+        restore_show_next(&options);
+    }
+    return ARGS_DONE;
+}

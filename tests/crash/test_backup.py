@@ -1,0 +1,99 @@
+"""`tidemark backup` and `restore` are killed, lose the power or fill the disk
+at their n-th call, for every n."""
+import itertools
+import shutil
+
+import pytest
+
+import calls
+import power
+from backups import backup, contents, restored, run, write
+from node import Node
+
+# The gate takes every 11th n.
+STEPS = [11, pytest.param(1, marks=pytest.mark.slow)]
+
+
+class Disk(power.Disk):
+    """A rename between folders is safe in each folder by itself."""
+
+    def play_rename(self, source, target):
+        folder, old = self.place(source)
+        other, new = self.place(target)
+        if folder is other:
+            super().play_rename(source, target)
+        else:
+            other.change({new: folder.seen[old]})
+            folder.change({old: None})
+
+
+@pytest.fixture
+def changed(tmp_path):
+    """A broker, and its contents at the backup in tmp_path/first."""
+    with Node() as node, node.start().connect() as connection:
+        for topic in ("grows", "again", "deleted"):
+            calls.create(connection, topic)
+            write(node, topic, b"a", b"b")
+        backup(node, tmp_path / "first")
+        before = contents(node)
+        calls.delete(connection, "again")
+        calls.delete(connection, "deleted")
+        for topic in ("again", "new"):
+            calls.create(connection, topic)
+        for topic in ("grows", "again", "new"):
+            write(node, topic, b"c")
+        yield node, before
+
+
+def held(folder):
+    with restored(folder) as copy:
+        return contents(copy)
+
+
+@pytest.mark.parametrize("step", STEPS)
+@pytest.mark.parametrize("how", ["torn", "power", "enospc"])
+def test_a_backup_is_the_old_or_the_new_one(changed, tmp_path, how, step):
+    node, before = changed
+    after = contents(node)
+    folder, journal = tmp_path / "backup", tmp_path / "journal"
+    for n in itertools.count(1, step):
+        shutil.rmtree(folder, ignore_errors=True)
+        shutil.copytree(tmp_path / "first", folder)
+        journal.unlink(missing_ok=True)
+        disk = Disk(folder)
+        done = run("backup", folder, "--data", node.data, status=None,
+                   FAULT_PATHS=str(folder), FAULT_AT=n, FAULT_TIMES=1000,
+                   FAULT_HOW="kill" if how == "power" else how,
+                   POWER_ROOT=disk.root, POWER_JOURNAL=journal)
+        if how == "power":
+            disk.play(journal)
+            power.write_tree(folder, disk.left("nothing"))
+        if done.returncode == 0:
+            assert n > 1 and held(folder) == after
+            return
+        assert held(folder) in (before, after), n
+        backup(node, folder, "--quick")
+        assert held(folder) == after, n
+
+
+@pytest.mark.parametrize("step", STEPS)
+@pytest.mark.parametrize("how", ["kill", "enospc"])
+def test_no_broker_starts_in_an_unfinished_restore(changed, tmp_path, how,
+                                                   step):
+    _, before = changed
+    for n in itertools.count(1, step):
+        with Node() as node:
+            node.log.touch()
+            args = "restore", tmp_path / "first", "--data", node.data
+            done = run(*args, status=None, FAULT_PATHS=str(node.data),
+                       FAULT_AT=n, FAULT_TIMES=1000, FAULT_HOW=how)
+            node.spawn()
+            if not node.serves():
+                assert done.returncode != 0
+                assert "tidemark restore" in node.told(), n
+                run(*args)
+                node.start()
+            assert contents(node) == before, n
+            if done.returncode == 0:
+                assert n > 1
+                return
