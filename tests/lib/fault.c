@@ -59,7 +59,7 @@ static enum err fault_open(struct disk *disk, const char *path,
         return err;
     }
     file = MEM_NEW(struct fault_file);
-    file->file = (struct file){disk, inner->fd, inner->path};
+    file->file = (struct file){disk, inner->fd, inner->path, false};
     file->inner = inner;
     *out = &file->file;
     return ERR_NONE;

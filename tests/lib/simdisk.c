@@ -396,7 +396,7 @@ static enum err sim_open(struct disk *disk, const char *path,
     err = sim_open_locked(sim, path, mode, &inode, why);
     if (err == ERR_NONE) {
         file = MEM_NEW(struct simfile);
-        file->file = (struct file){disk, -1, mem_dupz(path)};
+        file->file = (struct file){disk, -1, mem_dupz(path), false};
         file->inode = inode;
         file->life = sim->life;
         inode->refs++;
