@@ -59,6 +59,7 @@ class Run:
               f"{time.monotonic() - self.began:4.0f} s: {text}", flush=True)
 
     def watch(self):
+        self.faults.follow_remedy()
         for node in self.faults.unharmed():
             assert node.alive(), (f"broker {node.id} has ended with status "
                                   f"{node.process.returncode}:\n{node.told()}")
@@ -97,9 +98,14 @@ class Run:
     def wait_recovered(self):
         self.wait("all copies are in sync", lambda: all(
             map(self.is_in_sync, self.cluster)))
-        if node := self.faults.new_disk:
+        if node := self.faults.bad_disk:
             self.wait(f"broker {node.id} votes again", lambda: node.cli(
                 "cluster", "join", node.id, status=None).returncode == 0)
+            self.wait("the damage is repaired", lambda: self.cluster[1].cli(
+                "cluster", "verify", status=None).returncode == 0)
+            self.wait("the status is clean", lambda: "All copies are in sync"
+                      in self.cluster[1].cli(
+                          "cluster", "status", status=None).stdout)
 
     def wait_reports(self, seconds):
         """Until all records have a report, or none comes for so long."""

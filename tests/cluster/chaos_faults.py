@@ -1,14 +1,17 @@
 """The faults of `make chaos`, and when they begin and end.
 
 They stay within the promise of core/docs/operating.md: any number of brokers
-may crash, hang or be cut off, but only one disk is lost until all copies are in
-sync again, and no replica outside the ISR is made leader."""
+may crash, hang or be cut off, but only one disk is lost, damaged or rolled back
+until the cluster is healthy again, and no replica outside the ISR is made
+leader."""
 import collections
 import contextlib
+import shutil
 import subprocess
 import threading
 import time
 
+import injuries
 from chaos_topics import ALL_PARTITIONS, LINEUPS, by_topic, config, topic_of
 from node import Closed
 
@@ -35,6 +38,11 @@ def place(node, replicas):
                for p in t["PartitionResult"]) and "no new leader yet"
 
 
+def older_folder(node):
+    """A copy of its data folder from an earlier kill; it may not exist."""
+    return node.folder / "older"
+
+
 class Faults:
     """Broker 1 is never restarted, so that its memory can be watched."""
 
@@ -44,7 +52,8 @@ class Faults:
         self.counts = collections.Counter()
         self.active = []
         self.requests = []  # threads
-        self.new_disk = None  # the broker that has lost its disk in this round
+        self.bad_disk = None  # the broker whose disk may fail in this round
+        self.may_refuse = False  # to start, since its metadata is damaged
         self.trimmed = collections.Counter()  # partition: the highest offset
 
     def note(self, text):
@@ -53,7 +62,8 @@ class Faults:
     def run(self, seconds, watch):
         """Injects faults for so long, then ends them all. Calls watch()
         between them."""
-        self.new_disk = None
+        self.bad_disk = self.chance.choice(self.cluster.nodes)
+        self.may_refuse = False
         end, due = time.monotonic() + seconds, 0
         while (now := time.monotonic()) < end:
             self.end_faults(now)
@@ -72,7 +82,8 @@ class Faults:
                    self.replace_serializers)
         failures = (self.kill, self.kill, self.stop, self.pause, self.pause,
                     self.pause, self.isolate, self.cut, self.cut_one_way,
-                    self.cut_one_way, self.lose_disk, self.slow_disk)
+                    self.cut_one_way, self.slow_disk, self.harm_disk,
+                    self.harm_disk, self.harm_disk)
         # Without a majority little happens, so that is the rarer case.
         limit = len(self.cluster.nodes) // 2 + (self.chance.random() < 0.2)
         if len(self.active) >= limit or self.chance.random() < 0.15:
@@ -116,7 +127,12 @@ class Faults:
             node.kill()
 
     def kill(self):
-        self.crash("kill", self.victims())
+        for node in self.victims():
+            self.crash("kill", [node])
+            if self.chance.random() < 0.5:
+                shutil.rmtree(older_folder(node), ignore_errors=True)
+                shutil.copytree(node.data, older_folder(node),
+                                ignore=shutil.ignore_patterns("*.sock"))
 
     def kill_all(self):
         self.crash("kill", self.restartable())
@@ -124,12 +140,6 @@ class Faults:
     def slow_disk(self):
         self.crash("kill and slow disk", self.victims(), FAULT_CALLS="sync",
                    FAULT_HOW="slow", FAULT_MS=200, FAULT_AT=20, FAULT_TIMES=50)
-
-    def lose_disk(self):
-        for node in [] if self.new_disk else self.victims():
-            self.new_disk = node
-            self.crash("new disk", [node])
-            node.lose_disk()
 
     def stop(self):
         def restart(node):
@@ -146,6 +156,75 @@ class Faults:
             node = self.chance.choice(nodes)
             self.begin("pause", node.id, [node], node.resume)
             node.pause()
+
+    # Disks
+
+    def harm_disk(self):
+        node = self.bad_disk
+        if node not in self.restartable() or self.chance.random() < 0.35:
+            self.damage_records(node)
+        else:
+            self.chance.choice((
+                self.kill_and_damage, self.kill_and_damage, self.lose_disk,
+                self.damage_metadata, self.roll_back, self.unmount))(node)
+
+    def damage(self, node, pattern):
+        """Injures a file that matches, unless the broker has just removed it."""
+        with contextlib.suppress(FileNotFoundError, IndexError):
+            path = self.chance.choice(sorted(
+                p for p in node.data.glob(pattern) if p.is_file()))
+            name = self.chance.choice(sorted(injuries.INJURIES))
+            place = path.relative_to(node.data)
+            self.note(f"{name} {node.id} {place}")
+            injuries.INJURIES[name](path, self.chance,
+                                    older_folder(node) / place)
+            self.counts[f"{name} a file"] += 1
+
+    def damage_records(self, node):
+        for _ in range(self.chance.randint(1, 3)):
+            self.damage(node, self.chance.choice(("log/*/*.log", "log/*/*")))
+
+    def kill_and_damage(self, node):
+        self.crash("kill", [node])
+        self.damage_records(node)
+
+    def damage_metadata(self, node):
+        self.crash("kill", [node])
+        self.may_refuse = True
+        self.damage(node, self.chance.choice(("meta.db*", "quorum/**/*")))
+
+    def follow_remedy(self):
+        """Starts the broker again if it has refused its damaged metadata."""
+        node = self.bad_disk
+        if self.may_refuse and node in self.unharmed() and not node.alive():
+            commands = injuries.remedy_of(node.told())
+            assert node.process.returncode > 0 and commands, node.told()
+            self.note(f"remedy for {node.id}: {commands}")
+            injuries.follow(node, commands)
+            node.spawn()
+
+    def lose_disk(self, node):
+        self.crash("new disk", [node])
+        shutil.rmtree(node.data, ignore_errors=True)
+
+    def roll_back(self, node):
+        if older_folder(node).exists() and node.data.exists():
+            self.crash("old folder", [node])
+            injuries.replace(node.data, self.chance, older_folder(node))
+
+    def unmount(self, node):
+        """It runs with an empty folder, and then with its own again."""
+        def mount():
+            node.kill()
+            shutil.rmtree(node.data, ignore_errors=True)
+            away.rename(node.data)
+            node.spawn()
+
+        if node.data.exists():
+            self.begin("empty folder", node.id, [node], mount)
+            node.kill()
+            away = node.data.rename(node.folder / "unmounted")
+            node.spawn()
 
     # Links
 

@@ -1,0 +1,60 @@
+"""Ways to damage a file or folder of a broker, and to follow a remedy."""
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+
+from cluster import SECRET
+
+
+def flip(path, chance, _older=None):
+    """One bit, of a byte that is not padding."""
+    with open(path, "r+b") as file:
+        data = file.read()
+        used = [at for at in chance.sample(
+            range(len(data)), min(len(data), 2000)) if data[at]]
+        if used:
+            file.seek(used[0])
+            file.write(bytes([data[used[0]] ^ 1 << chance.randrange(8)]))
+
+
+def shorten(path, chance, _older=None):
+    os.truncate(path, chance.randrange(max(1, path.stat().st_size)))
+
+
+def delete(path, _chance=None, _older=None):
+    if path.is_dir():
+        shutil.rmtree(path)
+    else:
+        path.unlink()
+
+
+def replace(path, _chance, older):
+    """By `older`, its place in an older copy of the data folder. If it did not
+    exist then, it is deleted."""
+    delete(path)
+    if older.is_dir():
+        shutil.copytree(older, path, ignore=shutil.ignore_patterns("*.sock"))
+    elif older.exists():
+        shutil.copy(older, path)
+
+
+INJURIES = {"flip": flip, "shorten": shorten, "delete": delete,
+            "older": replace}
+
+
+def remedy_of(said):
+    """The commands that a refusal prints: its indented lines."""
+    return re.findall(r"^ {2,}((?:tidemark|mv|rm|mkdir|\S+/tidemark) .*)$",
+                      said, re.MULTILINE)
+
+
+def follow(node, commands):
+    """Runs the commands as an operator would, who agrees to each question."""
+    path = f"{pathlib.Path(node.program).parent}:{os.environ['PATH']}"
+    for command in commands:
+        subprocess.run(
+            command, shell=True, cwd=node.folder, check=True, input="yes\n",
+            text=True, timeout=120,
+            env={**os.environ, "PATH": path, "CLUSTER_SECRET": SECRET})
