@@ -64,12 +64,14 @@ METADATA_FILES = {
     "clean": (".clean", FIRST),
     "declared": (".declared", FIRST),
     "lock": (".lock", FIRST),
+    "wall-clock": ("wall-clock", FIRST),
     "reserve": (".reserve", FIRST),
     "data-folder": (".", FIRST),
 }
 KINDS = RECORD_FILES | METADATA_FILES
-# A stop removes the first, and a start the second.
-ONLY_WHEN = {"meta.db-wal": "running", "data-folder": "stopped"}
+# These exist only then; a whole data folder is exchanged only when stopped.
+ONLY_WHEN = {"meta.db-wal": "running", "clean": "stopped",
+             "data-folder": "stopped"}
 ROWS = [(kind, injury, role, state) for kind in KINDS
         for injury in injuries.INJURIES for role in ("leader", "follower")
         for state in ("stopped", "running")
