@@ -178,6 +178,10 @@ chaos: $(BIN) $(SHIMS) ## random faults in a cluster under load; HOURS=0.1 SEED=
 	    TIDEMARK=$(abspath $(or $(PROGRAM),$(BIN))) \
 	    KEEP=$(abspath $(or $(KEEP),build/chaos)) tests/cluster/run -n0 -s chaos.py
 .PHONY: upgrade-test
+.PHONY: damage-test
+damage-test: $(BIN) $(SHIMS) ## damages each kind of file in each way; SEED=N: at other places
+	@OUT=$(OUT) ALL_ROWS=1 HOURS=1 tests/cluster/run --dist load test_damaged_files.py
+
 RELEASED := build/released/1f66085/build/tidemark
 build/released/%/build/tidemark:
 	+@tests/cluster/build-released $*

@@ -45,6 +45,7 @@ RECORD_FILES = {
     "compacted-segment": ("log/table-0/*.log", FIRST),
     "dirty-segment": ("log/table-0/*.log", LAST),
     "compacted-mark": ("log/table-0/compacted", FIRST),
+    "purged-mark": ("log/table-0/purged", FIRST),
     "lane-segment": ("log/moved-0/*.log", FIRST),
     "journal-segment": ("log/__lanes.moved-0/*.log", FIRST),
     "journal-folder": ("log/__lanes.moved-0", FIRST),
@@ -77,6 +78,8 @@ ROWS = [(kind, injury, role, state) for kind in KINDS
         for state in ("stopped", "running")
         if ONLY_WHEN.get(kind, state) == state and
         (injury in ("delete", "older") or not kind.endswith("-folder"))]
+if "ALL_ROWS" not in os.environ:  # `make damage-test` sets it
+    ROWS = ROWS[::5]
 
 
 def new_brokers():
