@@ -28,6 +28,7 @@ static struct copy *copy_new(struct replica *replica)
     list_init(&copy->feeds);
     list_init(&copy->watched);
     list_init(&copy->asking);
+    list_init(&copy->short_of_isr);
     list_init(&copy->member);
     list_init(&copy->due);
     (void)map_put(&copy->copies->by_partition, str_sub(&key, sizeof(key)),
@@ -41,6 +42,7 @@ static void copy_disconnect(struct copy *copy)
     fetcher_leave(copy);
     list_remove(&copy->watched);
     list_remove(&copy->asking);
+    list_remove(&copy->short_of_isr);
 }
 
 void copy_close(struct copy *copy)
@@ -67,6 +69,7 @@ void copy_assign(struct replica *replica,
     }
     if (replica->core.role == REPLICA_LEADER) {
         isr_check_brokers(replica->copy);
+        isr_review_watch(replica->copy);
     } else if (is_new && replica->core.role == REPLICA_FOLLOWER) {
         fetcher_join(replica->copy);
         follower_repair(replica->copy, partition);

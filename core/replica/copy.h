@@ -5,6 +5,7 @@
  *   feeder.c       the leader's end of a link: sends updates
  *   feed.c         one session there: reads the log, minds the traffic limit
  *   isr.c          asks the controller for other in-sync replicas
+ *   isr_review.c   logs and renews followers that stay outside the ISR
  *   fetcher.c      the follower's end of a link: sends reports
  *   follower.c     carries out an update on the follower's log
  *
@@ -49,6 +50,8 @@ struct copies {
     struct list watched; /* copy.watched: leaders that need the tick */
     struct list asking;  /* copy.asking: leaders that want another ISR */
     struct list cutting; /* copy.due: followers that must cut or import */
+    struct list short_of_isr; /* leaders with a follower outside the ISR */
+    struct env_timer review;
     struct env_task send;
     struct env_timer tick;
     struct env_timer cut;
@@ -82,6 +85,7 @@ struct copy {
     struct list feeds;
     struct list watched;
     struct list asking;
+    struct list short_of_isr;
     /* As a follower: */
     struct fetcher *fetcher; /* NULL: it does not follow */
     struct list member;      /* of the fetcher */
@@ -132,11 +136,18 @@ void feeds_offer(struct copy *copy, const struct replica_ends *ends,
                  bool is_tick);
 /* Ends all feeds of the copy; their followers are told. */
 void feeds_end(struct copy *copy);
+/* Tells the follower to begin a new session, whichever one it believes in. */
+void feeds_renew(struct copy *copy, int32_t follower);
 
 /* isr.c */
 /* Sets is_eligible of the leader's followers. */
 void isr_check_brokers(struct copy *copy);
 void isr_send(struct copies *copies);
+
+/* isr_review.c */
+/* After a leader's ISR was assigned: reviews it until it is complete. */
+void isr_review_watch(struct copy *copy);
+void isr_review_run(struct env_timer *timer);
 
 /* fetcher.c */
 /* Begins to follow core.leader. */

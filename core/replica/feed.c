@@ -132,6 +132,21 @@ static struct feed *feed_new(struct feeder *feeder,
     return feed;
 }
 
+void feeds_renew(struct copy *copy, int32_t follower)
+{
+    struct copy_request_report any = {.topic = copy->replica->topic_id,
+                                      .partition = copy->replica->partition};
+
+    list_each(node, &copy->copies->feeders)
+    {
+        struct feeder *feeder = container_of(node, struct feeder, node);
+
+        if (feeder->follower == follower) {
+            (void)feed_new(feeder, &any);
+        }
+    }
+}
+
 static void feed_redirect(struct feed *feed)
 {
     const struct replica *replica =

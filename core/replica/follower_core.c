@@ -75,9 +75,11 @@ struct replica_step follower_core_take(struct replica_core *core,
                                        const struct replica_ends *log)
 {
     struct replica_session *session = &core->session;
+    bool is_meant = (update->session == session->number &&
+                     update->broker_epoch == session->broker_epoch) ||
+                    (update->session == 0 && update->kind == UPDATE_RETRY);
 
-    if (session->number == 0 || update->session != session->number ||
-        update->broker_epoch != session->broker_epoch) {
+    if (session->number == 0 || !is_meant) {
         return (struct replica_step){.kind = STEP_IGNORE};
     }
     if (update->kind == UPDATE_RECORDS &&

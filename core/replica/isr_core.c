@@ -2,7 +2,8 @@
 #include "replica/replica_core.h"
 
 enum {
-    ISR_PAUSE_MS = 500, /* before a proposal is made again */
+    ISR_PAUSE_MS = 500,    /* before a proposal is made again */
+    ISR_STALL_REVIEWS = 2, /* without progress, before a session is renewed */
     /* In multiples of lag_ms: */
     ISR_OWN_LAGS = 2,    /* the leader's own sync may take so long */
     ISR_FAULT_LAGS = 4,  /* a fault is remembered */
@@ -73,6 +74,9 @@ void isr_core_check_brokers(struct replica_core *core,
         follower->is_eligible = broker != NULL &&
                                 broker->state == BROKER_LIVE &&
                                 broker->epoch == follower->broker_epoch;
+        if (broker != NULL && broker->epoch > follower->broker_epoch) {
+            follower->has_session = false;
+        }
     }
 }
 
@@ -184,4 +188,45 @@ bool isr_core_propose(struct replica_core *core, const struct replica_ends *log,
     }
     core->pause_ms = ISR_PAUSE_MS;
     return true;
+}
+
+/* Why a follower has not joined since the last review. */
+static enum isr_stall isr_core_stall(const struct replica_follower *follower,
+                                     const struct replica_ends *log)
+{
+    bool is_held_back = /* by the traffic limit of a move */
+        follower->durable == follower->sent_end && follower->durable < log->end;
+
+    if (follower->is_proposed) {
+        return STALL_NOT_ADMITTED;
+    }
+    if (follower->durable != follower->reviewed_durable) {
+        return STALL_NONE;
+    }
+    if (!follower->has_session) {
+        return STALL_NO_SESSION;
+    }
+    if (!follower->is_eligible) {
+        return STALL_OTHER_EPOCH;
+    }
+    return is_held_back ? STALL_NONE : STALL_NO_PROGRESS;
+}
+
+enum isr_stall isr_core_review(struct replica_follower *follower,
+                               const struct replica_ends *log, bool is_live)
+{
+    enum isr_stall stall = follower->is_in_sync || !is_live
+                               ? STALL_NONE
+                               : isr_core_stall(follower, log);
+
+    follower->reviewed_durable = follower->durable;
+    follower->stalled_reviews =
+        stall == STALL_NONE ? 0 : follower->stalled_reviews + 1;
+    if (follower->stalled_reviews % ISR_STALL_REVIEWS != 0) {
+        return STALL_NONE;
+    }
+    if (stall != STALL_NONE) {
+        follower->has_session = false;
+    }
+    return stall;
 }

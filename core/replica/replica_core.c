@@ -52,6 +52,9 @@ replica_core_carry_over(const struct replica_core *core, int32_t node,
     if (partition->partition_epoch != core->partition_epoch) {
         follower.is_proposed = false;
     }
+    if (is_in_sync) {
+        follower.stalled_reviews = 0;
+    }
     follower.is_in_sync = is_in_sync;
     follower.is_in_elr =
         broker_ids_have(partition->elr, partition->elr_count, node);

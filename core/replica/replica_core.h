@@ -41,7 +41,7 @@ enum replica_report_kind {
 
 enum replica_update_kind {
     UPDATE_RECORDS,   /* those from offset on, if any; none is above epoch */
-    UPDATE_RETRY,     /* there is no such session, or cannot be yet */
+    UPDATE_RETRY,     /* there is no such session; with session 0: none */
     UPDATE_DIVERGED,  /* in the leader's log, epoch ends at offset */
     UPDATE_RESTART,   /* the logs do not overlap: start empty at offset */
     UPDATE_ELSEWHERE, /* another loop of the leader has the partition */
@@ -84,6 +84,8 @@ struct replica_follower {
     int64_t sent_end;
     int64_t sent_start;
     int64_t sent_watermark;
+    int64_t reviewed_durable; /* at the last isr_core_review() */
+    uint32_t stalled_reviews; /* in a row */
 };
 
 /* What a follower knows of its session. */
@@ -181,8 +183,10 @@ bool replica_core_all_start_at(const struct replica_core *core, int64_t offset);
 
 /* ---- The ISR (isr_core.c) ---- */
 
-/* Notes which followers the controller would let in. Call it after a session
- * begins, after replica_core_assign(), and with each tick. */
+/* Notes which followers the controller would let in. Ends the session of a
+ * follower that has registered again since, because that session can never
+ * join. Call it after a session begins, after replica_core_assign(), and with
+ * each tick. */
 void isr_core_check_brokers(struct replica_core *core,
                             const struct brokers *brokers);
 /* Lets time pass. Gives whether more ticks are needed without a new event. */
@@ -198,6 +202,20 @@ bool isr_core_wants_change(const struct replica_core *core,
 bool isr_core_propose(struct replica_core *core, const struct replica_ends *log,
                       struct arena *arena,
                       struct command_alter_isr_partition *out);
+
+/* Why a follower on a live broker stays outside the ISR. */
+enum isr_stall {
+    STALL_NONE,
+    STALL_NO_SESSION,
+    STALL_OTHER_EPOCH, /* of its broker */
+    STALL_NO_PROGRESS,
+    STALL_NOT_ADMITTED, /* the leader has proposed it */
+};
+
+/* Call it every few seconds while a follower is outside the ISR. Every second
+ * call without progress ends the follower's session and gives the reason. */
+enum isr_stall isr_core_review(struct replica_follower *follower,
+                               const struct replica_ends *log, bool is_live);
 
 /* ---- The follower (follower_core.c) ---- */
 

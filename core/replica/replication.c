@@ -84,6 +84,8 @@ struct replication *replication_open(struct controller *controller,
         copies->send.run = copies_send;
         copies->tick.fire = copies_tick;
         copies->cut.fire = follower_cut_next;
+        copies->review.fire = isr_review_run;
+        list_init(&copies->short_of_isr);
         list_init(&copies->fetchers);
         list_init(&copies->feeders);
         list_init(&copies->watched);
@@ -116,6 +118,7 @@ static void copies_stop(struct call *call)
     feeders_close(copies);
     fetchers_close(copies);
     env_timer_stop(copies->env, &copies->tick);
+    env_timer_stop(copies->env, &copies->review);
     env_timer_stop(copies->env, &copies->cut);
     env_timer_stop(copies->env, &copies->change_pause);
     if (!copies->is_changing) {

@@ -1,0 +1,135 @@
+"""A follower of an idle partition returns to the in-sync replicas."""
+import collections
+import contextlib
+import functools
+import threading
+import time
+
+from cluster import until
+from network import Relay, pair
+
+HEADER_BYTES = 12
+HANDSHAKE = 1  # the type of a frame
+CONTROL, FETCH = 2, 3  # purposes of links
+CHANNEL_BYTES = 8  # at the start of a poll
+CUT_SECONDS = 3  # more, so that a broker gives up its pending commands
+NO_REVIEW = {"cluster.replica_lag": "1m"}  # sessions are renewed too late
+NO_REPORTS = b"\1\0"
+Frame = collections.namedtuple(
+    "Frame", "dialler acceptor purpose type body forward")
+
+
+class Filter(Relay):
+    """A relay of plain links. It hands each frame of a dialler to `watch`,
+    which passes a body on with frame.forward(), now or later."""
+
+    def __init__(self):
+        super().__init__()
+        self.watch = lambda frame: frame.forward(frame.body)
+
+    def receive(self, source, chunks):
+        def forward(head, body):
+            chunks.put((0, len(body).to_bytes(4, "big") + head[4:] + body))
+
+        route = None  # (dialler, acceptor, purpose)
+        with contextlib.suppress(OSError), source.makefile("rb") as stream:
+            is_dialler = source.getsockname() in (
+                pair(node.place.peers) for node in self.nodes)
+            while len(head := stream.read(HEADER_BYTES)) == HEADER_BYTES:
+                body = stream.read(int.from_bytes(head[:4], "big"))
+                if route:
+                    self.watch(Frame(*route, head[4], body,
+                                     functools.partial(forward, head)))
+                    continue
+                if is_dialler and head[4] == HANDSHAKE and len(body) > 100:
+                    route = body[3], body[7], body[8]  # from its proof
+                forward(head, body)
+        chunks.put((0, b""))
+
+
+def idle_topic(cluster):
+    """Gives the controller, which leads the topic, and a killed follower."""
+    leader = cluster.controller()
+    follower, other = cluster.others(leader)
+    made = leader.call("CreateTopics", 7, timeoutMs=15000, Topics=[{
+        "Name": "idle", "NumPartitions": -1, "ReplicationFactor": -1,
+        "Assignments": [{"PartitionIndex": 0, "BrokerIds": [
+            leader.id, follower.id, other.id]}]}])
+    assert made["Topics"][0]["ErrorCode"] == 0, made
+    cluster.wait_in_sync("idle")
+    follower.kill()
+    until("it is outside", lambda: not is_in_sync(cluster, leader, follower))
+    return leader, follower
+
+
+def is_in_sync(cluster, leader, follower):
+    return follower.id in cluster.partition("idle", 0, leader)["IsrNodes"]
+
+
+def epoch(node, of):
+    return node.sql("select epoch from brokers where broker_id = ?",
+                    of.id)[0][0]
+
+
+def test_a_follower_that_registers_twice_rejoins(new_cluster):
+    """It is cut off before it learns that its registration has arrived."""
+    cluster = new_cluster(network=Filter, **NO_REVIEW).start()
+    leader, follower = idle_topic(cluster)
+    host, port = pair(follower.bootstrap)
+    listener = host.encode() + port.to_bytes(4, "big")
+    topic_id = leader.metadata("idle")["Topics"][0]["TopicId"].bytes
+    registrations, reports = [], []
+    is_mended = threading.Event()
+
+    def watch(frame):
+        if (frame.dialler, frame.purpose) == (follower.id, CONTROL) and (
+                listener in frame.body):
+            registrations.append(frame)
+            if len(registrations) > 1:
+                return
+        elif frame.dialler == follower.id and frame.purpose == FETCH and (
+                topic_id in frame.body and not reports):
+            reports.append(frame)
+            return
+        elif registrations and follower.id in (frame.dialler, frame.acceptor):
+            is_mended.wait(60)
+        frame.forward(frame.body)
+
+    cluster.network.watch = watch
+    follower.log.write_text("")
+    follower.spawn()
+    until("it has registered", lambda: registrations)
+    until("it has lost the majority",
+          lambda: "cluster: waiting for node" in follower.told())
+    time.sleep(CUT_SECONDS)
+    is_mended.set()
+    until("it registers again", lambda: len(registrations) > 1)
+    until("it begins a session", lambda: reports)
+    first = epoch(leader, follower)
+    registrations[-1].forward(registrations[-1].body)
+    until("a new epoch", lambda: epoch(leader, follower) > first)
+    reports[0].forward(reports[0].body)
+    until("it is in sync", lambda: is_in_sync(cluster, leader, follower))
+
+
+def test_a_leader_names_and_renews_a_session_that_it_never_saw(new_cluster):
+    cluster = new_cluster(network=Filter, **{"cluster.replica_lag": "1s"})
+    leader, follower = idle_topic(cluster.start())
+    topic_id = leader.metadata("idle")["Topics"][0]["TopicId"].bytes
+    lost = []
+
+    def watch(frame):
+        is_report = frame.purpose == FETCH and topic_id in frame.body
+        if is_report and frame.dialler == follower.id and not lost:
+            lost.append(frame)
+            frame.forward(frame.body[:CHANNEL_BYTES] + NO_REPORTS)
+        else:
+            frame.forward(frame.body)
+
+    cluster.network.watch = watch
+    follower.spawn()
+    until("the leader says why", lambda: (
+        f'partition "idle-0": broker {follower.id} stays outside the in-sync '
+        "replicas and gets a new session: it does not fetch") in leader.told())
+    until("it is in sync", lambda: is_in_sync(cluster, leader, follower))
+    assert lost
