@@ -7,6 +7,7 @@ static void (*const problems_sources[])(struct problems *problems) = {
     problems_find_conflicts,
     problems_find_damaged_metadata,
     problems_find_held_wal,
+    problems_find_old_secret,
 };
 
 static const struct {
@@ -19,6 +20,7 @@ static const struct {
     [PROBLEM_DAMAGED] = {"damaged", false},
     [PROBLEM_FOLDER] = {"folder", false},
     [PROBLEM_WAL] = {"wal", false},
+    [PROBLEM_SECRET] = {"secret", false},
 };
 
 const char *problem_kind_name(enum problem_kind kind)

@@ -18,6 +18,7 @@ enum problem_kind {
     PROBLEM_DAMAGED,  /* this copy lacks these offsets */
     PROBLEM_FOLDER,   /* a data folder was old, empty or replaced */
     PROBLEM_WAL,      /* a reader of meta.db makes its WAL grow */
+    PROBLEM_SECRET,   /* a change of cluster.secret is not finished */
     PROBLEM_KINDS,
 };
 
@@ -55,5 +56,6 @@ const char *problem_kind_name(enum problem_kind kind);
 void problems_find_conflicts(struct problems *problems);
 void problems_find_damaged_metadata(struct problems *problems);
 void problems_find_held_wal(struct problems *problems);
+void problems_find_old_secret(struct problems *problems);
 
 #endif

@@ -14,6 +14,7 @@
 #include "base/trace.h"
 #include "plan/declared_file.h"
 #include "plan/reconcile.h"
+#include "rpc/mesh.h"
 
 #include <stdio.h>
 
@@ -250,6 +251,18 @@ static void reload_tell(void *arg, const char *path)
     trace(TRACE_WARN, "%s has changed: it needs a restart", path);
 }
 
+/* Logs the changed settings that need a restart. The secret may have changed
+ * since the start. */
+static void reload_tell_waiting(struct reload *reload)
+{
+    struct settings running = *reload->options.settings;
+
+    running.cluster.mesh.secret =
+        mesh_secret(controller_mesh(reload->options.controller));
+    reload->waiting = 0;
+    settings_compare(&running, reload->read, reload_tell, reload);
+}
+
 /* Logs each mistake of the settings, and what follows from them. */
 static void reload_tell_report(const char *report)
 {
@@ -295,10 +308,8 @@ static void reload_take(struct work *work)
         reload_refuse(reload);
         return;
     }
-    reload->waiting = 0;
     plugin_manager_retry(reload->options.plugins);
-    settings_compare(reload->options.settings, reload->read, reload_tell,
-                     reload);
+    reload_tell_waiting(reload);
     reload->barrier = (struct controller_barrier){
         .controller = reload->options.controller, .done = reload_caught_up};
     controller_catch_up(&reload->barrier);

@@ -96,7 +96,12 @@ static const char *shown_value(const struct shown *shown,
         return shown_peers(shown, &settings->cluster.mesh);
     }
     if (setting->type == SETTING_SECRET) {
-        return settings->cluster.mesh.peer_count > 0 ? "[hidden]" : "";
+        const struct mesh_config *mesh = &settings->cluster.mesh;
+        bool is_set = strcmp(setting->path, "cluster.secret") == 0
+                          ? mesh->peer_count > 0
+                          : mesh->old_secret.len > 0;
+
+        return is_set ? "[hidden]" : "";
     }
     if (setting->type == SETTING_TEXT) {
         return *(const char *const *)field;

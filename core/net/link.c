@@ -16,6 +16,8 @@
 /* A resolver turns to its second name server after 5 s. */
 enum { RESOLVE_TICKS = 30 };
 
+enum { PING_PROOF_BYTES = UUID_TEXT_BYTES + LINK_KEY_BYTES };
+
 /* ---- the socket ---- */
 
 static void link_poll(uv_poll_t *poll, int status, int events)
@@ -43,14 +45,14 @@ static void link_poll(uv_poll_t *poll, int status, int events)
             link_in_read(link);
         }
     }
-    if (status < 0) {
+    if (status < 0 && link->fd >= 0) {
         link_fail(link, LINK_CLOSED, ECONNRESET);
     }
 }
 
 void link_watch(struct link *link, int events)
 {
-    if (link->stage == STAGE_CLOSED || link->events == events) {
+    if (link->fd < 0 || link->events == events) {
         return;
     }
     if (link->poll == NULL) {
@@ -112,12 +114,31 @@ static void link_identify(struct link *link)
     options->identify(options->arg, &link->handshake.self);
 }
 
-/* A ping names the cluster, which a node may learn after the handshake. */
+/* A ping names the cluster, which a node may learn after the handshake. The
+ * proof of a new secret follows the name, where older versions do not look. */
 static void link_ping(struct link *link)
 {
+    uint8_t body[PING_PROOF_BYTES] = {0};
+    size_t bytes;
+
     link_identify(link);
+    bytes = strlen(link->handshake.self.cluster_id);
+    memcpy(body, link->handshake.self.cluster_id, bytes);
+    if (link_secret_prove(link, body + UUID_TEXT_BYTES)) {
+        bytes = sizeof(body);
+    }
     link_send_copy(link, (struct link_header){.type = LINK_PING},
-                   str_of(link->handshake.self.cluster_id));
+                   str_sub(body, bytes));
+}
+
+/* A busy link needs pings only while the secret changes. */
+static void link_keep_up(struct link *link)
+{
+    if (!link_secret_is_accepted(link)) {
+        link_fail(link, LINK_WRONG_SECRET, 0);
+    } else if (link->queued_bytes == 0 || link_secret_has_old(link->hub)) {
+        link_ping(link);
+    }
 }
 
 static void link_tick(struct env_timer *timer)
@@ -130,8 +151,8 @@ static void link_tick(struct env_timer *timer)
     if (link->stage == STAGE_DELAYED) {
         link_dial_start(link);
     } else if (++link->quiet_ticks <= ticks_max) {
-        if (link->stage == STAGE_UP && link->queued_bytes == 0) {
-            link_ping(link);
+        if (link->stage == STAGE_UP) {
+            link_keep_up(link);
         }
     } else if (link->stage == STAGE_CONNECTING) {
         link_dial_next(link, LINK_SILENT, 0);
@@ -172,7 +193,8 @@ static void link_leave_hub(struct link *link)
 
 void link_fail(struct link *link, enum link_fault fault, int error)
 {
-    if (link->stage == STAGE_CLOSED) {
+    if (link->stage == STAGE_CLOSED ||
+        (fault == LINK_WRONG_SECRET && link_dial_again(link))) {
         return;
     }
     link->stage = STAGE_CLOSED;
@@ -209,6 +231,7 @@ static void link_come_up(struct link *link)
     link->stage = STAGE_UP;
     link->is_known = true;
     link->quiet_ticks = 0;
+    memcpy(link->peer_key, link->handshake.key, LINK_KEY_BYTES);
     list_move(&link->held, &link->queue);
     link_hub_schedule(link);
     options->up(options->arg, link);
@@ -263,13 +286,28 @@ static void link_say(struct link *link,
     }
 }
 
+/* Inside TLS, both ends prove the secret that TLS has used. */
+static void link_choose_keys(struct link *link)
+{
+    struct link_handshake *handshake = &link->handshake;
+
+    if (!handshake->is_dialler && link->tls == NULL) {
+        struct link_keys keys = link_secret_keys(link->hub);
+
+        link->key = keys.current;
+        handshake->has_old_key = true;
+        memcpy(handshake->old_key, keys.old.proof, LINK_KEY_BYTES);
+    }
+    memcpy(handshake->key, link->key.proof, LINK_KEY_BYTES);
+}
+
 void link_prove(struct link *link)
 {
     struct link_handshake *handshake = &link->handshake;
 
     link->stage = STAGE_PROVING;
     handshake->lacks_tls = link->needs_tls && link->tls == NULL;
-    memcpy(handshake->key, link->hub->proof_key, LINK_KEY_BYTES);
+    link_choose_keys(link);
     env_random(link->hub->env, handshake->nonce, LINK_NONCE_BYTES);
     link_identify(link);
     link_watch(link, UV_READABLE);
@@ -308,6 +346,9 @@ static void link_take_ping(struct link *link, struct str body)
     if (!link_handshake_clusters_fit(handshake->self.cluster_id,
                                      handshake->peer.cluster_id)) {
         link_fail(link, LINK_WRONG_CLUSTER, 0);
+    } else if (body.len == PING_PROOF_BYTES) {
+        link_secret_take_proof(link,
+                               (const uint8_t *)body.ptr + UUID_TEXT_BYTES);
     }
 }
 

@@ -86,6 +86,14 @@ struct link_hub *link_hub_open(const struct link_hub_options *options);
 /* Closes all links and frees the hub. done: after the last closed(). Close a
  * hub that accepts before the hubs in which it places links. */
 void link_hub_close(struct link_hub *hub, void (*done)(void *arg), void *arg);
+/* Any thread. From now on the hub accepts both secrets, and prefers the first.
+ * Within a tick, it closes links whose peer has proved neither of them.
+ * old_secret: may be empty. */
+void link_hub_set_secrets(struct link_hub *hub, struct str secret,
+                          struct str old_secret);
+/* Whether the hub has links to the node, and the node has proved the first
+ * secret on all of them. */
+bool link_hub_shares_secret(struct link_hub *hub, int32_t node);
 
 /* Makes a socket that listens at "HOST:PORT". A HOST that is a name other than
  * localhost stands for all IPv4 addresses. Errors: those of port_listen(). */

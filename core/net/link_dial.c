@@ -28,10 +28,38 @@ void link_hurry(struct link *link)
     }
 }
 
+/* The callers may still use the TLS session, so link_dial_start() frees it. */
+bool link_dial_again(struct link *link)
+{
+    struct list held;
+
+    if (!link_is_dialled(link) || link->stage == STAGE_UP ||
+        link->dials_again || !link_secret_has_old(link->hub)) {
+        return false;
+    }
+    link->dials_again = true;
+    link->stage = STAGE_DELAYED;
+    link->tried = 0;
+    link->handshake.is_greeted = false;
+    link_set_socket(link, -1);
+    link_frame_free(link->frame);
+    link->frame = NULL;
+    link->filled = 0;
+    list_remove(&link->due_node);
+    list_init(&held);
+    list_move(&link->held, &held);
+    link_out_drop(link);
+    list_move(&held, &link->held);
+    env_timer_set(link->hub->env, &link->timer, 0);
+    return true;
+}
+
 void link_dial_start(struct link *link)
 {
     struct link_name name;
 
+    link_tls_free(link);
+    link_secret_choose(link);
     if (!link_address_split(link->address, &name)) {
         link_fail(link, LINK_UNRESOLVED, EAI_NONAME);
         return;

@@ -116,6 +116,15 @@ bool link_handshake_clusters_fit(const char *a, const char *b)
     return a[0] == '\0' || b[0] == '\0' || strcmp(a, b) == 0;
 }
 
+static bool handshake_verifies(const struct link_handshake *h,
+                               const uint8_t *proof)
+{
+    uint8_t expected[DIGEST_SHA256_BYTES];
+
+    handshake_sign(h, false, proof, expected);
+    return digest_eq(expected, proof + IDENTITY_BYTES);
+}
+
 /* An acceptor proves itself to the wrong node or cluster too, so that both ends
  * can name the mistake. */
 static enum link_fault handshake_take_proof(struct link_handshake *h,
@@ -125,13 +134,14 @@ static enum link_fault handshake_take_proof(struct link_handshake *h,
     const struct link_identity *dialler = h->is_dialler ? &h->self : &h->peer;
     const struct link_identity *acceptor = h->is_dialler ? &h->peer : &h->self;
     const uint8_t *proof = (const uint8_t *)in.ptr;
-    uint8_t expected[DIGEST_SHA256_BYTES];
 
     if (in.len != PROOF_BYTES) {
         return LINK_MALFORMED;
     }
-    handshake_sign(h, false, proof, expected);
-    if (!digest_eq(expected, proof + IDENTITY_BYTES)) {
+    if (h->has_old_key && !handshake_verifies(h, proof)) {
+        memcpy(h->key, h->old_key, LINK_KEY_BYTES);
+    }
+    if (!handshake_verifies(h, proof)) {
         return handshake_refuse(LINK_WRONG_SECRET, out);
     }
     h->peer = handshake_identity(proof);

@@ -58,6 +58,8 @@ struct link_handshake {
     bool is_dialler; /* the caller sets these */
     bool lacks_tls;  /* the acceptor requires TLS, and the link is plain */
     uint8_t key[LINK_KEY_BYTES];
+    bool has_old_key; /* it takes the place of key if the dialler proves it */
+    uint8_t old_key[LINK_KEY_BYTES];
     uint8_t nonce[LINK_NONCE_BYTES];
     struct link_identity self;
 

@@ -13,6 +13,7 @@ static void link_hub_unref(struct link_hub *hub)
         block_pool_fini(&hub->pool);
     }
     if (--hub->refs == 0) {
+        pthread_mutex_destroy(&hub->keys_lock);
         mem_free(hub);
     }
 }
@@ -87,10 +88,8 @@ struct link_hub *link_hub_open(const struct link_hub_options *options)
     hub->env = loop_env(options->loop);
     hub->task.run = link_hub_settle;
     hub->refs = 1;
-    digest_hmac_sha256(options->secret, STR_LIT("tidemark link proof"),
-                       hub->proof_key);
-    digest_hmac_sha256(options->secret, STR_LIT("tidemark link tls"),
-                       hub->tls_key);
+    pthread_mutex_init(&hub->keys_lock, NULL);
+    link_hub_set_secrets(hub, options->secret, STR_NULL);
     list_init(&hub->links);
     list_init(&hub->strangers);
     list_init(&hub->due);

@@ -68,7 +68,7 @@ static void link_in_advance(struct link *link, size_t bytes)
 
 static void link_in_feed(struct link *link, const uint8_t *at, size_t left)
 {
-    while (left > 0 && link->stage != STAGE_CLOSED) {
+    while (left > 0 && link->fd >= 0) {
         size_t bytes;
         uint8_t *gap = link_in_gap(link, &bytes);
 
@@ -104,7 +104,7 @@ void link_in_read(struct link *link)
     size_t total = 0;
     bool has_more = true;
 
-    while (has_more && link->stage != STAGE_CLOSED) {
+    while (has_more && link->fd >= 0) {
         size_t missing;
         uint8_t *gap = link_in_gap(link, &missing);
         bool is_direct = missing >= sizeof(scratch);

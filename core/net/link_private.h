@@ -6,6 +6,7 @@
 #include "net/link.h"
 #include "net/link_address.h"
 
+#include <pthread.h>
 #include <uv.h>
 
 /* As for clients; a kernel without it keeps its default. */
@@ -24,11 +25,23 @@ enum link_stage {
     STAGE_CLOSED,
 };
 
+/* The keys that are derived from a secret. */
+struct link_key {
+    uint8_t proof[LINK_KEY_BYTES];
+    uint8_t tls[LINK_KEY_BYTES];
+    uint8_t name[LINK_KEY_BYTES]; /* tells a TLS acceptor which key is meant */
+};
+
+struct link_keys {
+    struct link_key current;
+    struct link_key old; /* without an old secret, the same as current */
+};
+
 struct link_hub {
     struct link_hub_options options;
     struct env *env;
-    uint8_t proof_key[LINK_KEY_BYTES];
-    uint8_t tls_key[LINK_KEY_BYTES];
+    pthread_mutex_t keys_lock;
+    struct link_keys keys;
     struct ssl_ctx_st *tls; /* made for the first link that needs it */
     struct list links;
     struct list strangers; /* accepted and not yet proved, the oldest first */
@@ -64,7 +77,11 @@ struct link {
 
     struct link_addresses found; /* of a dialled link */
     uint32_t tried;
+    bool dials_again; /* with the hub's other secret */
     bool needs_tls;
+    struct link_key key;              /* of a dialler, or of TLS */
+    uint8_t peer_key[LINK_KEY_BYTES]; /* the last one that the peer proved */
+    bool proves_in_pings;
     struct link_handshake handshake;
     struct link_tls *tls; /* NULL: plain */
 
@@ -86,7 +103,8 @@ struct link_frame *link_frame_new(struct link_hub *hub,
 
 /* link.c */
 struct link *link_new(struct link_hub *hub, enum link_stage stage);
-/* Closes the link. Only the first fault counts. */
+/* Closes the socket, and the link unless link_dial_again() takes it. Only the
+ * first fault counts. */
 void link_fail(struct link *link, enum link_fault fault, int error);
 /* Closes the link's socket and takes over fd in its place. fd: may be -1. */
 void link_set_socket(struct link *link, int fd);
@@ -104,6 +122,21 @@ void link_dial_resolved(struct link *link);
 void link_dial_connected(struct link *link);
 /* Tries the next address, or fails the link if there is none. */
 void link_dial_next(struct link *link, enum link_fault fault, int error);
+/* The secret was refused: begins again with the other one, and keeps the
+ * owner's frames. False: there is no other secret to try. */
+bool link_dial_again(struct link *link);
+
+/* link_secret.c */
+struct link_keys link_secret_keys(struct link_hub *hub);
+bool link_secret_has_old(struct link_hub *hub);
+/* Sets the key of a dialler. */
+void link_secret_choose(struct link *link);
+/* The proof for a ping. False: the secret is still that of the handshake. */
+bool link_secret_prove(struct link *link, uint8_t out[LINK_KEY_BYTES]);
+/* Ignores the proof of any other secret than the hub's current one. */
+void link_secret_take_proof(struct link *link, const uint8_t *proof);
+/* Whether the hub still has a secret that the peer has proved. */
+bool link_secret_is_accepted(const struct link *link);
 
 /* link_port.c: the first byte of an accepted link has come. */
 void link_port_sniff(struct link *link);
@@ -131,6 +164,8 @@ size_t link_tls_read(struct link *link, uint8_t *into, size_t capacity);
 bool link_tls_has_input(const struct link *link);
 /* Sends the queue. False: some of it is left. */
 bool link_tls_flush(struct link *link);
+/* A value that only the two ends of the TLS session know; zeros without TLS. */
+void link_tls_binding(const struct link *link, uint8_t out[LINK_KEY_BYTES]);
 void link_tls_free(struct link *link);
 void link_tls_free_context(struct link_hub *hub);
 

@@ -3,7 +3,11 @@
  * There are no certificates: an acceptor has none to offer, and a dialler
  * trusts none. The key exchange includes ECDHE, so a secret that leaks later
  * does not open recorded traffic. OpenSSL's TLS is set up for the first link
- * that needs it. */
+ * that needs it.
+ *
+ * An acceptor with two secrets must choose one before it can check the dialler.
+ * Older versions refuse any other identity of a key, but they ignore ALPN (RFC
+ * 7301), so a dialler names its key there. */
 #include "net/link_private.h"
 
 #include "base/mem.h"
@@ -33,8 +37,7 @@ static SSL_SESSION *tls_session(SSL *ssl)
     SSL_SESSION *session = SSL_SESSION_new();
 
     must(session != NULL);
-    must(SSL_SESSION_set1_master_key(session, link->hub->tls_key,
-                                     LINK_KEY_BYTES));
+    must(SSL_SESSION_set1_master_key(session, link->key.tls, LINK_KEY_BYTES));
     must(SSL_SESSION_set_cipher(session, SSL_CIPHER_find(ssl, tls_suite_id)));
     must(SSL_SESSION_set_protocol_version(session, TLS1_3_VERSION));
     return session;
@@ -61,6 +64,35 @@ static int tls_find_key(SSL *ssl, const unsigned char *identity, size_t bytes,
     return 1;
 }
 
+static void tls_name_key(SSL *ssl, const struct link_key *key)
+{
+    uint8_t names[1 + LINK_KEY_BYTES] = {LINK_KEY_BYTES};
+
+    memcpy(names + 1, key->name, LINK_KEY_BYTES);
+    must(SSL_set_alpn_protos(ssl, names, sizeof(names)) == 0);
+}
+
+/* A dialler that names no key is an older version, with the old secret. */
+/* NOLINTNEXTLINE(readability-non-const-parameter): OpenSSL's signature */
+static int tls_choose_key(SSL *ssl, int *alert, void *arg)
+{
+    struct link *link = SSL_get_app_data(ssl);
+    struct link_keys keys = link_secret_keys(link->hub);
+    const unsigned char *names;
+    size_t bytes;
+    bool is_current =
+        SSL_client_hello_get0_ext(
+            ssl, TLSEXT_TYPE_application_layer_protocol_negotiation, &names,
+            &bytes) &&
+        bytes >= LINK_KEY_BYTES &&
+        digest_eq(names + bytes - LINK_KEY_BYTES, keys.current.name);
+
+    (void)alert;
+    (void)arg;
+    link->key = is_current ? keys.current : keys.old;
+    return SSL_CLIENT_HELLO_SUCCESS;
+}
+
 /* NULL: the machine's configuration of OpenSSL does not allow it. */
 static SSL_CTX *tls_context_new(void)
 {
@@ -74,6 +106,7 @@ static SSL_CTX *tls_context_new(void)
     }
     SSL_CTX_set_psk_use_session_callback(context, tls_offer_key);
     SSL_CTX_set_psk_find_session_callback(context, tls_find_key);
+    SSL_CTX_set_client_hello_cb(context, tls_choose_key, NULL);
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(context, 0);
     SSL_CTX_set_read_ahead(context, 1);
@@ -97,6 +130,7 @@ static bool tls_open(struct link *link)
     must(ssl != NULL && SSL_set_fd(ssl, link->fd));
     SSL_set_app_data(ssl, link);
     if (link_is_dialled(link)) {
+        tls_name_key(ssl, &link->key);
         SSL_set_verify(ssl, SSL_VERIFY_PEER, NULL);
         SSL_set_connect_state(ssl);
     } else {
@@ -213,12 +247,24 @@ bool link_tls_flush(struct link *link)
     return true;
 }
 
+void link_tls_binding(const struct link *link, uint8_t out[LINK_KEY_BYTES])
+{
+    static const char label[] = "EXPORTER-Channel-Binding"; /* RFC 9266 */
+
+    memset(out, 0, LINK_KEY_BYTES);
+    if (link->tls != NULL) {
+        must(SSL_export_keying_material(link->tls->ssl, out, LINK_KEY_BYTES,
+                                        label, strlen(label), NULL, 0, 0) == 1);
+    }
+}
+
 void link_tls_free(struct link *link)
 {
     if (link->tls != NULL) {
         SSL_free(link->tls->ssl);
         mem_free(link->tls->staged);
         mem_free(link->tls);
+        link->tls = NULL;
     }
 }
 

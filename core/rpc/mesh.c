@@ -246,7 +246,7 @@ enum err mesh_configure(struct mesh *mesh, const struct mesh_config *config,
 {
     enum err err = ERR_NONE;
 
-    if (mesh->loops[0].is_stopped) {
+    if (mesh->done != NULL) {
         err = why_set(why, ERR_STOPPING, "the broker is stopping");
     } else if (!mesh->is_configured) {
         err = mesh_listen(mesh, config, why);
@@ -254,6 +254,7 @@ enum err mesh_configure(struct mesh *mesh, const struct mesh_config *config,
     if (err) {
         return err;
     }
+    mesh_secret_configure(mesh, config);
     mesh_book_configure(mesh, config);
     pthread_mutex_lock(&mesh->lock);
     mesh->is_configured = true;
@@ -318,6 +319,7 @@ void mesh_stop(struct mesh *mesh, void (*done)(void *arg), void *arg)
     mesh->done_arg = arg;
     mesh->loops_stopping = mesh->loop_count;
     env_timer_stop(loop_env(mesh->loops[0].loop), &mesh->review);
+    env_timer_stop(loop_env(mesh->loops[0].loop), &mesh->secret_check);
     link_port_close(mesh->port);
     for (unsigned i = 0; i < mesh->loop_count; i++) {
         struct mesh_loop *there = &mesh->loops[i];
@@ -338,6 +340,7 @@ void mesh_free(struct mesh *mesh)
         mesh_channel_free_all(&mesh->loops[i]);
     }
     mesh_book_free(mesh);
+    mem_free(mesh->secret);
     pthread_mutex_destroy(&mesh->lock);
     mem_free(mesh);
 }

@@ -93,11 +93,18 @@ struct mesh_handler {
 
 /* Takes only memory. */
 struct mesh *mesh_new(struct loops *loops, int32_t node_id);
-/* Listens for peers. A later call replaces the peers; the port and the secret
- * stay. config: copied. Errors: those of port_listen(). */
+/* Listens for peers. A later call replaces the peers, and the secrets if the
+ * running secret is one of them; the port stays. config: copied.
+ * Errors: those of port_listen(). */
 MUST_USE enum err mesh_configure(struct mesh *mesh,
                                  const struct mesh_config *config,
                                  struct why *why);
+/* The secret that it prefers. Borrowed until the next mesh_configure(). */
+struct str mesh_secret(const struct mesh *mesh);
+bool mesh_has_old_secret(const struct mesh *mesh);
+/* The lowest id above `after` of a peer that is unreachable or has not proved
+ * mesh_secret(); -1: there is none. */
+int32_t mesh_next_without_secret(struct mesh *mesh, int32_t after);
 /* Sets the handler of a purpose, at any time; it is copied. NULL removes it,
  * at once for the control loop and after a fence for the others. Without a
  * handler, messages are dropped and calls get ERR_BROKER_NOT_AVAILABLE. */

@@ -14,7 +14,15 @@ struct mesh_config {
     size_t peer_count;
     const char *bind; /* "ADDRESS:PORT"; NULL or "": this node's peer address */
     struct str secret;
-    bool always_tls; /* also on loopback */
+    struct str old_secret; /* is accepted too; may be empty */
+    bool always_tls;       /* also on loopback */
 };
+
+static inline bool mesh_config_accepts(const struct mesh_config *config,
+                                       struct str secret)
+{
+    return str_eq(config->secret, secret) ||
+           (config->old_secret.len > 0 && str_eq(config->old_secret, secret));
+}
 
 #endif

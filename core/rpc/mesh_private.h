@@ -72,6 +72,10 @@ struct mesh {
     struct link_port *port; /* the control loop's from here on */
     int32_t successor;
     struct env_timer review;
+    char *secret; /* mem_; NULL: not configured */
+    size_t secret_bytes;
+    bool has_old_secret;
+    struct env_timer secret_check; /* runs until all peers have the secret */
     unsigned loops_stopping;
     struct mail stopped;
     void (*done)(void *arg);
@@ -96,6 +100,9 @@ void mesh_book_configure(struct mesh *mesh, const struct mesh_config *config);
 /* Whether the config or the membership names the node. */
 bool mesh_book_is_peer(struct mesh *mesh, int32_t node);
 void mesh_book_free(struct mesh *mesh);
+
+/* mesh_secret.c; the control loop only, while the hubs are open. */
+void mesh_secret_configure(struct mesh *mesh, const struct mesh_config *config);
 
 /* mesh_channel.c */
 /* NULL: the loop has never dialled that route. */

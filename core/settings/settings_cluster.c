@@ -205,6 +205,8 @@ static int cluster_compare_peers(const void *a, const void *b)
 void settings_check_cluster(struct settings_work *work)
 {
     const struct setting_given *secret = settings_given(work, "cluster.secret");
+    const struct setting_given *old =
+        settings_given(work, "cluster.old_secret");
     struct cluster_peers peers = {
         .work = work, .given = settings_given(work, "cluster.peers")};
     struct mesh_config *mesh = &work->out->cluster.mesh;
@@ -234,6 +236,9 @@ void settings_check_cluster(struct settings_work *work)
             "give every node the same file (openssl rand -hex 32)");
     } else if (work->input->reads_secrets) {
         mesh->secret = settings_secret_read(work, secret);
+    }
+    if (old->source != SETTING_NOT_GIVEN && work->input->reads_secrets) {
+        mesh->old_secret = settings_secret_read(work, old);
     }
 }
 

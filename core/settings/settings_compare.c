@@ -93,7 +93,8 @@ static bool compare_is_adopted(const struct setting *setting,
            setting->offset < start + sizeof(struct mesh_config);
 }
 
-/* A node of a cluster takes other peers as it runs, but no other secret. */
+/* A node of a cluster takes other peers as it runs. It takes another secret
+ * only if the running one stays accepted. */
 static void compare_mesh(struct settings_comparison *c,
                          const struct mesh_config *before,
                          const struct mesh_config *after)
@@ -103,7 +104,7 @@ static void compare_mesh(struct settings_comparison *c,
     }
     if (after->peer_count == 0) {
         c->each(c->arg, "cluster.peers");
-    } else if (!str_eq(before->secret, after->secret)) {
+    } else if (!mesh_config_accepts(after, before->secret)) {
         c->each(c->arg, "cluster.secret");
     }
 }

@@ -30,7 +30,8 @@ static const struct value *take_clean(struct settings_work *work,
     struct str text;
 
     if (value->kind != VALUE_TEXT ||
-        strcmp(taken->path, "cluster.secret") == 0) {
+        strcmp(taken->path, "cluster.secret") == 0 ||
+        strcmp(taken->path, "cluster.old_secret") == 0) {
         return value;
     }
     clean = ARENA_NEW(arena, struct value);

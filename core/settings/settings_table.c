@@ -90,6 +90,12 @@ const struct setting settings_scalars[] = {
      .about = "At least 16 bytes that all nodes share, from \"file:PATH\" or "
               "\"env:NAME\". Nodes prove it to each other, and between "
               "machines it is the key for TLS 1.3."},
+    {.path = "cluster.old_secret",
+     .type = SETTING_SECRET,
+     .initial = "",
+     .example = "secret(\"file:cluster.secret\")",
+     .about = "The previous secret, which this node accepts too while the "
+              "cluster changes to a new one. SIGHUP reads both secrets again."},
     SETTING("cluster.bind", TEXT, cluster.mesh.bind, "", 0, 64, NULL,
             "0.0.0.0:9093",
             "IP address and port at which this node listens for its peers. By "

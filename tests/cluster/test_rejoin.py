@@ -5,8 +5,10 @@ import functools
 import threading
 import time
 
-from cluster import until
 from network import Relay, pair
+from placing import create_on
+
+from cluster import until
 
 HEADER_BYTES = 12
 HANDSHAKE = 1  # the type of a frame
@@ -48,18 +50,15 @@ class Filter(Relay):
 
 
 def idle_topic(cluster):
-    """Gives the controller, which leads the topic, and a killed follower."""
+    """Gives the controller, which leads the topic, a killed follower, and the
+    topic's id."""
     leader = cluster.controller()
     follower, other = cluster.others(leader)
-    made = leader.call("CreateTopics", 7, timeoutMs=15000, Topics=[{
-        "Name": "idle", "NumPartitions": -1, "ReplicationFactor": -1,
-        "Assignments": [{"PartitionIndex": 0, "BrokerIds": [
-            leader.id, follower.id, other.id]}]}])
-    assert made["Topics"][0]["ErrorCode"] == 0, made
+    topic_id = create_on(leader, "idle", [leader.id, follower.id, other.id])
     cluster.wait_in_sync("idle")
     follower.kill()
     until("it is outside", lambda: not is_in_sync(cluster, leader, follower))
-    return leader, follower
+    return leader, follower, topic_id.bytes
 
 
 def is_in_sync(cluster, leader, follower):
@@ -74,16 +73,16 @@ def epoch(node, of):
 def test_a_follower_that_registers_twice_rejoins(new_cluster):
     """It is cut off before it learns that its registration has arrived."""
     cluster = new_cluster(network=Filter, **NO_REVIEW).start()
-    leader, follower = idle_topic(cluster)
+    leader, follower, topic_id = idle_topic(cluster)
     host, port = pair(follower.bootstrap)
     listener = host.encode() + port.to_bytes(4, "big")
-    topic_id = leader.metadata("idle")["Topics"][0]["TopicId"].bytes
     registrations, reports = [], []
     is_mended = threading.Event()
 
     def watch(frame):
+        is_repeated = any(frame.body == old.body for old in registrations)
         if (frame.dialler, frame.purpose) == (follower.id, CONTROL) and (
-                listener in frame.body):
+                listener in frame.body and not is_repeated):
             registrations.append(frame)
             if len(registrations) > 1:
                 return
@@ -114,8 +113,7 @@ def test_a_follower_that_registers_twice_rejoins(new_cluster):
 
 def test_a_leader_names_and_renews_a_session_that_it_never_saw(new_cluster):
     cluster = new_cluster(network=Filter, **{"cluster.replica_lag": "1s"})
-    leader, follower = idle_topic(cluster.start())
-    topic_id = leader.metadata("idle")["Topics"][0]["TopicId"].bytes
+    leader, follower, topic_id = idle_topic(cluster.start())
     lost = []
 
     def watch(frame):

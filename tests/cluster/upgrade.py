@@ -7,6 +7,7 @@ import clients
 import lanes
 import letters
 import pytest
+import test_secret
 from node import PROGRAM
 from sifting import write_plugins
 from test_commands import rows, status
@@ -16,7 +17,7 @@ from test_membership import commit_until_the_log_is_cut
 from test_partitioners import producing, write_plugin
 from workload import Workload
 
-from cluster import until
+from cluster import SECRET, until
 
 RELEASED = os.environ["RELEASED"]
 SIFTED = "sifted"
@@ -234,3 +235,20 @@ def test_a_data_folder_of_the_released_program_opens(new_cluster):
         assert stored_levels(cluster) == {wanted}
         assert write_and_read() == stored
         assert node.sql("select group_id, offset from offsets") == [("g", 3)]
+
+
+@pytest.mark.parametrize("tls", ["false", "true"])
+def test_a_released_broker_works_with_two_secrets_of_others(new_cluster, tls):
+    cluster = new_cluster(**{"cluster.always_tls": tls})
+    cluster[3].program = RELEASED
+    cluster.start()
+    topic = cluster.create("t", 3)
+    for node in (cluster[1], cluster[2]):
+        test_secret.reload(node, test_secret.NEW, SECRET)
+    for node in (cluster[3], cluster[1]):
+        cluster.produce(topic, [b"v"])
+        node.stop()
+        cluster.start().wait_in_sync()
+    until("only broker 3 is left", lambda: test_secret.problems(cluster[1]) == {
+        "broker 3 does not use the new secret yet"})
+    assert values(cluster, topic) == [b"v", b"v"]

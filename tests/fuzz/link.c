@@ -84,7 +84,7 @@ static void shake_hands(int fd, int steps, struct str input)
     struct link_handshake_message message;
 
     has_proved = steps == HANDSHAKE_STEPS;
-    memcpy(dialler.key, hub->proof_key, LINK_KEY_BYTES);
+    memcpy(dialler.key, hub->keys.current.proof, LINK_KEY_BYTES);
     link_handshake_greet(&dialler, &message);
     for (int i = 0; i < steps; i++) {
         exchange(fd, &dialler, &message);

@@ -17,6 +17,7 @@ enum { DATA_BYTES = 24 << 20, FRAMES_MAX = 1000, NEVER_MS = 3600000 };
 struct end {
     int32_t node;
     const char *secret;
+    const char *old_secret;
     const char *_Atomic cluster_id;
     bool always_tls;
     int64_t tick_ms;
@@ -89,6 +90,7 @@ static void end_open(void *arg)
     int fd;
 
     end->hub = link_hub_open(&options);
+    link_hub_set_secrets(end->hub, options.secret, str_of(end->old_secret));
     if (end == &acceptor) {
         must(port_listen(&where, &fd, &port_number, NULL) == ERR_NONE);
         port = link_port_open(end->hub, fd);
@@ -311,6 +313,34 @@ static void a_wrong_secret_is_refused(void **state)
     expect_refusal(LINK_WRONG_SECRET, "the same cluster.secret");
 }
 
+static void two_wrong_secrets_are_refused(void **state)
+{
+    dialler.secret = "another";
+    dialler.old_secret = "a third";
+    acceptor.old_secret = "a fourth";
+    expect_refusal(LINK_WRONG_SECRET, "the same cluster.secret");
+}
+
+static void a_dialler_falls_back_and_keeps_its_frames(void **state)
+{
+    dialler.secret = "new";
+    dialler.old_secret = "s";
+    frames_wait_for_name_and_proof_and_keep_their_order(state);
+}
+
+static void an_acceptor_takes_its_old_secret(void **state)
+{
+    acceptor.secret = "new";
+    acceptor.old_secret = "s";
+    frames_wait_for_name_and_proof_and_keep_their_order(state);
+}
+
+static void an_acceptor_with_two_secrets_takes_the_new_one(void **state)
+{
+    acceptor.old_secret = "old";
+    frames_wait_for_name_and_proof_and_keep_their_order(state);
+}
+
 static void a_wrong_node_is_refused(void **state)
 {
     acceptor.node = 3;
@@ -433,6 +463,10 @@ int main(void)
         BOTH(a_range_beyond_its_file_closes_the_link),
         BOTH(a_withdrawn_frame_arrives_whole_or_not_at_all),
         BOTH(a_wrong_secret_is_refused),
+        BOTH(two_wrong_secrets_are_refused),
+        BOTH(a_dialler_falls_back_and_keeps_its_frames),
+        BOTH(an_acceptor_takes_its_old_secret),
+        BOTH(an_acceptor_with_two_secrets_takes_the_new_one),
         BOTH(a_wrong_node_is_refused),
         BOTH(another_cluster_is_refused),
         TEST(a_node_that_requires_tls_refuses_a_plain_link, plain),
