@@ -6,6 +6,7 @@
 #include "api/api.h"
 
 #include "api/fetch_sessions.h"
+#include "api/handover.h"
 #include "api/producer_ids.h"
 #include "base/mem.h"
 #include "base/trace.h"
@@ -32,6 +33,7 @@ struct api *api_open(const struct api_options *options)
     api->gates = mem_zalloc(loops * sizeof(*api->gates));
     api->producer_ids = producer_ids_open(options->controller, options->node_id,
                                           options->producer_id_block);
+    api->handover = handover_open(options->controller);
     return api;
 }
 
@@ -43,6 +45,7 @@ void api_free(struct api *api)
     mem_free(api->sessions);
     mem_free(api->gates);
     producer_ids_close(api->producer_ids);
+    handover_close(api->handover);
     mem_free(api);
 }
 

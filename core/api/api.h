@@ -23,6 +23,7 @@ struct api;
 struct api_setting;
 struct coordinator;
 struct fetch_sessions;
+struct handover;
 struct route;
 struct settings;
 
@@ -77,6 +78,7 @@ struct api {
     struct api_options options;
     struct fetch_sessions **sessions; /* one a loop */
     struct producer_ids *producer_ids;
+    struct handover *handover;
     struct api_gates *gates; /* one a loop */
 };
 
@@ -88,6 +90,7 @@ enum {
 
 /* What is known of the client of a connection (conn_mark()). */
 enum api_client {
+    API_CLIENT_UNANNOUNCED, /* it has sent no ApiVersions on the connection */
     API_CLIENT_UNKNOWN,
     /* Gives -1 to the program for an offset that the broker does not tell;
      * others count up from what they get. */
@@ -97,6 +100,8 @@ enum api_client {
     API_CLIENT_KAFKA_PYTHON_3,
     /* librdkafka, or a library on top of it. */
     API_CLIENT_LIBRDKAFKA,
+    /* @platformatic/kafka from version 2 on (handover.h). */
+    API_CLIENT_PLATFORMATIC,
 };
 
 struct api_request {

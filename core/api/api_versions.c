@@ -107,6 +107,10 @@ static enum api_client api_versions_client(struct str name, struct str version)
     if (api_versions_is_tested_python(name, version)) {
         return API_CLIENT_KAFKA_PYTHON_3;
     }
+    if (str_eq(name, str_of("platformatic-kafka")) &&
+        !str_eq(str_sub(version.ptr, MIN(version.len, 2U)), str_of("1."))) {
+        return API_CLIENT_PLATFORMATIC;
+    }
     for (size_t i = 0; i < ARRAY_COUNT(keeping); i++) {
         if (str_eq(name, str_of(keeping[i]))) {
             return API_CLIENT_KEEPS_NO_OFFSET;

@@ -17,6 +17,7 @@
  *         KIP-320 (leader epochs), KIP-516 (topic ids). */
 #include "api/dispatch.h"
 #include "api/fetch_private.h"
+#include "api/handover.h"
 #include "api/hints.h"
 
 enum {
@@ -231,7 +232,8 @@ static enum err fetch_check_leader(struct fetch_item *item,
     enum err err = lookup_check_epoch(
         found->replica, MAX(item->wish->current_leader_epoch, -1));
 
-    if (body->replica_id >= 0 || body->replica_state.replica_id >= 0) {
+    if (body->replica_id >= 0 || body->replica_state.replica_id >= 0 ||
+        item->fetch->must_rejoin) {
         return ERR_NOT_LEADER_OR_FOLLOWER;
     }
     item->is_unsettled =
@@ -381,6 +383,7 @@ static enum flow_verdict fetch_wait(struct flow *flow)
     if (f->err != ERR_NONE) {
         return FLOW_NEXT;
     }
+    f->must_rejoin = f->item_count > 0 && handover_take_rejoin(f->r);
     for (;;) {
         int64_t left_ms = fetch_left_ms(f);
 

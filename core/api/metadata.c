@@ -8,6 +8,7 @@
  *         creation), KIP-430, KIP-516 (topic ids); protocol/api-versions 5. */
 #include "api/directory.h"
 #include "api/dispatch.h"
+#include "api/handover.h"
 #include "api/lookup.h"
 #include "cluster/topic_create.h"
 #include "wire/metadata.h"
@@ -371,26 +372,40 @@ static void metadata_answer_one_of_all(struct topic *topic, void *arg)
                           &m->response.topics[m->response.topics_count++]);
 }
 
+static void metadata_answer_broker(struct metadata_response *response,
+                                   const struct directory_broker *broker)
+{
+    response->brokers[response->brokers_count++] =
+        (struct metadata_response_broker){.node_id = broker->id,
+                                          .host = broker->host,
+                                          .port = broker->port,
+                                          .rack = broker->rack};
+}
+
+/* An admin client that will call every broker names no topic, so it gets no
+ * former coordinator. */
 static void metadata_answer_brokers(struct metadata *m)
 {
     struct metadata_response *response = &m->response;
+    struct directory_broker formers[HANDOVER_LISTED_MAX];
+    int32_t formers_count =
+        m->items_count > 0 ? handover_list_former(&m->directory, formers) : 0;
 
     response->controller_id = m->directory.controller_id;
     response->brokers_count = 0;
-    response->brokers = arena_array(m->r->arena, (size_t)m->directory.count,
-                                    sizeof(*response->brokers));
+    response->brokers = arena_array(
+        m->r->arena, (size_t)m->directory.count + (size_t)formers_count,
+        sizeof(*response->brokers));
     for (int32_t i = 0; i < m->directory.count; i++) {
         const struct directory_broker *broker = &m->directory.brokers[i];
 
-        if (broker->id == m->r->api->options.node_id &&
-            metadata_hides_self(&m->directory)) {
-            continue;
+        if (broker->id != m->r->api->options.node_id ||
+            !metadata_hides_self(&m->directory)) {
+            metadata_answer_broker(response, broker);
         }
-        response->brokers[response->brokers_count++] =
-            (struct metadata_response_broker){.node_id = broker->id,
-                                              .host = broker->host,
-                                              .port = broker->port,
-                                              .rack = broker->rack};
+    }
+    for (int32_t i = 0; i < formers_count; i++) {
+        metadata_answer_broker(response, &formers[i]);
     }
 }
 

@@ -432,6 +432,16 @@ uint32_t conn_mark(const struct conn *conn)
     return conn->mark;
 }
 
+void conn_set_stamp(struct conn *conn, uint32_t stamp)
+{
+    conn->stamp = stamp;
+}
+
+uint32_t conn_stamp(const struct conn *conn)
+{
+    return conn->stamp;
+}
+
 void conn_set_state(struct conn *conn, void *state,
                     void (*free_state)(void *state))
 {
@@ -443,6 +453,11 @@ void conn_set_state(struct conn *conn, void *state,
 void *conn_state(const struct conn *conn)
 {
     return conn->state;
+}
+
+uint64_t conn_request_count(const struct conn *conn)
+{
+    return conn->request_count;
 }
 
 uint32_t conn_listener(const struct conn *conn)

@@ -114,6 +114,9 @@ uint32_t conn_listener(const struct conn *conn);
 /* A number of the handler's own for as long as the connection; 0 at first. */
 void conn_set_mark(struct conn *conn, uint32_t mark);
 uint32_t conn_mark(const struct conn *conn);
+/* A second such number. */
+void conn_set_stamp(struct conn *conn, uint32_t stamp);
+uint32_t conn_stamp(const struct conn *conn);
 /* An object of the handler's own; NULL at first, and set at most once.
  * free_state() is called when the connection is closed and has no request. */
 void conn_set_state(struct conn *conn, void *state,
@@ -123,6 +126,8 @@ void *conn_state(const struct conn *conn);
  * bytes; null texts are accepted. Cheap where it is the same again. */
 void conn_set_client_id(struct conn *conn, struct str client_id);
 void conn_set_software(struct conn *conn, struct str name, struct str version);
+/* The requests that were started on it, the running ones included. */
+uint64_t conn_request_count(const struct conn *conn);
 /* The time since it was accepted. */
 int64_t conn_age_ms(const struct conn *conn);
 /* Whose it is. */

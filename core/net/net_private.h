@@ -74,6 +74,7 @@ struct conn {
     int fd;               /* owned; closed with the handle */
     uint32_t listener;    /* its index */
     uint32_t mark;        /* the handler's */
+    uint32_t stamp;       /* the handler's */
     int events;           /* what the poll waits for; 0: stopped */
     struct block *block;  /* one reference; NULL: no byte waits */
     uint32_t parsed;      /* position in the block of the next frame */

@@ -14,7 +14,7 @@ HEADER_BYTES = 12
 HANDSHAKE = 1  # the type of a frame
 CONTROL, FETCH = 2, 3  # purposes of links
 CHANNEL_BYTES = 8  # at the start of a poll
-CUT_SECONDS = 3  # more, so that a broker gives up its pending commands
+CUT_SECONDS = 4  # more, so that a broker gives up its pending commands
 NO_REVIEW = {"cluster.replica_lag": "1m"}  # sessions are renewed too late
 NO_REPORTS = b"\1\0"
 Frame = collections.namedtuple(
@@ -70,44 +70,49 @@ def epoch(node, of):
                     of.id)[0][0]
 
 
+def release(gate, frames):
+    gate.set()
+    for frame in frames:
+        frame.forward(frame.body)
+
+
 def test_a_follower_that_registers_twice_rejoins(new_cluster):
     """It is cut off before it learns that its registration has arrived."""
     cluster = new_cluster(network=Filter, **NO_REVIEW).start()
     leader, follower, topic_id = idle_topic(cluster)
     host, port = pair(follower.bootstrap)
     listener = host.encode() + port.to_bytes(4, "big")
-    registrations, reports = [], []
-    is_mended = threading.Event()
+    sent, registrations, reports = [], [], []  # the last two are held back
+    is_mended, may_register, may_report = (threading.Event() for _ in range(3))
 
     def watch(frame):
-        is_repeated = any(frame.body == old.body for old in registrations)
-        if (frame.dialler, frame.purpose) == (follower.id, CONTROL) and (
-                listener in frame.body and not is_repeated):
-            registrations.append(frame)
-            if len(registrations) > 1:
+        is_own = frame.dialler == follower.id
+        if is_own and frame.purpose == CONTROL and listener in frame.body:
+            sent.append(frame.body)
+            if frame.body != sent[0] and not may_register.is_set():
+                registrations.append(frame)
                 return
-        elif frame.dialler == follower.id and frame.purpose == FETCH and (
-                topic_id in frame.body and not reports):
-            reports.append(frame)
-            return
-        elif registrations and follower.id in (frame.dialler, frame.acceptor):
+        elif sent and follower.id in (frame.dialler, frame.acceptor):
             is_mended.wait(60)
-        frame.forward(frame.body)
+        if is_own and frame.purpose == FETCH and (
+                topic_id in frame.body and not may_report.is_set()):
+            reports.append(frame)
+        else:
+            frame.forward(frame.body)
 
     cluster.network.watch = watch
     follower.log.write_text("")
     follower.spawn()
-    until("it has registered", lambda: registrations)
     until("it has lost the majority",
-          lambda: "cluster: waiting for node" in follower.told())
+          lambda: sent and "cluster: waiting for node" in follower.told())
     time.sleep(CUT_SECONDS)
     is_mended.set()
-    until("it registers again", lambda: len(registrations) > 1)
+    until("it registers again", lambda: registrations)
     until("it begins a session", lambda: reports)
     first = epoch(leader, follower)
-    registrations[-1].forward(registrations[-1].body)
+    release(may_register, registrations)
     until("a new epoch", lambda: epoch(leader, follower) > first)
-    reports[0].forward(reports[0].body)
+    release(may_report, reports)
     until("it is in sync", lambda: is_in_sync(cluster, leader, follower))
 
 

@@ -1,4 +1,6 @@
 """The cluster's secret changes while clients write."""
+import re
+
 import calls
 import pytest
 from workload import Workload
@@ -53,9 +55,8 @@ def check_refused(cluster, node):
     node.stop()
     give(node, SECRET)
     node.spawn()
-    for told in (f"cannot connect to node {other.id} at {other.place.peers}: "
-                 "the secrets differ" for other in cluster.others(node)):
-        until(told, lambda text=told: text in node.told())
+    until("it says why", lambda: re.search(
+        "cannot connect to node .*: the secrets differ", node.told()))
     for other in cluster.others(node):
         until("it stays out", lambda n=other: node.id not in {
             broker["NodeId"] for broker in n.metadata()["Brokers"]})

@@ -85,6 +85,7 @@ async function consume (bootstrap, topic, count) {
 }
 
 async function group (bootstrap, topic, groupId, options) {
+  if (options.auto) return follow(bootstrap, topic, groupId)
   const settings = { groupId }
   if (options.session_ms) settings.sessionTimeout = Number(options.session_ms)
   if (options.heartbeat_ms) {
@@ -121,6 +122,23 @@ async function group (bootstrap, topic, groupId, options) {
       }
     }).catch(reject)
   })
+  await consumer.disconnect()
+}
+
+// A consumer with all defaults, which commits and restarts by itself.
+async function follow (bootstrap, topic, groupId) {
+  const consumer = new Kafka(
+    { brokers: bootstrap.split(','), logLevel: logLevel.ERROR })
+    .consumer({ groupId })
+  await consumer.connect()
+  await consumer.subscribe({ topic, fromBeginning: true })
+  consumer.on(consumer.events.GROUP_JOIN, e => lines.say('assigned',
+    (e.payload.memberAssignment[topic] ?? []).sort((a, b) => a - b).join(',')))
+  await consumer.run({
+    eachMessage: async ({ partition, message }) =>
+      lines.say('record', partition, message.offset, lines.pack(message.value))
+  })
+  await new Promise(resolve => process.on('SIGTERM', resolve))
   await consumer.disconnect()
 }
 

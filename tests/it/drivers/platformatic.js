@@ -59,6 +59,7 @@ async function consume (bootstrap, topic, count) {
 }
 
 async function group (bootstrap, topic, groupId, options) {
+  if (options.auto) return follow(bootstrap, topic, groupId)
   const { Consumer } = await library
   const settings = {}
   if (options.session_ms) {
@@ -91,6 +92,27 @@ async function group (bootstrap, topic, groupId, options) {
     if (--left === 0) break
   }
   await consumer.close(true)
+}
+
+// A consumer with all defaults. The program must replace a stream that fails.
+async function follow (bootstrap, topic, groupId) {
+  const { Consumer } = await library
+  const consumer = new Consumer(
+    { clientId: 'it', bootstrapBrokers: bootstrap.split(','), groupId })
+  consumer.on('consumer:group:join', ({ assignments }) => lines.say('assigned',
+    (assignments ?? []).flatMap(a => a.partitions).join(',')))
+  for (;;) {
+    try {
+      const stream = await consumer.consume(
+        { topics: [topic], mode: 'committed', fallbackMode: 'earliest' })
+      for await (const m of stream) {
+        lines.say('record', m.partition, m.offset, lines.pack(m.value))
+      }
+    } catch (error) {
+      console.error('the stream failed:', error.message)
+    }
+    await new Promise(resolve => setTimeout(resolve, 2000))
+  }
 }
 
 async function offsets (bootstrap, topic, partition, timestamp) {

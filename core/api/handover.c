@@ -1,0 +1,168 @@
+/* handover.c - the control loop notes changes of the coordinator, and the loops
+ * of the connections read them. */
+#include "api/handover.h"
+
+#include "base/mem.h"
+
+#include <pthread.h>
+
+enum {
+    /* The default session time-outs. A member that is later has expired. */
+    REJOIN_MS = 30000,
+    LISTED_MS = 60000,
+    KAFKAJS_FETCH_VERSION = 11,
+    PLATFORMATIC_METADATA_VERSION = 12,
+    FORMERS_MAX = HANDOVER_LISTED_MAX - 1,
+};
+
+struct handover_former {
+    int32_t id;
+    struct brokers *brokers; /* has its address, also after it has left */
+    int64_t until_ms;
+};
+
+struct handover {
+    struct controller_watch watch;
+    struct controller *controller;
+    int32_t coordinator_id;
+    /* The control loop writes these; rejoin_until_ms before count. */
+    _Atomic int64_t rejoin_until_ms;
+    _Atomic uint32_t count;
+    pthread_mutex_t lock;
+    struct handover_former formers[FORMERS_MAX]; /* a ring, under the lock */
+};
+
+static int64_t handover_now_ms(void)
+{
+    return env_now_ms(loop_env(loop_current()));
+}
+
+static void handover_note(struct controller_watch *watch)
+{
+    struct handover *handover = container_of(watch, struct handover, watch);
+    const struct state *state = controller_state(handover->controller);
+    struct handover_former *former =
+        &handover->formers[handover->count % FORMERS_MAX];
+    int32_t old_id = handover->coordinator_id;
+
+    handover->coordinator_id = state->coordinators[0].broker_id;
+    if (old_id < 0 || old_id == handover->coordinator_id) {
+        return;
+    }
+    pthread_mutex_lock(&handover->lock);
+    brokers_unref(former->brokers);
+    *former = (struct handover_former){
+        old_id, state->brokers == NULL ? NULL : brokers_ref(state->brokers),
+        handover_now_ms() + LISTED_MS};
+    pthread_mutex_unlock(&handover->lock);
+    handover->rejoin_until_ms = handover_now_ms() + REJOIN_MS;
+    handover->count++;
+}
+
+static void handover_applied(struct controller_watch *watch,
+                             const struct state_result *result)
+{
+    if (result->coordinators_changed) {
+        handover_note(watch);
+    }
+}
+
+struct handover *handover_open(struct controller *controller)
+{
+    struct handover *handover = MEM_NEW(struct handover);
+
+    handover->controller = controller;
+    handover->coordinator_id =
+        controller_state(controller)->coordinators[0].broker_id;
+    handover->watch.applied = handover_applied;
+    handover->watch.installed = handover_note;
+    pthread_mutex_init(&handover->lock, NULL);
+    controller_watch(controller, &handover->watch);
+    return handover;
+}
+
+void handover_close(struct handover *handover)
+{
+    controller_unwatch(&handover->watch);
+    for (int i = 0; i < FORMERS_MAX; i++) {
+        brokers_unref(handover->formers[i].brokers);
+    }
+    pthread_mutex_destroy(&handover->lock);
+    mem_free(handover);
+}
+
+/* New connections are told too: a consumer opens them when the old coordinator
+ * led its partitions. Their first request is spared, so that a client which
+ * reconnects after each error still gets records. */
+bool handover_take_rejoin(struct api_request *r)
+{
+    const struct handover *handover = r->api->handover;
+    struct conn *conn = r->request->conn;
+    uint32_t count;
+
+    if (r->version != KAFKAJS_FETCH_VERSION ||
+        conn_mark(conn) != API_CLIENT_UNANNOUNCED ||
+        conn_request_count(conn) < 2) {
+        return false;
+    }
+    count = handover->count;
+    if (conn_stamp(conn) == count) {
+        return false;
+    }
+    conn_set_stamp(conn, count);
+    return handover_now_ms() < handover->rejoin_until_ms;
+}
+
+/* Gives the new number of brokers in out. broker: may be NULL. */
+static int32_t handover_list(const struct directory *directory,
+                             const struct broker *broker,
+                             struct directory_broker *out, int32_t count)
+{
+    struct api_request *r = directory->r;
+    struct directory listed = {.brokers = out, .count = count};
+    struct directory_broker *next = &out[count];
+
+    if (broker == NULL || broker->id == r->api->options.node_id ||
+        directory_find(directory, broker->id) != NULL ||
+        directory_find(&listed, broker->id) != NULL ||
+        !api_reach(r, broker, &next->host, &next->port)) {
+        return count;
+    }
+    next->id = broker->id;
+    next->host = arena_str(r->arena, next->host);
+    next->rack = arena_str(r->arena, broker->rack);
+    return count + 1;
+}
+
+int32_t handover_list_former(const struct directory *directory,
+                             struct directory_broker out[HANDOVER_LISTED_MAX])
+{
+    struct api_request *r = directory->r;
+    struct handover *handover = r->api->handover;
+    const struct image *image = controller_image(r->api->options.controller);
+    uint32_t client = conn_mark(r->request->conn);
+    int32_t count;
+
+    if (r->version < PLATFORMATIC_METADATA_VERSION ||
+        (client != API_CLIENT_UNANNOUNCED &&
+         client != API_CLIENT_PLATFORMATIC)) {
+        return 0;
+    }
+    /* A successor may fence the coordinator before it takes its groups. */
+    count = handover_list(
+        directory,
+        brokers_find(image->brokers, image->coordinators[0].broker_id), out, 0);
+    pthread_mutex_lock(&handover->lock);
+    for (int i = 0; i < FORMERS_MAX; i++) {
+        const struct handover_former *former = &handover->formers[i];
+
+        if (handover_now_ms() < former->until_ms) {
+            count =
+                handover_list(directory,
+                              brokers_find(former->brokers, former->id), out,
+                              count);
+        }
+    }
+    pthread_mutex_unlock(&handover->lock);
+    return count;
+}

@@ -1,0 +1,29 @@
+/* handover.h - helps two Node.js clients to find a new group coordinator.
+ *
+ * kafkajs looks for the coordinator only when it joins, and joins again after a
+ * Fetch with NOT_LEADER_OR_FOLLOWER. @platformatic/kafka 2 looks for it after a
+ * failed connection, but only if Metadata still lists the old coordinator.
+ *
+ * Neither client sends ApiVersions on most of its connections, unlike nearly
+ * all others. That and the versions of their requests identify them. */
+#ifndef API_HANDOVER_H
+#define API_HANDOVER_H
+
+#include "api/directory.h"
+
+enum { HANDOVER_LISTED_MAX = 5 };
+
+/* Control loop. */
+struct handover *handover_open(struct controller *controller);
+void handover_close(struct handover *handover);
+
+/* Whether this Fetch must fail with NOT_LEADER_OR_FOLLOWER. True once for each
+ * connection of kafkajs, within 30 s of a change of the coordinator. */
+bool handover_take_rejoin(struct api_request *r);
+/* For a Metadata request that names topics. If it may come from
+ * @platformatic/kafka 2, gives the coordinators of the last 60 s that the
+ * directory lacks. Gives their number. */
+int32_t handover_list_former(const struct directory *directory,
+                             struct directory_broker out[HANDOVER_LISTED_MAX]);
+
+#endif
