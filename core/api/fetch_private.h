@@ -34,7 +34,7 @@ struct fetch {
     struct fetch_session *session; /* NULL: without one */
     bool incremental;
     bool must_rejoin; /* see handover_take_rejoin() */
-    enum err err; /* of the whole answer */
+    enum err err;     /* of the whole answer */
     struct fetch_item *items;
     uint32_t item_count;
     int64_t deadline_ms;

@@ -157,10 +157,9 @@ int32_t handover_list_former(const struct directory *directory,
         const struct handover_former *former = &handover->formers[i];
 
         if (handover_now_ms() < former->until_ms) {
-            count =
-                handover_list(directory,
-                              brokers_find(former->brokers, former->id), out,
-                              count);
+            count = handover_list(directory,
+                                  brokers_find(former->brokers, former->id),
+                                  out, count);
         }
     }
     pthread_mutex_unlock(&handover->lock);

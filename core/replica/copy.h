@@ -5,7 +5,6 @@
  *   feeder.c       the leader's end of a link: sends updates
  *   feed.c         one session there: reads the log, minds the traffic limit
  *   isr.c          asks the controller for other in-sync replicas
- *   isr_review.c   logs and renews followers that stay outside the ISR
  *   fetcher.c      the follower's end of a link: sends reports
  *   follower.c     carries out an update on the follower's log
  *
@@ -47,9 +46,9 @@ struct copies {
     struct map by_partition;
     struct list fetchers;
     struct list feeders;
-    struct list watched; /* copy.watched: leaders that need the tick */
-    struct list asking;  /* copy.asking: leaders that want another ISR */
-    struct list cutting; /* copy.due: followers that must cut or import */
+    struct list watched;      /* copy.watched: leaders that need the tick */
+    struct list asking;       /* copy.asking: leaders that want another ISR */
+    struct list cutting;      /* copy.due: followers that must cut or import */
     struct list short_of_isr; /* leaders with a follower outside the ISR */
     struct env_timer review;
     struct env_task send;
@@ -143,8 +142,6 @@ void feeds_renew(struct copy *copy, int32_t follower);
 /* Sets is_eligible of the leader's followers. */
 void isr_check_brokers(struct copy *copy);
 void isr_send(struct copies *copies);
-
-/* isr_review.c */
 /* After a leader's ISR was assigned: reviews it until it is complete. */
 void isr_review_watch(struct copy *copy);
 void isr_review_run(struct env_timer *timer);
