@@ -71,15 +71,16 @@ def wait_commits(cluster, members, ends):
 
 def go_on(cluster, end, consumers, leads):
     """Ends the controller under one group for each kind of consumer. leads:
-    the controller leads a partition, and is the Node clients' first address."""
+    which partitions it leads. If any, it is the Node clients' first address."""
     old = cluster.controller()
     others = cluster.others(old)
-    leaders = [old, *others] if leads else others
+    leaders = {"all": [old], "one": [old, *others], "none": others}[leads]
+    bootstrap = ",".join(n.bootstrap for n in dict.fromkeys(leaders + others))
     create(cluster, leaders)
     with contextlib.ExitStack() as stack:
         members = [stack.enter_context(
-            Member(client, ",".join(n.bootstrap for n in leaders), "t",
-                   client.name, auto=1) if client in NODE else
+            Member(client, bootstrap, "t", client.name, auto=1)
+            if client in NODE else
             Member(client, others[0].bootstrap, "t", client.name))
             for client in consumers]
         feeder = Feeder(cluster, members)
@@ -114,27 +115,28 @@ def leave(cluster, node):
     node.ended(60)
 
 
-@pytest.mark.slow(cover="end,leads")
-@pytest.mark.parametrize("leads", [True, False], ids=["leads", "idle"])
-@pytest.mark.parametrize("end", [kill, stop])
+@pytest.mark.parametrize(("end", "leads"), [
+    (kill, "all"), (stop, "none"),
+    *(pytest.param(*case, marks=pytest.mark.slow) for case in (
+        (kill, "one"), (kill, "none"), (stop, "all"), (stop, "one")))])
 def test_node_consumers_keep_their_membership(cluster, end, leads):
     go_on(cluster, end, NODE, leads)
 
 
 @pytest.mark.slow
 def test_node_consumers_go_on_when_the_controller_leaves(cluster):
-    go_on(cluster, leave, NODE, leads=True)
+    go_on(cluster, leave, NODE, leads="one")
 
 
 @pytest.mark.slow
 def test_two_members_of_each_node_client_go_on(cluster):
-    go_on(cluster, kill, NODE * 2, leads=True)
+    go_on(cluster, kill, NODE * 2, leads="one")
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("end", [kill, stop])
 def test_other_consumers_keep_their_membership(cluster, end):
-    go_on(cluster, end, OTHERS, leads=True)
+    go_on(cluster, end, OTHERS, leads="one")
 
 
 @pytest.mark.slow

@@ -50,10 +50,9 @@ class Filter(Relay):
 
 
 def idle_topic(cluster):
-    """Gives the controller, which leads the topic, a killed follower, and the
-    topic's id."""
-    leader = cluster.controller()
-    follower, other = cluster.others(leader)
+    """Gives the topic's leader, a killed follower, and the topic's id."""
+    other = cluster.controller()
+    leader, follower = cluster.others(other)
     topic_id = create_on(leader, "idle", [leader.id, follower.id, other.id])
     cluster.wait_in_sync("idle")
     follower.kill()
@@ -77,13 +76,15 @@ def release(gate, frames):
 
 
 def test_a_follower_that_registers_twice_rejoins(new_cluster):
-    """It is cut off before it learns that its registration has arrived."""
+    """It is cut off before it learns that its registration has arrived. The
+    second one overtakes the leader's proposal to admit it."""
     cluster = new_cluster(network=Filter, **NO_REVIEW).start()
     leader, follower, topic_id = idle_topic(cluster)
     host, port = pair(follower.bootstrap)
     listener = host.encode() + port.to_bytes(4, "big")
-    sent, registrations, reports = [], [], []  # the last two are held back
-    is_mended, may_register, may_report = (threading.Event() for _ in range(3))
+    sent, registrations, proposals = [], [], []  # the last two are held back
+    is_mended, may_register, may_propose = (
+        threading.Event() for _ in range(3))
 
     def watch(frame):
         is_own = frame.dialler == follower.id
@@ -94,9 +95,9 @@ def test_a_follower_that_registers_twice_rejoins(new_cluster):
                 return
         elif sent and follower.id in (frame.dialler, frame.acceptor):
             is_mended.wait(60)
-        if is_own and frame.purpose == FETCH and (
-                topic_id in frame.body and not may_report.is_set()):
-            reports.append(frame)
+        if (frame.dialler, frame.purpose) == (leader.id, CONTROL) and (
+                topic_id in frame.body and not may_propose.is_set()):
+            proposals.append(frame)
         else:
             frame.forward(frame.body)
 
@@ -108,11 +109,11 @@ def test_a_follower_that_registers_twice_rejoins(new_cluster):
     time.sleep(CUT_SECONDS)
     is_mended.set()
     until("it registers again", lambda: registrations)
-    until("it begins a session", lambda: reports)
+    until("the leader proposes it", lambda: proposals)
     first = epoch(leader, follower)
     release(may_register, registrations)
     until("a new epoch", lambda: epoch(leader, follower) > first)
-    release(may_report, reports)
+    release(may_propose, proposals)
     until("it is in sync", lambda: is_in_sync(cluster, leader, follower))
 
 
