@@ -103,6 +103,10 @@ static void log_verb_trouble(const struct dump_event *event, const char *what)
     }
     fputs(": ", stdout);
     print_text(stdout, str_of(event->text));
+    if (event->end_offset > 0) {
+        printf("; this copy lacks offsets %" PRId64 " to %" PRId64,
+               MAX(event->offset, event->start_offset), event->end_offset - 1);
+    }
     fputc('\n', stdout);
 }
 
@@ -187,6 +191,9 @@ static void log_verb_json(const struct log_verb *verb,
             print_json_text(stdout, str_of(event->text));
         }
     } else if (trouble) {
+        if (event->end_offset > 0) {
+            printf(",\"last_offset\":%" PRId64, event->end_offset - 1);
+        }
         fputs(",\"text\":", stdout);
         print_json_text(stdout, str_of(event->text));
     }
@@ -287,6 +294,25 @@ static struct str log_verb_count(struct log_verb *verb, uint64_t count,
                                                         : "s");
 }
 
+/* On stderr, so that the summary stays the last line of the output. */
+static void log_verb_remedy(const struct log_verb *verb)
+{
+    if (verb->json || verb->counts.problems == 0) {
+        return;
+    }
+    fflush(stdout);
+    fputs(
+        verb->counts.losses > 0
+            ? "Keep the files. A running broker fetches lost offsets from the "
+              "other copies:\n`tidemark cluster verify` starts that now, and "
+              "`tidemark cluster status` shows it.\nWithout another copy, stop "
+              "the broker and put the files back from a backup.\n"
+            : "No offset is lost. `tidemark cluster verify` rebuilds indexes "
+              "and "
+              "state files.\n",
+        stderr);
+}
+
 /* The last line: what was read, and how much of it is wrong. */
 static void log_verb_summary(struct log_verb *verb)
 {
@@ -327,6 +353,7 @@ static int log_verb_run(const struct args *args, bool dump, bool records)
     log_verb_progress(&verb, true);
     if (!err) {
         log_verb_summary(&verb);
+        log_verb_remedy(&verb);
     }
     arena_reset(&verb.arena);
     if (err) {

@@ -6,6 +6,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
+#include "base/crc32c.h"
 #include "base/mem.h"
 #include "log/small_files.h"
 #include "log/epochs_core.h"
@@ -44,8 +45,16 @@ struct dump {
     struct dump_bases deeps;
     struct small_files_point point;
     struct epochs epochs;
-    int64_t start;    /* of the log; -1: not stored */
-    int64_t expected; /* the lowest offset that may come */
+    bool doubts_epochs; /* the point has another checksum for their file */
+    bool has_point;     /* these two files are there */
+    bool was_compacted;
+    bool has_gaps; /* between two good batches of a segment */
+    struct recover_list list;
+    struct damage_list stored; /* the broker's list, less what was told */
+    int64_t last_base;         /* of the segments; -1: there is none */
+    int64_t mark;              /* the start in a file's name; -1: none */
+    int64_t start;             /* of the log; -1: not stored */
+    int64_t expected;          /* the lowest offset that may come */
     int64_t swap;     /* the base of a segment that is replacing others ... */
     bool is_swapping; /* ... if there is one */
     enum err err;
@@ -66,6 +75,7 @@ static void dump_tell(struct dump *d, struct dump_event event)
     event.partition = d->partition;
     event.start_offset = d->start;
     d->counts->problems += event.kind == DUMP_PROBLEM;
+    d->counts->losses += event.end_offset > 0;
     d->counts->tails += event.kind == DUMP_TAIL;
     if (d->options->each != NULL) {
         d->options->each(d->options->arg, &event);
@@ -90,6 +100,62 @@ static void dump_problem(struct dump *d, const char *file, uint64_t position,
                                      .position = position,
                                      .offset = offset,
                                      .text = text});
+}
+
+/* Tells that the log lacks good batches for [from, to). */
+static void dump_loss(struct dump *d, int64_t base, uint64_t position,
+                      int64_t from, int64_t to, const char *text)
+{
+    char name[64];
+
+    (void)snprintf(name, sizeof(name), "%020" PRId64 NAMES_LOG, base);
+    (void)damage_remove(&d->stored, from, to);
+    dump_tell(
+        d, (struct dump_event){.kind = DUMP_PROBLEM,
+                               .file = name,
+                               .position = position,
+                               .offset = from,
+                               .end_offset = to > MAX(from, d->start) ? to : 0,
+                               .text = text});
+}
+
+/* A running broker may have created the segment since the folder was listed. */
+static bool dump_has_segment(const struct dump *d, int64_t base)
+{
+    char path[NAMES_PATH_BYTES];
+
+    names_path(path, d->folder, base, NAMES_LOG);
+    return disk_exists(d->disk, path);
+}
+
+/* The batches of the segment end at position and at d->expected, and the log
+ * goes on at to. Tells the offsets between them, a file at a time. */
+static void dump_gap(struct dump *d, int64_t base, uint64_t position,
+                     int64_t to)
+{
+    int64_t from = MAX(d->expected, d->start);
+    bool may_have_gaps = d->list.entries == NULL &&
+                         (d->was_compacted || d->has_gaps || !d->has_point);
+
+    while (from < to) {
+        const struct recover_listed *entry = recover_list_find(&d->list, from);
+        int64_t next = recover_list_next(&d->list, from + 1, to);
+        int64_t end = recover_lost_end(&d->list, from, next);
+        int64_t file = entry != NULL ? MAX(entry->base, base) : base;
+
+        if (end > from && file != base && !dump_has_segment(d, file)) {
+            dump_loss(d, file, 0, from, end, "the segment file is missing");
+        } else if (end > from && file == base && !may_have_gaps) {
+            dump_loss(
+                d, MAX(base, 0), position, from, end,
+                base < 0        ? "the oldest segment files are missing"
+                : position == 0 ? "the segment is empty, or was missing"
+                : entry != NULL
+                    ? "the segment is too short"
+                    : "the segment is too short, or the next one is missing");
+        }
+        from = next;
+    }
 }
 
 /* ---- indexes ---- */
@@ -233,6 +299,32 @@ static void dump_records(struct dump *d, const char *file,
     arena_reset(&arena);
 }
 
+/* A good batch, which ends at d->expected, lies in a range that the broker has
+ * listed: the file was put back. */
+static void dump_disprove(struct dump *d, int64_t offset)
+{
+    struct log_damage range = {.from = offset, .to = d->expected};
+
+    if (d->was_compacted) {
+        (void)damage_find(&d->stored, offset, d->expected, &range);
+    }
+    (void)damage_remove(&d->stored, range.from, range.to);
+}
+
+/* Blames the file of epochs, once, if it is in doubt and a batch disagrees. */
+static void dump_epoch(struct dump *d, const struct batch_header *h)
+{
+    if (d->doubts_epochs && h->leader_epoch >= 0 &&
+        h->base_offset >= d->start && h->base_offset < d->point.offset &&
+        epochs_of(&d->epochs, h->base_offset) != h->leader_epoch) {
+        dump_problem(d, NAMES_EPOCHS, 0, h->base_offset,
+                     "the file lacks this batch's leader epoch %d",
+                     h->leader_epoch);
+        d->doubts_epochs = false;
+        epochs_fini(&d->epochs);
+    }
+}
+
 static enum err dump_batch(struct dump *d, const char *file, struct scan *scan,
                            const struct scan_batch *batch, struct why *why)
 {
@@ -247,7 +339,10 @@ static enum err dump_batch(struct dump *d, const char *file, struct scan *scan,
                                      .position = batch->position,
                                      .offset = h->base_offset,
                                      .batch = h});
+    d->has_gaps = d->has_gaps || h->base_offset > d->expected;
     d->expected = batch_last_offset(h) + 1;
+    dump_disprove(d, h->base_offset);
+    dump_epoch(d, h);
     bytes = mem_alloc((size_t)h->bytes);
     err = scan_load(scan, batch, bytes, why);
     if (!err) {
@@ -263,6 +358,8 @@ static bool dump_bad(struct dump *d, const char *file, int64_t base,
                      struct scan *scan, int64_t high, const struct why *why)
 {
     uint64_t position = scan->position;
+    struct scan_batch batch;
+    bool found;
     bool sure = d->point.offset >= 0 &&
                 (base < d->point.base ||
                  (base == d->point.base && position < d->point.position));
@@ -275,8 +372,17 @@ static bool dump_bad(struct dump *d, const char *file, int64_t base,
                                          .text = why->text});
         return false;
     }
-    dump_problem(d, file, position, d->expected, "%s", why->text);
-    return scan_resync(scan, d->expected + 1, high, NULL) == ERR_NONE;
+    found = scan_resync(scan, d->expected + 1, high, NULL) == ERR_NONE;
+    if (found) {
+        uint64_t next = scan->position;
+
+        high = scan_next(scan, &batch, NULL) ? high : batch.header.base_offset;
+        scan->position = next;
+    }
+    high = high == INT64_MAX ? d->point.offset : high;
+    dump_loss(d, base, position, d->expected, high, why->text);
+    d->expected = MAX(d->expected, high);
+    return found;
 }
 
 /* Where the next segment begins; INT64_MAX: there is none. */
@@ -297,7 +403,9 @@ static int32_t dump_epoch_of(void *arg, int64_t offset)
 {
     const struct dump *d = arg;
 
-    return offset < d->point.offset ? epochs_of(&d->epochs, offset) : -1;
+    return offset < d->point.offset && !d->doubts_epochs
+               ? epochs_of(&d->epochs, offset)
+               : -1;
 }
 
 /* One .log, which is open, with its indexes. */
@@ -369,6 +477,9 @@ static enum err dump_segment(struct dump *d, size_t at, struct why *why)
         dump_problem(d, name, 0, base, "the segment before it ends at %" PRId64,
                      d->expected);
     }
+    if (at == 0 && d->mark >= 0) {
+        dump_gap(d, -1, 0, MIN(base, d->point.base));
+    }
     d->expected = base;
     err = file_open(d->disk, path, FILE_READ, &file, why);
     if (!err) {
@@ -376,6 +487,11 @@ static enum err dump_segment(struct dump *d, size_t at, struct why *why)
     }
     if (!err) {
         err = dump_scan(d, name, base, file, end, why);
+    }
+    if (!err && base < d->point.base) {
+        int64_t next = MIN(dump_next_base(d, base), d->point.base);
+
+        dump_gap(d, base, end, next);
     }
     file_close(file);
     return err;
@@ -433,21 +549,69 @@ static void dump_states(struct dump *d)
 static void dump_start(struct dump *d)
 {
     enum err err = small_files_load_start(d->disk, d->folder, &d->start, NULL);
+    char path[NAMES_PATH_BYTES];
 
+    names_path(path, d->folder, MAX(d->mark, 0), NAMES_MARK);
     if (err) {
         d->start = -1;
         dump_problem(d, NAMES_START, 0, -1, "cannot be read: %s",
                      err_text(err));
+    } else if (d->mark >= 0 && d->start > d->mark &&
+               disk_exists(d->disk, path)) {
+        dump_problem(d, NAMES_START, 0, -1,
+                     "has the start %" PRId64 " instead of %" PRId64, d->start,
+                     d->mark);
+        d->start = d->mark;
+    }
+    d->start = MAX(d->start, d->mark > 0 ? d->mark : -1);
+}
+
+static void dump_lists(struct dump *d)
+{
+    enum err err = small_files_load_list(d->disk, d->folder, &d->list, NULL);
+
+    /* It is not synced, so a power failure may leave it empty. */
+    if (err && err != ERR_NOT_FOUND) {
+        dump_tell(d, (struct dump_event){
+                         .kind = DUMP_TAIL,
+                         .file = NAMES_SEGMENTS,
+                         .offset = -1,
+                         .text = "cannot be read; the next start rebuilds it"});
+    }
+    err = small_files_load_damage(d->disk, d->folder, &d->stored, NULL);
+    if (err) {
+        dump_problem(d, NAMES_DAMAGE, 0, -1, "cannot be read: %s",
+                     err_text(err));
     }
 }
 
+/* Tells the offsets that are missing below the flushed point, and the damage
+ * that only the broker's list knows. */
 static void dump_end(struct dump *d)
 {
-    if (d->expected < small_files_batches_end(&d->point)) {
-        dump_problem(d, NULL, 0, d->expected,
-                     "the log ends at %" PRId64
-                     ", below the flushed point %" PRId64,
-                     d->expected, d->point.offset);
+    int64_t end = small_files_batches_end(&d->point);
+    int64_t from;
+
+    if (d->logs.count == 0) {
+        dump_gap(d, -1, 0, d->point.base);
+    }
+    from = MAX(MAX(d->expected, d->start), d->point.base);
+    if (from < end && d->last_base <= d->point.base) {
+        char text[DUMP_TEXT_BYTES];
+
+        (void)snprintf(
+            text, sizeof(text),
+            "%sthe log ends at %" PRId64 ", below the flushed point %" PRId64,
+            d->last_base < d->point.base ? "the segment file is missing: " : "",
+            from, d->point.offset);
+        dump_loss(d, d->point.base, 0, from, end, text);
+    }
+    (void)damage_remove(&d->stored, 0, d->start);
+    while (d->stored.count > 0) {
+        struct log_damage range = d->stored.ranges[0];
+
+        dump_loss(d, range.base, range.position, range.from, range.to,
+                  damage_cause_text(range.cause));
     }
 }
 
@@ -460,12 +624,16 @@ static void dump_epochs(struct dump *d)
 
     names_join(path, d->folder, NAMES_EPOCHS);
     err = disk_read_all(d->disk, path, DUMP_FILE_MAX, &text, &count, NULL);
+    d->doubts_epochs =
+        d->point.epochs_crc != 0 &&
+        d->point.epochs_crc != (err ? 0 : crc32c(0, text, count));
     if (!err) {
         err = epochs_decode(&d->epochs, str_sub(text, count));
     }
     if (err && err != ERR_NOT_FOUND) {
         dump_problem(d, NAMES_EPOCHS, 0, -1, "cannot be read: %s",
                      err_text(err));
+        d->doubts_epochs = false;
     }
     mem_free(text);
 }
@@ -500,6 +668,13 @@ static void dump_name(void *arg, const char *name, bool is_folder)
     }
     if (names_parse(name, NAMES_LOG, &base)) {
         dump_bases_add(&d->logs, base);
+        d->last_base = MAX(d->last_base, base);
+    } else if (names_parse(name, NAMES_MARK, &base)) {
+        d->mark = MAX(d->mark, base);
+    } else if (strcmp(name, NAMES_POINT) == 0) {
+        d->has_point = true;
+    } else if (strcmp(name, NAMES_CLEAN) == 0) {
+        d->was_compacted = true;
     } else if (names_parse(name, NAMES_SNAPSHOT, &base)) {
         dump_bases_add(&d->snapshots, base);
     } else if (names_parse(name, NAMES_DEEP, &base)) {
@@ -525,7 +700,24 @@ static void dump_swap(struct dump *d)
                              "the broker completes it, then look again"});
 }
 
-/* One partition; *found false when the folder has no segment. */
+/* Loads the small files. They are read after the point, so they know all that
+ * it knows. */
+static void dump_begin(struct dump *d)
+{
+    dump_tell(d, (struct dump_event){.kind = DUMP_PARTITION});
+    if (d->logs.count > 0) {
+        qsort(d->logs.list, d->logs.count, sizeof(d->logs.list[0]),
+              dump_compare);
+    }
+    dump_epochs(d);
+    dump_start(d);
+    dump_lists(d);
+    if (d->mark >= 0 && recover_list_end(&d->list) <= d->last_base) {
+        small_files_raise_point(&d->point, &d->list);
+    }
+}
+
+/* One partition; *found is false if the folder has no segment and no point. */
 static enum err dump_partition(struct disk *disk, const char *folder,
                                const struct dump_options *options,
                                struct dump_counts *counts, bool *found,
@@ -537,21 +729,21 @@ static enum err dump_partition(struct disk *disk, const char *folder,
                      .counts = counts,
                      .folder = folder,
                      .partition = slash == NULL ? folder : slash + 1,
+                     .last_base = -1,
+                     .mark = -1,
                      .start = -1};
+    /* Before the names: a running broker has created the point's segment. */
+    enum err point_err = small_files_load_point(disk, folder, &d.point, why);
     enum err err = disk_list(disk, folder, dump_name, &d, why);
 
     d.records =
         options->records || (options->wants_records != NULL &&
                              options->wants_records(str_of(d.partition)));
-    *found = d.logs.count > 0;
+    *found = d.logs.count > 0 || d.has_point;
     if (!err && *found) {
         counts->partitions++;
-        dump_tell(&d, (struct dump_event){.kind = DUMP_PARTITION});
-        qsort(d.logs.list, d.logs.count, sizeof(d.logs.list[0]), dump_compare);
-        err = small_files_load_point(disk, folder, &d.point, why);
-        /* Behind the point: it never knows of an epoch that the file lacks. */
-        dump_epochs(&d);
-        dump_start(&d);
+        err = point_err;
+        dump_begin(&d);
     }
     if (d.is_swapping) {
         dump_swap(&d);
@@ -565,6 +757,7 @@ static enum err dump_partition(struct disk *disk, const char *folder,
         dump_end(&d);
     }
     epochs_fini(&d.epochs);
+    mem_free(d.list.entries);
     mem_free(d.logs.list);
     mem_free(d.snapshots.list);
     mem_free(d.deeps.list);

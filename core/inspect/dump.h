@@ -26,6 +26,7 @@ struct dump_event {
     const char *file;      /* "00000000000000000000.log"; NULL: the folder */
     uint64_t position;     /* in the file */
     int64_t offset;        /* of the batch or record; of a problem, -1: none */
+    int64_t end_offset;    /* a problem that loses [offset, this); else 0 */
     int64_t start_offset;  /* what lies below was deleted; -1: nothing was */
     const struct batch_header *batch; /* DUMP_BATCH, DUMP_RECORD */
     const struct record *record;      /* DUMP_RECORD */
@@ -41,6 +42,7 @@ struct dump_counts {
     uint64_t bytes;
     uint64_t tails;
     uint64_t problems;
+    uint64_t losses; /* the problems that lose offsets */
 };
 
 struct dump_options {
@@ -52,8 +54,8 @@ struct dump_options {
 };
 
 /* path: a partition's folder, or one that holds such folders, or a data folder,
- * which has them in "log". Every CRC, record, index and state file is checked;
- * counts->problems says how many were wrong.
+ * which has them in "log". Every CRC, record, index and state file is checked,
+ * and that no segment is missing; counts->problems says how many were wrong.
  * Errors: ERR_NOT_FOUND (no partition there), ERR_DISK. */
 MUST_USE enum err dump_folder(struct disk *disk, const char *path,
                               const struct dump_options *options,

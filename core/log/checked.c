@@ -67,6 +67,18 @@ void checked_add(struct checked *checked, uint64_t from, uint64_t to)
     must(pthread_mutex_unlock(&checked->lock) == 0);
 }
 
+void checked_expire(struct checked *checked, int64_t wall_ms, uint64_t stamp)
+{
+    must(pthread_mutex_lock(&checked->lock) == 0);
+    if (stamp != checked->stamp || wall_ms < checked->since_ms ||
+        wall_ms - checked->since_ms >= CHECKED_MS) {
+        checked->count = 0;
+        checked->since_ms = wall_ms;
+        checked->stamp = stamp;
+    }
+    must(pthread_mutex_unlock(&checked->lock) == 0);
+}
+
 bool checked_has(struct checked *checked, uint64_t from, uint64_t to)
 {
     bool has = false;

@@ -1,16 +1,14 @@
-/* checked.h - which bytes of a segment have a CRC that was looked at since the
- * process began.
+/* checked.h - which bytes of a segment had their CRC verified lately.
  *
- * Bytes that this process wrote were checked when they came, and those that
- * recovery read. What a reader asks for of older ones is checked once, before
- * it is sent: a few stretches are remembered. Any thread. */
+ * A few stretches are remembered, for a second, and while the file does not
+ * change. Any thread. */
 #ifndef LOG_CHECKED_H
 #define LOG_CHECKED_H
 
 #include "base/base.h"
 #include <pthread.h>
 
-enum { CHECKED_STRETCHES = 16 };
+enum { CHECKED_STRETCHES = 16, CHECKED_MS = 1000 };
 
 struct checked_stretch {
     uint64_t from;
@@ -19,6 +17,8 @@ struct checked_stretch {
 
 struct checked {
     pthread_mutex_t lock; /* private from here on; guards the rest */
+    int64_t since_ms;
+    uint64_t stamp;
     uint32_t count;
     struct checked_stretch list[CHECKED_STRETCHES]; /* sorted, apart */
 };
@@ -30,6 +30,9 @@ void checked_fini(struct checked *checked);
 /* The bytes in [from, to) were; the shortest stretch goes when there are too
  * many. */
 void checked_add(struct checked *checked, uint64_t from, uint64_t to);
+/* Forgets all stretches if they are too old, or if stamp, which stands for the
+ * file's size and time, has changed. */
+void checked_expire(struct checked *checked, int64_t wall_ms, uint64_t stamp);
 /* Whether all of [from, to) were, and that is remembered. */
 bool checked_has(struct checked *checked, uint64_t from, uint64_t to);
 

@@ -152,7 +152,8 @@ void compact_run_close(struct compact_run *run, bool removes_files)
 static enum err compact_run_open_scan(struct compact_run *run, struct why *why)
 {
     struct segment *segment = run->segments[run->at];
-    enum err err = segment_take(segment, &run->handle, why);
+    enum err err = log_take_segment(
+        run->log, segment, run->sizes[run->at].end_offset, &run->handle, why);
 
     if (!err) {
         log_scan_init(run->log, &run->scan, run->handle, 0,
@@ -185,7 +186,7 @@ static enum err compact_run_read(struct compact_run *run, uint32_t limit,
     while (err == ERR_NOT_FOUND && run->at < limit) {
         err = run->handle == NULL ? compact_run_open_scan(run, why) : ERR_NONE;
         if (err) {
-            return err == ERR_NOT_FOUND ? ERR_DISK : err;
+            return err;
         }
         err = scan_next_in(&run->scan, run->low, run->sizes[run->at].end_offset,
                            &run->batch, why);
@@ -194,10 +195,14 @@ static enum err compact_run_read(struct compact_run *run, uint32_t limit,
             run->at++;
         }
     }
+    if (err == ERR_CORRUPT || err == ERR_TORN) {
+        (void)log_found_damage(run->log, run->segments[run->at], &run->scan,
+                               run->low, run->sizes[run->at].end_offset,
+                               why->text);
+        return compact_run_damaged(run, why);
+    }
     if (err) {
-        return err == ERR_CORRUPT || err == ERR_TORN
-                   ? compact_run_damaged(run, why)
-                   : err;
+        return err;
     }
     run->low = batch_last_offset(h) + 1;
     if ((size_t)h->bytes > run->capacity) {

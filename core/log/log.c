@@ -6,6 +6,7 @@
  * is taken away and a fence passed. Then nobody knows the log any more. */
 #include "log/log_private.h"
 
+#include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
@@ -90,6 +91,7 @@ void log_push_segment(struct log *log, struct segment *segment)
 void log_publish(struct log *log)
 {
     view_publish(&log->view, &log->retire, log->segments, log->segment_count);
+    log->listed.is_stale = log->damage.is_open;
 }
 
 void log_replace_segments(struct log *log, uint32_t at, uint32_t count,
@@ -139,12 +141,23 @@ enum err log_save_epochs(struct log *log, struct why *why)
     err = log->no_epochs ? ERR_NONE
                          : disk_replace(log->env->disk, path, text, bytes, why);
     log->epochs_changed = log->epochs_changed && err != ERR_NONE;
+    if (!err && !log->no_epochs) {
+        log->epochs_crc = crc32c(0, text, bytes);
+    }
     mem_free(text);
     return err;
 }
 
+/* Follows each log_publish(). */
 static void log_retired(void *arg)
 {
+    struct log *log = arg;
+
+    /* After a roll the point moves, and that updates the list. */
+    if (log->segment_count > 0 &&
+        log->flush.stored.base == log_active(log)->base) {
+        log_segments_update(log);
+    }
     log_close_step(arg);
 }
 
@@ -160,6 +173,7 @@ static void log_free(struct log *log)
         log->repair->forget(log->repair);
     }
     log_damage_fini(log);
+    log_segments_fini(log);
     for (uint32_t i = 0; i < log->segment_count; i++) {
         segment_unref(log->segments[i]);
     }
@@ -203,6 +217,7 @@ enum err log_open(struct env *env, const struct log_options *options,
     view_init(&log->view);
     log_append_init(log);
     log_damage_init(log, options);
+    log_segments_init(log);
     err = log_recover(log, options, report, why);
     if (err) {
         char name[LOG_NAME_BYTES];
@@ -229,7 +244,7 @@ enum err log_open(struct env *env, const struct log_options *options,
     log_show(log, log_start_offset(log));
     log_show_last_epoch(log);
     log_check(log);
-    log->damage.is_open = true;
+    log_damage_open(log);
     report->visible_end = MIN(log->loaded.visible, log->end_offset);
     *out = log;
     return ERR_NONE;
@@ -242,6 +257,9 @@ static void log_advanced(void *arg)
     atomic_store_explicit(&log->view.flushed, log->flush.flushed.offset,
                           memory_order_release);
     log_drop_waiting(log);
+    if (log->listed.point_base != log->flush.stored.base) {
+        log_segments_update(log);
+    }
     watch_advance(&log->flushed_watch, log->flush.flushed.offset);
 }
 
@@ -258,10 +276,15 @@ static struct segment *log_segment_of(struct log *log, int64_t base)
 
 static void log_describe(void *arg, struct small_files_point *point)
 {
-    struct segment *segment = log_segment_of(arg, point->base);
+    struct log *log = arg;
+    struct segment *segment = log_segment_of(log, point->base);
 
-    point->visible = log_visible_end(arg);
+    point->visible = log_visible_end(log);
+    point->epochs_crc = log->epochs_crc;
     if (segment != NULL) {
+        point->indexes_crc = point->seal == SMALL_FILES_SEALED
+                                 ? segment_indexes_crc(segment)
+                                 : 0;
         point->first_timestamp = segment->first_timestamp;
         point->created_ms = segment->created_ms;
     }
@@ -314,6 +337,7 @@ static void log_flush_failed(void *arg, const struct why *why)
 
 static void log_flush_idle(void *arg)
 {
+    log_segments_update(arg);
     log_close_step(arg);
 }
 
@@ -334,6 +358,7 @@ void log_flush_epochs(struct log *log)
                                 .is_synced = true,
                                 .is_needed = true};
     file->bytes = epochs_encode(&log->epochs, &file->count);
+    log->epochs_crc = crc32c(0, file->bytes, file->count);
     flush_file(&log->flush, file);
     flush_renamed(&log->flush);
 }
@@ -424,6 +449,10 @@ void log_close_step(struct log *log)
         if (!flush_is_idle(&log->flush)) {
             return;
         }
+    }
+    log_segments_update(log);
+    if (log->listed.job != NULL) {
+        return;
     }
     list_each(node, &log->doomed)
     {

@@ -61,10 +61,10 @@ struct log_recovery {
     int64_t cut_from_offset; /* first offset of the torn tail; -1: none */
     uint64_t cut_bytes;      /* moved to *.cut */
     uint64_t scanned_bytes;  /* of .log files read */
-    int64_t damaged_offset;  /* below the flushed point; -1: none. The first: */
-    char damaged_file[64];   /* each one is traced with topic and file */
+    int64_t damaged_offset;  /* of log_damage_list()'s first range; -1: none */
+    char damaged_file[64];   /* of that range */
     uint64_t damaged_position;
-    uint32_t damaged_count;
+    uint32_t damaged_count; /* ranges */
 };
 
 struct log_options {
@@ -247,7 +247,9 @@ struct log_found {
 };
 
 /* Any thread; reads files. First record at or after timestamp_ms, below the
- * visible end. The log must not be closed meanwhile (hold a pin: log_pin()). */
+ * visible end. The log must not be closed meanwhile (hold a pin: log_pin()).
+ * Errors: ERR_DAMAGED (by the times around it, the record may be in a damaged
+ * range), ERR_DISK. */
 MUST_USE enum err log_find_time(struct log *log, int64_t timestamp_ms,
                                 struct log_found *out, struct why *why);
 /* The same: the record with the largest timestamp. */
@@ -293,7 +295,7 @@ MUST_USE enum err log_rewind(struct log *log, int64_t offset);
  * from here on has raised it. Below the start that is there: nothing is done.
  * Errors: ERR_OFFSET_OUT_OF_RANGE (above the visible end), ERR_DISK, ERR_FULL.
  */
-MUST_USE enum err log_store_start(const struct log *log, int64_t offset,
+MUST_USE enum err log_store_start(struct log *log, int64_t offset,
                                   struct why *why);
 /* Then, on the owner loop, with the same offset. Segments wholly below it are
  * deleted after file_delete_delay_ms. Errors: ERR_DISK, ERR_FULL. */

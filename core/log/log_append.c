@@ -271,6 +271,9 @@ enum err log_roll(struct log *log, struct why *why)
     }
     fresh->created_ms = env_wall_ms(log->env);
     log->unchanged = false;
+    log->must_roll = false;
+    err = log_mark_start(log, log_start_offset(log), NULL);
+    (void)err; /* the next roll tries again */
     log_push_segment(log, fresh);
     log_publish(log);
     flush_sealed(&log->flush, old);
@@ -304,7 +307,7 @@ static bool log_must_roll(struct log *log, const struct log_gather *gather,
         .segment_ms = log->config.segment_ms,
         .segment_index_bytes = log->config.segment_index_bytes};
 
-    return retain_must_roll(&roll);
+    return log->must_roll || retain_must_roll(&roll);
 }
 
 /* What was gathered, and what is queued behind it, is not to be written: takes
@@ -379,6 +382,7 @@ static enum err log_write_gathered(struct log *log, struct log_gather *gather)
         }
         return err;
     }
+    segment_note_fresh(active, segment_bytes(active), env_wall_ms(log->env));
     for (int i = 0; i < gather->count; i++) {
         log_wrote(log, gather->appends[i]);
     }
@@ -442,6 +446,45 @@ static enum err log_gather_add(struct log *log, struct log_gather *gather,
     return err;
 }
 
+/* Somebody may have deleted, replaced or shortened the active segment's file.
+ * Reports that, and lets the next batch begin a new segment. */
+static void log_check_active(struct log *log)
+{
+    struct segment *active = log_active(log);
+    int64_t now_ms = env_now_ms(log->env);
+    struct lazy_handle *handle = NULL;
+    struct segment_spot spot;
+    struct file_info info;
+    enum err err;
+
+    if (now_ms == log->looked_ms) {
+        return;
+    }
+    log->looked_ms = now_ms;
+    err = segment_take(active, &handle, NULL);
+    err = err ? err : file_stat(handle->file, &info, NULL);
+    lazy_handle_unref(handle);
+    if (err || (!info.is_unlinked && info.bytes >= segment_bytes(active))) {
+        return;
+    }
+    log->must_roll = active->base < log->end_offset;
+    if (!log->must_roll) {
+        lazy_file_reset(&active->log); /* the write creates it again */
+        flush_renamed(&log->flush);
+    } else if (info.is_unlinked) {
+        log_damage_report(log,
+                          &(struct log_damage){.from = active->base,
+                                               .to = log->end_offset,
+                                               .base = active->base,
+                                               .cause = LOG_DAMAGE_MISSING},
+                          "the segment file was deleted or replaced");
+    } else {
+        err = log_find_batch(log, log->segment_count - 1, log->end_offset - 1,
+                             &spot);
+        (void)err; /* the search has reported the lost offsets */
+    }
+}
+
 static void log_write_queue(struct log *log)
 {
     struct log_gather gather;
@@ -450,6 +493,9 @@ static void log_write_queue(struct log *log)
 
     gather.count = 0;
     gather.bytes = 0;
+    if (!list_is_empty(&log->queue)) {
+        log_check_active(log);
+    }
     while (!err && (node = list_pop(&log->queue)) != NULL) {
         err = log_gather_add(log, &gather, log_append_of(node));
     }

@@ -15,8 +15,8 @@
  *
  * Failure modes:
  * - No disk space, no descriptors: the run ends, a later call starts another.
- * - A batch cannot be read: its keys are unknown, so the log is not compacted
- *   until it is repaired, or until the next start.
+ * - Damage: its keys are unknown, so the log is not compacted until it is
+ *   repaired. Records that cannot be unpacked stop it until the next start.
  * - A swap fails half way: the log fails, as after a failed write; the next
  *   start completes the swap. */
 #include "log/compact_run.h"
@@ -101,7 +101,9 @@ static bool log_compact_stops(const struct log_compaction *c)
 static void log_compact_swap(struct log_compaction *c)
 {
     log_compact_lock(c);
-    if (!c->is_void) {
+    if (!c->run->decided && log_is_damaged(c->log)) {
+        c->err = ERR_DAMAGED;
+    } else if (!c->is_void) {
         c->err = compact_run_swap(c->run, &c->why);
     }
     log_compact_unlock(c);
@@ -194,6 +196,9 @@ static void log_compact_tell(struct log_compaction *c)
         c->was_told = true;
         return;
     }
+    if (log_is_damaged(c->log)) {
+        return; /* it was reported, and its repair ends the wait */
+    }
     c->is_blocked = true;
     trace(
         TRACE_ERROR,
@@ -249,6 +254,8 @@ static void log_compact_ended(struct log_compaction *c)
 
     c->phase = COMPACT_IDLE;
     atomic_store(&compact_turn, NULL);
+    log->listed.clean_end = c->clean_end;
+    log->listed.is_stale = true;
     if (c->err) {
         log_compact_tell(
             c); /* how far it came is not known at the next start */
@@ -258,6 +265,7 @@ static void log_compact_ended(struct log_compaction *c)
         return;
     }
     log_drop_unreachable(log);
+    log_segments_update(log);
     if (c->succeeded) {
         log_compact_look(c); /* there may have been too many keys for one run */
     } else {
@@ -389,6 +397,9 @@ static struct log_compaction *log_compaction_open(struct log *log)
     if (c->clean_end > log->end_offset) {
         c->clean_end = -1; /* it is of another log */
     }
+    if (log->listed.clean_end >= 0) { /* the file has no checksum */
+        c->clean_end = MIN(c->clean_end, log->listed.clean_end);
+    }
     c->work.run = log_compact_run;
     c->work.done = log_compact_done;
     c->work.key = (uint64_t)(uintptr_t)&compact_key;
@@ -456,6 +467,7 @@ enum err log_compact_void(struct log *log, struct why *why)
         err = disk_remove(disk, path, why);
         err = err ? err : disk_sync_folder(disk, log->folder, why);
     }
+    log->listed.clean_end = -1;
     if (c != NULL) {
         c->clean_end = -1;
     }

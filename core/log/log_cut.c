@@ -35,6 +35,7 @@ static enum err log_cut_done(struct log *log, struct view_mark mark,
 
     log_set_end(log, mark.offset);
     log->next_offset = mark.offset;
+    log->must_roll = false;
     log_publish(log);
     log_damage_trim(log);
     flush_cut(&log->flush, mark);
@@ -58,13 +59,14 @@ static enum err log_cut_done(struct log *log, struct view_mark mark,
 }
 
 /* Where a log that is cut at offset ends: behind the last batch below the one
- * that holds it; a hole between the two goes as well. at: the segment.
- * Errors: ERR_DISK, ERR_DAMAGED. */
+ * that holds it. A gap or bad bytes between the two go as well. at: the
+ * segment. Errors: ERR_DISK, ERR_DAMAGED. */
 static enum err log_cut_mark(struct log *log, int64_t offset, uint32_t *at,
                              struct view_mark *mark, struct why *why)
 {
     struct segment *segment;
     struct segment_spot spot;
+    struct segment_damage bad;
     enum err err;
 
     *at = log->segment_count - 1;
@@ -74,12 +76,69 @@ static enum err log_cut_mark(struct log *log, int64_t offset, uint32_t *at,
     segment = log->segments[*at];
     *mark = (struct view_mark){.base = segment->base,
                                .position = segment_bytes(segment)};
-    err = segment_find(segment, offset, mark->position, &spot, why);
-    if (err && err != ERR_NOT_FOUND) {
-        return err;
+    err = log_find_batch(log, *at, offset, &spot);
+    if (err && err != ERR_NOT_FOUND && err != ERR_DAMAGED) {
+        return why_set(why, err, "cannot read segment %lld: %s",
+                       (long long)segment->base, err_text(err));
     }
     mark->position = spot.position;
+    while (mark->position > 0 &&
+           segment_damage_at(segment, mark->position - 1, &bad) &&
+           bad.position < mark->position) {
+        mark->position = bad.position;
+    }
     return segment_end_before(segment, mark->position, &mark->offset, why);
+}
+
+/* The cut segment ends in damage, which reaches the log's new end. The next
+ * segment begins there, so that these offsets are not given out again. */
+static enum err log_cut_roll(struct log *log, int64_t end, struct why *why)
+{
+    struct segment *fresh = NULL;
+    enum err err = segment_seal(log_active(log), why);
+
+    err = err ? err : segment_sync(log_active(log), true, why);
+    err = err && !file_err_passes(err)
+              ? err
+              : segment_create(log->env->disk, log->folder, end, &fresh, why);
+    if (!err) {
+        fresh->created_ms = env_wall_ms(log->env);
+        log_push_segment(log, fresh);
+    }
+    return err;
+}
+
+/* Removes all bytes from mark on, which lies in the segment at this place. The
+ * log goes on at end. */
+static enum err log_cut_files(struct log *log, uint32_t at,
+                              struct view_mark mark, struct view_mark end,
+                              struct why *why)
+{
+    struct segment *segment = NULL;
+    enum err err = log_segments_cut(log, mark.base, why);
+
+    err = err ? err : flush_lower(&log->flush, end, why);
+    if (err) {
+        return err;
+    }
+    atomic_store(&log->segments[at]->is_retired, true);
+    if (at + 1 < log->segment_count) {
+        err = log_drop_segments(log, at + 1, log->segment_count - at - 1, true,
+                                why);
+    }
+    if (!err) {
+        err = log_rebuild_cut_segment(log, mark.base, mark.position, &segment,
+                                      why);
+    }
+    if (err) {
+        return err;
+    }
+    segment->first_timestamp = log_active(log)->first_timestamp;
+    segment->created_ms = log_active(log)->created_ms;
+    segment_unref(log_active(log));
+    log->segments[at] = segment;
+    err = end.base == mark.base ? ERR_NONE : log_cut_roll(log, end.base, why);
+    return err ? err : log_cut_done(log, end, why);
 }
 
 /* Anything that goes wrong half way leaves a log that is not what memory says
@@ -95,8 +154,9 @@ static enum err log_cut_failed(struct log *log, enum err err,
 
 enum err log_truncate(struct log *log, int64_t offset, struct why *why)
 {
-    struct segment *segment = NULL;
+    struct log_damage damage;
     struct view_mark mark;
+    struct view_mark end;
     struct why own = {""};
     uint32_t at = 0;
     enum err err;
@@ -119,34 +179,19 @@ enum err log_truncate(struct log *log, int64_t offset, struct why *why)
     if (err) {
         return err;
     }
-    if (mark.offset < log_start_offset(log)) {
+    end = mark;
+    while (log_damage_in(log, end.offset, offset, &damage)) {
+        end.offset = end.base = MIN(damage.to, offset);
+        end.position = 0;
+    }
+    if (end.offset < log_start_offset(log)) {
         /* The start lies inside the batch that goes. */
         return log_restart_at(log, log_start_offset(log), why);
     }
-    if (log_visible_end(log) > mark.offset) {
-        view_set_visible(&log->view, mark);
+    if (log_visible_end(log) >= end.offset) {
+        view_set_visible(&log->view, end);
     }
-    err = flush_lower(&log->flush, mark, why);
-    if (err) {
-        return log_cut_failed(log, err, why);
-    }
-    atomic_store(&log->segments[at]->is_retired, true);
-    if (at + 1 < log->segment_count) {
-        err = log_drop_segments(log, at + 1, log->segment_count - at - 1, true,
-                                why);
-    }
-    if (!err) {
-        err = log_rebuild_cut_segment(log, mark.base, mark.position, &segment,
-                                      why);
-    }
-    if (!err) {
-        segment->first_timestamp = log_active(log)->first_timestamp;
-        segment->created_ms = log_active(log)->created_ms;
-        segment_unref(log_active(log));
-        log->segments[at] = segment;
-        err = log_cut_done(log, mark, why);
-    }
-    return log_cut_failed(log, err, why);
+    return log_cut_failed(log, log_cut_files(log, at, mark, end, why), why);
 }
 
 /* Removes the stored states that a log which begins at offset would load. They
@@ -181,6 +226,8 @@ enum err log_restart_at(struct log *log, int64_t offset, struct why *why)
     log_append_drop(log, ERR_CANCELLED);
     err = log_repair_void(log, why);
     err = err ? err : log_compact_void(log, why);
+    err = err ? err : log_segments_cut(log, 0, why);
+    err = err ? err : log_mark_start(log, -1, why);
     err =
         err ? err
             : small_files_save_start(log->env->disk, log->folder, offset, why);
@@ -207,6 +254,7 @@ enum err log_restart_at(struct log *log, int64_t offset, struct why *why)
     view_set_visible(&log->view, mark);
     (void)log_cut_epochs(log, 0, 0);
     err = log_save_epochs(log, why);
+    err = err ? err : log_mark_start(log, offset, why);
     if (!err) {
         err = log_cut_done(log, mark, why);
     }
@@ -224,10 +272,14 @@ static void log_drop_oldest(struct log *log, uint32_t count)
     if (count == 0) {
         return;
     }
+    start = MAX(log->segments[count]->base, log_start_offset(log));
+    if (log_mark_start(log, start, &why)) {
+        trace(TRACE_WARN, "old segments stay for now: %s", why.text);
+        return;
+    }
     if (log_drop_segments(log, 0, count, false, &why)) {
         trace(TRACE_WARN, "%s", why.text);
     }
-    start = MAX(log->segments[0]->base, log_start_offset(log));
     atomic_store_explicit(&log->view.start, start, memory_order_release);
     log_publish(log);
     log_damage_trim(log);
@@ -249,6 +301,25 @@ int64_t log_segment_time(struct log *log, struct segment *segment,
         }
     }
     return time;
+}
+
+/* The time that retention takes for the segment at this place. Where records
+ * are lost, it is no earlier than the next segment that has a time. */
+static int64_t log_retain_time(struct log *log, uint32_t at, int64_t wall_ms)
+{
+    struct segment *segment = log->segments[at];
+
+    if (segment_bytes(segment) == 0 ||
+        log_damage_in(log, segment->base, log_segment_end(log, at), NULL)) {
+        for (uint32_t i = at + 1; i < log->segment_count; i++) {
+            int64_t next_ms = atomic_load(&log->segments[i]->max_timestamp);
+
+            if (next_ms >= 0) {
+                return MAX(next_ms, atomic_load(&segment->max_timestamp));
+            }
+        }
+    }
+    return log_segment_time(log, segment, wall_ms);
 }
 
 /* How many of the count oldest segments may go now. Until the state at the base
@@ -303,10 +374,9 @@ static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
         list[i] = (struct retain_segment){
             .bytes = segment_bytes(log->segments[i]),
             .end_offset = log_segment_end(log, i),
-            .max_timestamp =
-                limits.retain && limits.retention_ms >= 0
-                    ? log_segment_time(log, log->segments[i], wall_ms)
-                    : 0};
+            .max_timestamp = limits.retain && limits.retention_ms >= 0
+                                 ? log_retain_time(log, i, wall_ms)
+                                 : 0};
     }
     count = retain_count(list, log->segment_count, &limits, wall_ms, next_ms);
     mem_free(list);
@@ -359,8 +429,10 @@ void log_drop_unreachable(struct log *log)
     }
 }
 
-enum err log_store_start(const struct log *log, int64_t offset, struct why *why)
+enum err log_store_start(struct log *log, int64_t offset, struct why *why)
 {
+    enum err err;
+
     if (offset <= log_start_offset(log)) {
         return ERR_NONE;
     }
@@ -369,7 +441,9 @@ enum err log_store_start(const struct log *log, int64_t offset, struct why *why)
                        "a log cannot start at %lld, behind its end",
                        (long long)offset);
     }
-    return small_files_save_start(log->env->disk, log->folder, offset, why);
+    err = small_files_save_start(log->env->disk, log->folder, offset, why);
+    err = err ? err : log_mark_start(log, offset, why);
+    return err ? err : disk_sync_folder(log->env->disk, log->folder, why);
 }
 
 enum err log_raise_start(struct log *log, int64_t offset, struct why *why)

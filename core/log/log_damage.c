@@ -60,6 +60,7 @@ enum err log_damage_store(struct log *log, struct why *why)
 
     list.count = log_damage_list(log, list.ranges);
     err = small_files_save_damage(log->env->disk, log->folder, &list, why);
+    log->damage.is_unsaved = err != ERR_NONE;
     if (err && log->state == LOG_OPEN && log->damage.is_open) {
         env_timer_set(log->env, &log->damage.retry, LOG_DAMAGE_RETRY_MS);
     }
@@ -89,6 +90,8 @@ static void log_damage_deliver(struct mail *mail)
     if (!log->removing && log_damage_store(log, &why)) {
         trace(TRACE_WARN, "cannot store the list of damage yet: %s", why.text);
     }
+    log->listed.is_stale = true;
+    log_segments_update(log);
     if (log->state == LOG_OPEN && log->damage.changed != NULL) {
         log->damage.changed(log->damage.changed_arg);
     }
@@ -114,6 +117,14 @@ void log_damage_init(struct log *log, const struct log_options *options)
     log->damage.mail.deliver = log_damage_deliver;
     log->damage.retry.fire = log_damage_retry;
     must(pthread_mutex_init(&log->damage.lock, NULL) == 0);
+}
+
+void log_damage_open(struct log *log)
+{
+    log->damage.is_open = true;
+    if (log->damage.is_unsaved) {
+        env_timer_set(log->env, &log->damage.retry, LOG_DAMAGE_RETRY_MS);
+    }
 }
 
 void log_damage_fini(struct log *log)
@@ -150,8 +161,8 @@ bool log_damage_found(struct log *log, const struct segment *segment,
     bool is_new = false;
 
     log_damage_lock(log);
+    it.from = MAX(it.from, log_start_offset(log));
     if (log->damage.is_open) {
-        it.from = MAX(it.from, log_start_offset(log));
         it.to = MIN(it.to, log_end_offset(log));
     }
     if (it.from < it.to && log_damage_is_current(log, segment)) {
@@ -209,6 +220,12 @@ void log_damage_trim(struct log *log)
 enum err log_damage_clear(struct log *log, int64_t from, int64_t to,
                           struct why *why)
 {
-    return log_damage_remove(log, from, to) ? log_damage_store(log, why)
-                                            : ERR_NONE;
+    bool changed = log_damage_remove(log, from, to);
+    enum err err = log_mark_start(
+        log, MAX(log_start_offset(log), log->segments[0]->base), why);
+
+    /* The gaps first: until the range is gone, a start repeats the repair. */
+    err =
+        err ? err : log_segments_store(log, log->flush.stored.base, true, why);
+    return err || !changed ? err : log_damage_store(log, why);
 }

@@ -13,6 +13,7 @@ struct log_find {
     int64_t start_offset;
     struct view_mark visible;
     int64_t time;
+    int64_t low; /* behind the good batch before the one that was found */
     struct log_found *out;
 };
 
@@ -63,45 +64,51 @@ static uint64_t log_find_limit(const struct segment *segment,
                : segment_bytes(segment);
 }
 
-/* Where to begin: behind the last time entry below time, all of whose batches
- * are older. */
-static enum err log_find_from(struct segment *segment, int64_t time,
-                              uint64_t *position, struct why *why)
+/* Where to begin: at the batch of the last time entry not above time, since all
+ * earlier batches are older. An entry that disagrees with its batch is ignored.
+ */
+static struct segment_spot log_find_from(struct segment *segment,
+                                         struct scan *scan, int64_t time)
 {
+    struct segment_spot spot;
     struct index_entry entry;
+    struct scan_batch batch;
     bool found = false;
-    enum err err = index_floor(&segment->times, time, &entry, &found, why);
 
-    *position = 0;
-    if (!err && found) {
-        err = index_floor(&segment->offsets, entry.value, &entry, &found, why);
+    if (!index_floor(&segment->times, time, &entry, &found, NULL) && found &&
+        !segment_find(segment, entry.value, scan->end, &spot, NULL)) {
+        scan->position = spot.position;
+        if (scan_next(scan, &batch, NULL) == ERR_NONE &&
+            batch.header.max_timestamp == entry.key &&
+            batch_last_offset(&batch.header) == entry.value) {
+            return spot;
+        }
     }
-    if (!err && found) {
-        *position = (uint64_t)entry.value;
-    }
-    return err;
+    return (struct segment_spot){.base_offset = segment->base};
 }
 
-static enum err log_find_in(const struct log_find *find,
-                            struct segment *segment, int64_t high, bool *found,
-                            struct why *why)
+static enum err log_find_in(struct log_find *find, struct segment *segment,
+                            int64_t high, bool *found, struct why *why)
 {
-    int64_t low = segment->base;
     struct lazy_handle *handle = NULL;
-    uint64_t position = 0;
+    struct segment_spot from;
     struct scan scan;
-    enum err err = log_find_from(segment, find->time, &position, why);
+    int64_t low;
+    enum err err = log_take_segment(find->log, segment, high, &handle, why);
 
-    err = err ? err : segment_take(segment, &handle, why);
     if (err) {
-        return err;
+        return err == ERR_DAMAGED ? ERR_NONE : err;
     }
-    log_scan_init(find->log, &scan, handle, position,
+    log_scan_init(find->log, &scan, handle, 0,
                   log_find_limit(segment, find->visible));
+    from = log_find_from(segment, &scan, find->time);
+    scan.position = from.position;
+    low = from.base_offset;
     while (!*found) {
         struct scan_batch batch;
 
-        err = segment_scan_next(segment, &scan, &low, high, &batch, why);
+        find->low = low;
+        err = log_scan_next(find->log, segment, &scan, &low, high, &batch, why);
         if (err) {
             break;
         }
@@ -114,6 +121,22 @@ static enum err log_find_in(const struct log_find *find,
     scan_fini(&scan);
     lazy_handle_unref(handle);
     return err == ERR_DISK ? err : ERR_NONE;
+}
+
+/* The record may be in a damaged range right before the one that was found, or
+ * at the log's end if none was. */
+static enum err log_find_check(const struct log_find *find, bool found,
+                               struct why *why)
+{
+    int64_t to = found ? find->out->offset : find->visible.offset;
+    struct log_damage damage;
+
+    if (!log_damage_in(find->log, (found ? find->low : to) - 1, to, &damage)) {
+        return ERR_NONE;
+    }
+    *find->out = (struct log_found){-1, -1, -1};
+    return why_set(why, ERR_DAMAGED, "offsets %lld to %lld are damaged",
+                   (long long)damage.from, (long long)damage.to - 1);
 }
 
 enum err log_find_time(struct log *log, int64_t timestamp_ms,
@@ -141,6 +164,7 @@ enum err log_find_time(struct log *log, int64_t timestamp_ms,
         }
     }
     view_list_unref(list);
+    err = err ? err : log_find_check(&find, found, why);
     return err == ERR_LIMIT ? ERR_DISK : err;
 }
 
@@ -160,13 +184,13 @@ static enum err log_find_largest(struct log *log, struct segment *segment,
         return ERR_NONE;
     }
     *time = -1;
-    err = segment_take(segment, &handle, why);
+    err = log_take_segment(log, segment, high, &handle, why);
     if (err) {
         return err;
     }
     log_scan_init(log, &scan, handle, 0, log_find_limit(segment, visible));
-    while ((err = segment_scan_next(segment, &scan, &low, high, &batch, why)) ==
-           ERR_NONE) {
+    while ((err = log_scan_next(log, segment, &scan, &low, high, &batch,
+                                why)) == ERR_NONE) {
         *time = MAX(*time, batch.header.max_timestamp);
     }
     scan_fini(&scan);
@@ -209,5 +233,11 @@ enum err log_find_max_timestamp(struct log *log, struct log_found *out,
         err = log_find_in(&find, where, high, &found, why);
     }
     view_list_unref(list);
+    if (!err) { /* the newest record is most likely the last one */
+        err = log_find_check(&find, false, why);
+    }
+    if (!err && where != NULL && !found && log_is_damaged(log)) {
+        err = why_set(why, ERR_DAMAGED, "the newest record is damaged");
+    }
     return err == ERR_LIMIT ? ERR_DISK : err;
 }

@@ -1,6 +1,7 @@
 /* log_folder.c - owner, names and small files, as a start finds them. */
 #include "log/log_folder.h"
 
+#include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/trace.h"
 #include "log/compact_swap.h"
@@ -95,6 +96,17 @@ void log_folder_remove(const struct log_folder *folder, int64_t base,
     log_folder_remove_path(folder, path);
 }
 
+static void log_folder_push(struct log_folder *folder,
+                            struct recover_segment segment)
+{
+    if (folder->count == folder->capacity) {
+        folder->capacity = MAX(folder->capacity * 2, 4U);
+        folder->found = mem_realloc(folder->found, sizeof(folder->found[0]) *
+                                                       folder->capacity);
+    }
+    folder->found[folder->count++] = segment;
+}
+
 static void log_folder_name(void *arg, const char *name, bool is_folder)
 {
     struct log_folder *folder = arg;
@@ -104,12 +116,18 @@ static void log_folder_name(void *arg, const char *name, bool is_folder)
         return;
     }
     if (names_parse(name, NAMES_LOG, &base)) {
-        if (folder->count == folder->capacity) {
-            folder->capacity = MAX(folder->capacity * 2, 4U);
-            folder->found = mem_realloc(
-                folder->found, sizeof(folder->found[0]) * folder->capacity);
+        log_folder_push(folder, (struct recover_segment){.base = base});
+    } else if (names_parse(name, NAMES_MARK, &base)) {
+        if (folder->mark >= 0 && folder->mark != base) {
+            log_folder_remove(folder, MIN(folder->mark, base), NAMES_MARK);
         }
-        folder->found[folder->count++] = (struct recover_segment){.base = base};
+        folder->mark = MAX(folder->mark, base);
+    } else if (strcmp(name, NAMES_SEGMENTS) == 0) {
+        folder->has_list = true;
+    } else if (strcmp(name, NAMES_DAMAGE) == 0) {
+        folder->has_damage = true;
+    } else if (strcmp(name, NAMES_CLEAN) == 0) {
+        folder->was_compacted = true;
     } else if (names_ends_with(name, NAMES_DELETED) ||
                names_ends_with(name, ".tmp")) {
         log_folder_remove_name(folder, name);
@@ -161,6 +179,29 @@ enum err log_folder_list(struct log_folder *folder, struct why *why)
     return err ? err : disk_list(disk, path, log_folder_orphan, folder, why);
 }
 
+enum err log_folder_fill(struct log_folder *folder, int64_t base,
+                         struct why *why)
+{
+    struct recover_segment missing = {.base = base, .is_missing = true};
+    struct segment *segment = NULL;
+    enum err err;
+
+    if (folder->count > 0 &&
+        bsearch(&missing, folder->found, folder->count, sizeof(missing),
+                log_folder_compare) != NULL) {
+        return ERR_NONE;
+    }
+    err = segment_create(folder->log->env->disk, folder->log->folder, base,
+                         &segment, why);
+    segment_unref(segment);
+    if (!err) {
+        log_folder_push(folder, missing);
+        qsort(folder->found, folder->count, sizeof(missing),
+              log_folder_compare);
+    }
+    return err;
+}
+
 /* ---- small files ---- */
 
 static enum err log_folder_load_epochs(struct log_folder *folder,
@@ -179,30 +220,82 @@ static enum err log_folder_load_epochs(struct log_folder *folder,
     names_join(path, log->folder, NAMES_EPOCHS);
     err = disk_read_all(log->env->disk, path, LOG_FOLDER_EPOCHS_BYTES_MAX,
                         &text, &bytes, why);
-    if (err == ERR_NOT_FOUND) {
-        return ERR_NONE;
+    if (err && err != ERR_NOT_FOUND) {
+        return err;
     }
-    if (!err && epochs_decode(&log->epochs, str_sub(text, bytes))) {
+    log->epochs_crc = err ? 0 : crc32c(0, text, bytes);
+    folder->doubts_epochs = log->loaded.epochs_crc != 0 &&
+                            log->loaded.epochs_crc != log->epochs_crc;
+    if (!err &&
+        epochs_decode(folder->doubts_epochs ? &folder->doubted : &log->epochs,
+                      str_sub(text, bytes))) {
         trace(TRACE_WARN, "cannot read \"%s\": epochs are taken from batches",
               path);
     }
     mem_free(text);
+    return ERR_NONE;
+}
+
+/* The mark overrules log-start, which has no checksum. */
+static enum err log_folder_load_start(struct log_folder *folder,
+                                      struct why *why)
+{
+    struct log *log = folder->log;
+    enum err err = small_files_load_start(log->env->disk, log->folder,
+                                          &folder->start, why);
+
+    log->listed.start = folder->mark;
+    if (folder->mark >= 0 &&
+        (err == ERR_CORRUPT || folder->start > folder->mark)) {
+        err = small_files_save_start(log->env->disk, log->folder, folder->mark,
+                                     why);
+        err = err == ERR_FULL ? ERR_NONE : err;
+    } else if (err == ERR_CORRUPT) {
+        trace(TRACE_WARN, "%s: the log starts at its first segment", why->text);
+        err = ERR_NONE;
+    }
+    folder->start = folder->mark >= 0 ? folder->mark : folder->start;
     return err;
+}
+
+/* Without a mark, an older version may have changed the segments since the list
+ * was written. */
+static enum err log_folder_load_lists(struct log_folder *folder,
+                                      struct why *why)
+{
+    struct log *log = folder->log;
+    enum err err = ERR_NONE;
+
+    if (folder->has_list) {
+        err = small_files_load_list(log->env->disk, log->folder, &folder->list,
+                                    why);
+        log->listed.end = MAX(recover_list_end(&folder->list), 1);
+        log->listed.clean_end = folder->mark >= 0 ? folder->list.clean_end : -1;
+    }
+    folder->may_have_gaps = (log->config.compact || folder->was_compacted) &&
+                            folder->list.entries == NULL;
+    err = err == ERR_CORRUPT ? ERR_NONE : err;
+    if (!err && folder->has_damage) {
+        folder->damage = MEM_NEW(struct damage_list);
+        err = small_files_load_damage(log->env->disk, log->folder,
+                                      folder->damage, why);
+        folder->reads_all = err == ERR_CORRUPT;
+    }
+    return err == ERR_CORRUPT ? ERR_NONE : err;
 }
 
 enum err log_folder_load(struct log_folder *folder, struct why *why)
 {
     struct log *log = folder->log;
     struct small_files_point *point = &log->loaded;
-    enum err err = small_files_load_start(log->env->disk, log->folder,
-                                          &folder->start, why);
+    enum err err = log_folder_load_start(folder, why);
 
-    if (err == ERR_CORRUPT) {
-        trace(TRACE_WARN, "%s: the log starts at its first segment", why->text);
-        err = ERR_NONE;
-    }
+    err = err ? err : log_folder_load_lists(folder, why);
     if (!err) {
         err = small_files_load_point(log->env->disk, log->folder, point, why);
+    }
+    if (folder->mark >= 0) {
+        small_files_raise_point(point, &folder->list);
     }
     folder->clean = point->seal == SMALL_FILES_SEALED ||
                     (point->seal == SMALL_FILES_SEAL_OLD && folder->clean);
@@ -215,5 +308,8 @@ enum err log_folder_load(struct log_folder *folder, struct why *why)
 void log_folder_fini(struct log_folder *folder)
 {
     mem_free(folder->found);
+    mem_free(folder->list.entries);
+    mem_free(folder->damage);
+    epochs_fini(&folder->doubted);
     folder->found = NULL;
 }

@@ -13,6 +13,7 @@
  *   log_piece.c    verified batches for the repair of another copy
  *   log_repair.c   a repair: log_repair_run.c reads and writes
  *   log_damage.c   the list of damaged ranges
+ *   log_segments.c the record of closed segments and of the start
  *   log_read.c     ranges for readers
  *   log_find.c     searches by time
  *
@@ -71,10 +72,26 @@ struct log_damage_state {
     _Atomic bool any;
     bool is_open; /* recovery has ended */
     bool is_posted;
+    bool is_unsaved;
     struct mail mail;
     struct env_timer retry; /* stores the list */
     void (*changed)(void *arg);
     void *changed_arg;
+};
+
+struct log_segments_job;
+
+/* What the folder records of the segments. */
+struct log_listed {
+    pthread_mutex_t lock;         /* held while the list is written */
+    _Atomic uint32_t version;     /* a job with an older list writes nothing */
+    struct log_segments_job *job; /* NULL: none */
+    int64_t point_base;           /* the stored point's, for the last version */
+    int64_t end;                  /* the file has no entry that ends above */
+    int64_t clean_end;            /* of the last compaction; -1: none */
+    bool is_stale;
+    pthread_mutex_t start_lock; /* guards start */
+    int64_t start;              /* in the name of the mark; -1: no mark */
 };
 
 struct log {
@@ -89,6 +106,7 @@ struct log {
     struct view view;
     struct flush flush;
     struct log_damage_state damage;
+    struct log_listed listed;
     struct small_files_point loaded; /* the point, at open */
     struct watch flushed_watch;
     struct epochs epochs;        /* changed by the owner, under the lock */
@@ -99,6 +117,9 @@ struct log {
     uint32_t segment_capacity;
     int32_t partition;
     enum log_state state;
+    uint32_t epochs_crc;  /* of the file, as last loaded or handed over */
+    int64_t looked_ms;    /* when the active segment's file was last checked */
+    bool must_roll;       /* that file is deleted or short */
     bool no_epochs;       /* see struct log_options */
     bool unchanged;       /* since it was opened: a stop writes nothing */
     int64_t end_offset;   /* written */
@@ -221,21 +242,65 @@ MUST_USE enum err log_rebuild_cut_segment(struct log *log, int64_t base,
  * puts an empty file in the place of a missing one. The file of a segment may
  * still be missing or short, if that happened while the log was open. */
 void log_damage_init(struct log *log, const struct log_options *options);
+/* Recovery has ended: changes are sent to the owner loop from now on. */
+void log_damage_open(struct log *log);
 void log_damage_fini(struct log *log);
 /* Any thread. log_damage_report() for a reader of this segment: ignored if the
  * segment was deleted or replaced meanwhile. Returns whether it was new. */
 bool log_damage_found(struct log *log, const struct segment *segment,
                       const struct log_damage *damage, const char *what);
 /* Owner loop; blocks. Removes a range that was repaired or given up. Call it
- * after the new segments are on disk and published. They may have gaps.
- * Errors: ERR_FULL, ERR_LIMIT, ERR_DISK: the range is removed all the same, and
- * storing that is retried. */
+ * after the new segments are on disk and published, also if no range goes:
+ * their gaps are recorded as intended. Errors: ERR_FULL, ERR_LIMIT, ERR_DISK:
+ * the range is removed all the same, and storing that is retried. */
 MUST_USE enum err log_damage_clear(struct log *log, int64_t from, int64_t to,
                                    struct why *why);
 /* Owner loop. Removes the offsets below the start and from the end on. */
 void log_damage_trim(struct log *log);
 /* Owner loop; blocks. Errors: as log_damage_clear(). */
 MUST_USE enum err log_damage_store(struct log *log, struct why *why);
+
+/* log_segments.c */
+void log_segments_init(struct log *log);
+void log_segments_fini(struct log *log);
+/* The closed segments that end by end. The caller frees the entries. */
+struct recover_list log_segments_list(struct log *log, int64_t end);
+/* Stores the list on a disk thread, if it is out of date. */
+void log_segments_update(struct log *log);
+/* Stores the list of the segments that end by end. Blocks. */
+MUST_USE enum err log_segments_store(struct log *log, int64_t end, bool syncs,
+                                     struct why *why);
+/* Before a truncation: drops the entries from base on. Blocks. */
+MUST_USE enum err log_segments_cut(struct log *log, int64_t base,
+                                   struct why *why);
+/* Any thread. Raises the start that the folder records, before the segments
+ * below it go. -1 removes the record. Not synced. */
+MUST_USE enum err log_mark_start(struct log *log, int64_t offset,
+                                 struct why *why);
+
+/* log_read.c */
+/* Any thread. segment_take() for a reader that ends at offset high: lets old
+ * checks expire, and reports a missing file.
+ * Errors: ERR_DAMAGED, ERR_LIMIT, ERR_DISK. */
+MUST_USE enum err log_take_segment(struct log *log, struct segment *segment,
+                                   int64_t high, struct lazy_handle **out,
+                                   struct why *why);
+/* Any thread. The scan stands before a bad batch, at offset or above. Reports
+ * it, and moves behind it. high: where the segment ends. Returns whether
+ * readers did not know these bytes yet. */
+bool log_found_damage(struct log *log, struct segment *segment,
+                      struct scan *scan, int64_t offset, int64_t high,
+                      const char *what);
+/* Any thread. The next good batch of a scan over the segment, in [*low, high).
+ * Reports damage and steps over it. *low moves behind the batch.
+ * Errors: ERR_NOT_FOUND (the end), ERR_DISK. */
+MUST_USE enum err log_scan_next(struct log *log, struct segment *segment,
+                                struct scan *scan, int64_t *low, int64_t high,
+                                struct scan_batch *out, struct why *why);
+/* Owner loop. segment_find() in the segment at this place, which reports the
+ * damage on its way and steps over it. */
+MUST_USE enum err log_find_batch(struct log *log, uint32_t at, int64_t offset,
+                                 struct segment_spot *spot);
 
 /* log_replay.c: the producers know what the log holds below its end. Removes
  * stored state that is not from below the end. */

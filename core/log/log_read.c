@@ -4,13 +4,15 @@
  * segment that the list does not have only means that less is visible for this
  * once.
  *
- * Bytes from before this process began are checked before they are given out
- * for the first time (checked.h): a batch that went bad on the disk is reported
- * and never sent, and what is before and behind it is. */
+ * Every batch is verified before it is given out, unless this process wrote it
+ * (segment_fresh_from()) or verified it (checked.h) a moment ago. A bad batch
+ * is reported and never sent; the batches before and behind it are. */
 #include "log/log_private.h"
 
 #include "base/must.h"
 #include "log/scan.h"
+
+enum { LOG_SKIM_BYTES = 4096 }; /* a shorter range reads nothing ahead */
 
 /* Where a reader begins. */
 struct log_place {
@@ -19,6 +21,9 @@ struct log_place {
     uint64_t limit; /* readers see its bytes below it ... */
     int64_t high;   /* ... and its offsets */
     struct segment_spot spot;
+    struct lazy_handle *handle; /* of the segment; NULL: not open */
+    uint64_t fresh_from;        /* once it is open */
+    bool is_trusted;            /* from the spot to the limit */
 };
 
 /* How far a reader may see into the segment. */
@@ -30,141 +35,230 @@ static uint64_t log_limit(const struct segment *segment,
                : segment_bytes(segment);
 }
 
-/* The scan stands before a bad batch, offset or above: reports it, and lets
- * readers step over it from now on. high: where the segment ends. Gives
- * whether it was unknown; the scan moves behind it. */
-static bool log_found_damage(struct log *log, struct segment *segment,
-                             struct scan *scan, int64_t offset, int64_t high,
-                             const struct why *why)
+bool log_found_damage(struct log *log, struct segment *segment,
+                      struct scan *scan, int64_t offset, int64_t high,
+                      const char *what)
 {
     struct segment_damage damage = {
         .position = scan->position, .offset = offset, .end_offset = high};
-    struct log_damage range;
+    struct log_damage range = segment_damage_range(segment, &damage);
     struct scan_batch next;
+    uint64_t bytes = 0;
+    enum err err = scan_resync(scan, offset + 1, high, NULL);
 
-    if (scan_resync(scan, offset + 1, high, NULL) == ERR_NONE) {
+    if (err == ERR_NONE) {
         damage.end_position = scan->position;
         if (scan_next(scan, &next, NULL) == ERR_NONE) {
-            damage.end_offset = next.header.base_offset;
+            range.to = damage.end_offset = next.header.base_offset;
         }
-        scan->position = damage.end_position;
     } else {
         damage.end_position = scan->end;
-        scan->position = scan->end;
+        if (!file_size(scan->file, &bytes, NULL) && bytes < scan->end) {
+            range.cause = LOG_DAMAGE_SHORT;
+        }
     }
-    if (!segment_add_damage(segment, &damage)) {
+    scan->position = damage.end_position;
+    (void)log_damage_found(log, segment, &range, what);
+    return segment_add_damage(segment, &damage);
+}
+
+/* If the scan stands in known damage, moves behind it. A repair may have
+ * cleared its range without replacing these bytes, so it is reported again. */
+static bool log_scan_skips(struct log *log, struct segment *segment,
+                           struct scan *scan, int64_t *low)
+{
+    struct segment_damage damage = {0};
+    struct log_damage range;
+
+    if (!segment_damage_at(segment, scan->position, &damage) ||
+        damage.position > scan->position) {
         return false;
     }
     range = segment_damage_range(segment, &damage);
-    (void)log_damage_found(log, segment, &range, why->text);
+    (void)log_damage_found(log, segment, &range, NULL);
+    scan->position = damage.end_position;
+    *low = MAX(*low, damage.end_offset);
     return true;
 }
 
-/* Lets the scan stand at a batch whose offsets are certain, on the way to
- * offset: the last index entry below it that tells the same as its batch, or
- * the segment's first byte. *low: what may come there. */
+enum err log_scan_next(struct log *log, struct segment *segment,
+                       struct scan *scan, int64_t *low, int64_t high,
+                       struct scan_batch *out, struct why *why)
+{
+    for (;;) {
+        struct why what = {""};
+        enum err err;
+
+        if (log_scan_skips(log, segment, scan, low)) {
+            continue;
+        }
+        err = scan_next_in(scan, *low, high, out, &what);
+        if (!err) {
+            *low = batch_last_offset(&out->header) + 1;
+            return ERR_NONE;
+        }
+        if (err != ERR_CORRUPT && err != ERR_TORN) {
+            return err == ERR_NOT_FOUND ? err
+                                        : why_set(why, err, "%s", what.text);
+        }
+        (void)log_found_damage(log, segment, scan, *low, high, what.text);
+    }
+}
+
+/* Opens the segment of the place, and finds out which bytes can be trusted.
+ * Errors: as log_take_segment(). */
+static enum err log_place_open(struct log *log, struct log_place *place,
+                               struct why *why)
+{
+    struct segment *segment = place->segment;
+    struct file_info info;
+    int64_t wall_ms;
+    enum err err = segment_take(segment, &place->handle, why);
+
+    if (err == ERR_NOT_FOUND) {
+        (void)log_damage_found(
+            log, segment,
+            &(struct log_damage){.from = segment->base,
+                                 .to = place->high,
+                                 .base = segment->base,
+                                 .cause = LOG_DAMAGE_MISSING},
+            NULL);
+        return ERR_DAMAGED;
+    }
+    err = err ? err : file_stat(place->handle->file, &info, why);
+    if (err) {
+        return err;
+    }
+    wall_ms = env_wall_ms(log->env);
+    place->fresh_from = info.bytes < place->limit
+                            ? UINT64_MAX
+                            : segment_fresh_from(segment, &info, wall_ms);
+    checked_expire(&segment->checked, wall_ms,
+                   (uint64_t)info.modified_ns + info.bytes);
+    return ERR_NONE;
+}
+
+static void log_place_close(struct log_place *place)
+{
+    lazy_handle_unref(place->handle);
+    place->handle = NULL;
+}
+
+enum err log_take_segment(struct log *log, struct segment *segment,
+                          int64_t high, struct lazy_handle **out,
+                          struct why *why)
+{
+    struct log_place place = {.segment = segment, .high = high};
+    enum err err = log_place_open(log, &place, why);
+
+    if (err) {
+        log_place_close(&place);
+    }
+    *out = place.handle;
+    return err;
+}
+
+/* Whether the bytes [from, to) may be sent as they are. */
+static bool log_is_trusted(const struct log_place *place, uint64_t from,
+                           uint64_t to)
+{
+    return from >= place->fresh_from ||
+           checked_has(&place->segment->checked, from,
+                       MIN(to, place->fresh_from));
+}
+
+/* Lets the scan stand at a good batch whose offsets are certain, on the way to
+ * offset, or at the segment's first byte. *low: what may come there. */
 static enum err log_verify_from(struct segment *segment, struct scan *scan,
                                 int64_t offset, int64_t *low)
 {
-    for (int64_t key = offset;;) {
+    for (;;) {
         struct index_entry entry = {0};
         struct scan_batch batch;
-        bool found = false;
-        enum err err =
-            index_floor(&segment->offsets, key, &entry, &found, NULL);
+        enum err err = segment_floor(segment, offset, scan->end, &entry);
 
-        if (err || !found) {
-            scan->position = 0;
-            *low = segment->base;
+        scan->position = (uint64_t)entry.value;
+        *low = segment->base;
+        if (err || entry.value == 0) {
             return err;
         }
-        scan->position = (uint64_t)entry.value;
-        if (scan_next(scan, &batch, NULL) == ERR_NONE &&
-            batch_last_offset(&batch.header) == entry.key) {
+        if (scan_next(scan, &batch, NULL) == ERR_NONE) {
             scan->position = (uint64_t)entry.value;
             *low = batch.header.base_offset;
             return ERR_NONE;
         }
-        key = entry.key - 1;
+        offset = entry.key - 1;
     }
 }
 
-/* Looks at all that is passed on the way to offset, up to position to: a batch
- * says itself where it is and how long, and both may be wrong. Gives whether
- * damage was found that was not known. */
+/* Verifies all batches that the search has passed on the way to offset: their
+ * offsets and lengths may be wrong. Returns whether it found new damage. */
 static bool log_verify(struct log *log, const struct log_place *place,
                        int64_t offset)
 {
     struct segment *segment = place->segment;
-    int64_t high = place->high;
-    struct lazy_handle *handle = NULL;
     struct scan scan;
-    struct why why;
     bool found = false;
     uint64_t from;
     int64_t low = 0;
 
-    if (segment_take(segment, &handle, NULL)) {
-        return false;
-    }
-    log_scan_init(log, &scan, handle, 0, place->limit);
+    log_scan_init(log, &scan, place->handle, 0, place->limit);
+    scan.skims = true;
     if (log_verify_from(segment, &scan, offset, &low)) {
         scan.position = scan.end;
     }
     from = scan.position;
-    while (low <= offset && scan.position < scan.end) {
-        struct segment_damage damage = {0};
+    while ((low <= offset || scan.position <= place->spot.position) &&
+           scan.position < scan.end) {
         struct scan_batch batch;
+        struct why why;
         enum err err;
 
-        if (segment_damage_at(segment, scan.position, &damage) &&
-            damage.position <= scan.position) {
-            scan.position = damage.end_position;
-            low = MAX(low, damage.end_offset);
+        if (log_scan_skips(log, segment, &scan, &low)) {
             continue;
         }
-        err = scan_next_in(&scan, low, high, &batch, &why);
+        err = scan_next_in(&scan, low, place->high, &batch, &why);
         if (err == ERR_DISK || err == ERR_NOT_FOUND) {
             break;
         }
         if (err) {
-            found |= log_found_damage(log, segment, &scan, low, high, &why);
+            found |= log_found_damage(log, segment, &scan, low, place->high,
+                                      why.text);
         } else {
             low = batch_last_offset(&batch.header) + 1;
         }
     }
     if (scan.position > from && !segment_forgets_damage(segment)) {
-        checked_add(segment->checked, from, scan.position);
+        checked_add(&segment->checked, from, scan.position);
     }
     scan_fini(&scan);
-    lazy_handle_unref(handle);
     return found;
 }
 
-/* Whether all that the search passes on the way to its answer is known to
- * be right. */
+/* Whether all batches that the search has passed are known to be good. */
 static bool log_is_verified(const struct log_place *place, int64_t offset,
                             enum err err)
 {
-    struct segment *segment = place->segment;
     const struct segment_spot *spot = &place->spot;
     struct index_entry entry = {0};
     bool found = false;
-    uint64_t from;
 
-    if (segment->checked == NULL ||
-        index_floor(&segment->offsets, offset, &entry, &found, NULL)) {
-        return true;
+    if (err == ERR_DAMAGED) {
+        return false;
     }
-    from = found ? (uint64_t)entry.value : 0;
-    return checked_has(segment->checked, from,
-                       err ? place->limit : spot->position + spot->bytes);
+    if (index_floor(&place->segment->offsets, offset, &entry, &found, NULL) ||
+        !found || (uint64_t)entry.value > spot->position) {
+        entry.value = 0;
+    }
+    return log_is_trusted(place, (uint64_t)entry.value,
+                          err ? place->limit : spot->position + spot->bytes);
 }
 
 /* The place is in this segment of the list. */
 static void log_place_in(const struct view_list *list, uint32_t at,
                          struct view_mark visible, struct log_place *place)
 {
+    log_place_close(place);
     *place = (struct log_place){.at = at, .segment = list->segments[at]};
     place->limit = log_limit(place->segment, visible);
     place->high = log_high(list, at, visible);
@@ -174,35 +268,68 @@ typedef enum err (*log_search)(struct segment *segment, int64_t offset,
                                uint64_t limit, struct segment_spot *spot,
                                struct why *why);
 
+/* Opens the place and finds offset in it. Damage on the way is reported and
+ * stepped over. */
+static enum err log_search_in(log_search search, struct log *log,
+                              struct log_place *place, int64_t offset)
+{
+    enum err err = log_place_open(log, place, NULL);
+
+    for (int pass = 0; pass < 2 && (!err || pass > 0); pass++) {
+        err = search(place->segment, offset, place->limit, &place->spot, NULL);
+        if (err == ERR_DISK || err == ERR_LIMIT ||
+            log_is_verified(place, offset, err) ||
+            !log_verify(log, place, offset)) {
+            break;
+        }
+    }
+    return err;
+}
+
+enum err log_find_batch(struct log *log, uint32_t at, int64_t offset,
+                        struct segment_spot *spot)
+{
+    struct log_place place = {.segment = log->segments[at],
+                              .limit = segment_bytes(log->segments[at]),
+                              .high = log_segment_end(log, at)};
+    enum err err = log_search_in(segment_find, log, &place, offset);
+
+    log_place_close(&place);
+    *spot = place.spot;
+    return err;
+}
+
 /* Where offset is, by this search in each segment.
- * Errors: ERR_NOT_FOUND (nothing visible from there on), ERR_DAMAGED,
- * ERR_DISK. */
+ * Errors: ERR_NOT_FOUND (nothing visible from there on), ERR_DAMAGED (damage
+ * lies between offset and the next good batch), ERR_DISK. */
 static enum err log_locate_by(log_search search, struct log *log,
                               const struct view_list *list, int64_t offset,
                               struct view_mark visible, struct log_place *place)
 {
-    for (uint32_t at = view_list_floor(list, offset);
-         at < list->count && list->segments[at]->base <= visible.base; at++) {
-        enum err err = ERR_NONE;
+    enum err err = ERR_NOT_FOUND;
 
+    if (log_damage_in(log, offset, offset + 1, NULL)) {
+        return ERR_DAMAGED;
+    }
+    for (uint32_t at = view_list_floor(list, offset);
+         err == ERR_NOT_FOUND && at < list->count &&
+         list->segments[at]->base <= visible.base;
+         at++) {
         log_place_in(list, at, visible, place);
-        for (int pass = 0; pass < 2; pass++) {
-            if (segment_damage_of(place->segment, offset)) {
-                return ERR_DAMAGED;
-            }
-            err = search(place->segment, offset, place->limit, &place->spot,
-                         NULL);
-            if (err == ERR_DISK || err == ERR_LIMIT ||
-                log_is_verified(place, offset, err) ||
-                !log_verify(log, place, offset)) {
-                break;
-            }
+        if (place->limit > 0) {
+            err = log_search_in(search, log, place, offset);
         }
-        if (err != ERR_NOT_FOUND) {
-            return err;
+        if (segment_damage_of(place->segment, offset)) {
+            return ERR_DAMAGED;
         }
     }
-    return ERR_NOT_FOUND;
+    if ((!err || err == ERR_NOT_FOUND) &&
+        log_damage_in(log, offset,
+                      err ? visible.offset : place->spot.last_offset + 1,
+                      NULL)) {
+        return ERR_DAMAGED;
+    }
+    return err;
 }
 
 /* Clients stall at batches without records that come alone: what compaction has
@@ -237,12 +364,8 @@ static bool log_locate_near(struct log *log, const struct view_list *list,
     log_place_in(list, view_list_floor(list, offset), visible, place);
     segment = place->segment;
     bytes = place->limit;
-    /* What was not checked yet is looked at from where offsets are certain. */
     if (segment->base != hint.base || bytes <= hint.position ||
-        bytes - hint.position > max_bytes ||
-        atomic_load_explicit(&segment->damages, memory_order_relaxed) != NULL ||
-        (segment->checked != NULL &&
-         !checked_has(segment->checked, hint.position, bytes))) {
+        bytes - hint.position > max_bytes || log_is_damaged(log)) {
         return false;
     }
     place->spot =
@@ -252,39 +375,52 @@ static bool log_locate_near(struct log *log, const struct view_list *list,
     return true;
 }
 
-/* Checks what is to be given out; *bytes becomes what may be.
- * Errors: ERR_DAMAGED (the first batch is bad), ERR_DISK. */
+/* Verifies the bytes that are to be given out, and shortens them to end before
+ * the first damage. Errors: ERR_DAMAGED (the first batch is bad), ERR_DISK. */
 static enum err log_check_range(struct log *log, const struct log_place *place,
-                                struct lazy_handle *handle, uint64_t *bytes)
+                                uint64_t *bytes)
 {
     struct segment *segment = place->segment;
     uint64_t from = place->spot.position;
     uint64_t end = from + *bytes;
+    uint64_t good = from;
     int64_t offset = place->spot.base_offset;
+    struct log_damage known = {.from = INT64_MAX};
     struct why why;
     struct scan scan;
     enum err err = ERR_NONE;
 
-    if (segment->checked == NULL || checked_has(segment->checked, from, end)) {
+    if (place->is_trusted ||
+        (!log_damage_in(log, offset, place->high, &known) &&
+         log_is_trusted(place, from, end))) {
         return ERR_NONE;
     }
-    log_scan_init(log, &scan, handle, from, place->limit);
-    while (!err && scan.position < end) {
+    log_scan_init(log, &scan, place->handle, from, place->limit);
+    scan.skims = *bytes < LOG_SKIM_BYTES;
+    while (!err && good < end) {
         struct scan_batch batch;
 
         err = scan_next_in(&scan, offset, place->high, &batch, &why);
-        offset = err ? offset : batch_last_offset(&batch.header) + 1;
+        if (!err && batch_last_offset(&batch.header) >= known.from) {
+            err = ERR_DAMAGED;
+        } else if (!err) {
+            offset = batch_last_offset(&batch.header) + 1;
+            good = scan.position;
+        }
     }
-    if (scan.position > from) {
-        checked_add(segment->checked, from, scan.position);
+    if (good > from) {
+        checked_add(&segment->checked, from, good);
     }
-    if (err && err != ERR_DISK) {
-        *bytes = scan.position - from;
-        err = *bytes == 0 ? ERR_DAMAGED : ERR_NONE;
-        (void)log_found_damage(log, segment, &scan, offset, place->high, &why);
+    if (err == ERR_CORRUPT || err == ERR_TORN) {
+        (void)log_found_damage(log, segment, &scan, offset, place->high,
+                               why.text);
     }
     scan_fini(&scan);
-    return err;
+    if (!err || err == ERR_DISK) {
+        return err;
+    }
+    *bytes = good - from;
+    return *bytes == 0 ? ERR_DAMAGED : ERR_NONE;
 }
 
 /* The offset behind the last whole batch of so many bytes from the place on.
@@ -302,34 +438,36 @@ static int64_t log_range_end(const struct log_place *place, uint64_t bytes)
     return offset;
 }
 
-/* The range that begins at the place. */
-static enum err log_range(struct log *log, const struct log_place *place,
+/* The range that begins at the place. Takes its handle. */
+static enum err log_range(struct log *log, struct log_place *place,
                           uint64_t bytes, struct log_range *out)
 {
     uint64_t position = place->spot.position;
-    struct segment_damage damage = {0};
-    struct lazy_handle *handle = NULL;
+    struct segment_damage bad = {0};
+    struct log_damage known = {.from = INT64_MAX};
     enum err err;
 
-    if (segment_damage_at(place->segment, position, &damage)) {
-        bytes = MIN(bytes, damage.position - position);
-    }
     if (bytes == 0) {
         return ERR_NONE;
     }
-    err = segment_take(place->segment, &handle, NULL);
+    if (segment_damage_at(place->segment, position, &bad)) {
+        bytes = MIN(bytes, bad.position - MIN(position, bad.position));
+    }
+    err = place->handle == NULL ? log_place_open(log, place, NULL) : ERR_NONE;
     if (!err) {
-        err = log_check_range(log, place, handle, &bytes);
+        err = bytes == 0 ? ERR_DAMAGED : log_check_range(log, place, &bytes);
     }
     if (err) {
-        lazy_handle_unref(handle);
         return err;
     }
-    *out = (struct log_range){.fd = handle->file->fd,
+    (void)log_damage_in(log, place->spot.base_offset, place->high, &known);
+    *out = (struct log_range){.fd = place->handle->file->fd,
                               .position = position,
                               .bytes = (uint32_t)bytes,
                               .end_offset = log_range_end(place, bytes),
-                              .pin = handle};
+                              .pin = place->handle};
+    out->end_offset = MIN(out->end_offset, known.from);
+    place->handle = NULL;
     return ERR_NONE;
 }
 
@@ -349,9 +487,10 @@ static uint64_t log_fit(const struct log_place *place, uint32_t max_bytes,
         /* Consumers stop for good at a piece that has no whole batch. */
         return whole_first ? place->spot.bytes : 0;
     }
-    return bytes > max_bytes
-               ? segment_trim(place->segment, place->spot.position, max_bytes)
-               : bytes;
+    if (bytes > max_bytes) {
+        bytes = segment_trim(place->segment, place->spot.position, max_bytes);
+    }
+    return MAX(bytes, (uint64_t)place->spot.bytes); /* the index may be wrong */
 }
 
 enum err log_read(struct log *log, int64_t offset, uint32_t max_bytes,
@@ -359,9 +498,8 @@ enum err log_read(struct log *log, int64_t offset, uint32_t max_bytes,
 {
     struct view_mark visible;
     struct view_list *list = view_list_at(&log->view, &visible);
-    struct log_place place;
-    uint64_t bytes;
-    enum err err;
+    struct log_place place = {0};
+    enum err err = ERR_NONE;
 
     *out = (struct log_range){.fd = -1};
     if (offset < log_start_offset(log) ||
@@ -371,25 +509,30 @@ enum err log_read(struct log *log, int64_t offset, uint32_t max_bytes,
     if (offset >= visible.offset || list == NULL) {
         return ERR_NONE;
     }
-    if (!log_locate_near(log, list, offset, visible, max_bytes, &place)) {
+    if (log_locate_near(log, list, offset, visible, max_bytes, &place) &&
+        log_place_open(log, &place, NULL) == ERR_NONE &&
+        log_is_trusted(&place, place.spot.position, place.limit)) {
+        place.is_trusted = true;
+    } else {
         err = log_locate(log, list, offset, visible, &place);
-        if (err) {
-            return err == ERR_NOT_FOUND ? ERR_NONE : log_read_err(err);
-        }
     }
-    bytes = log_fit(&place, max_bytes, whole_first);
-    return log_read_err(log_range(log, &place, bytes, out));
+    if (!err) {
+        err = log_range(log, &place, log_fit(&place, max_bytes, whole_first),
+                        out);
+    }
+    log_place_close(&place);
+    return err == ERR_NOT_FOUND ? ERR_NONE : log_read_err(err);
 }
 
 /* A follower that has read to the end of the active segment goes on there, if
  * all that came since fits into max_bytes. */
-static bool log_locate_cursor(const struct view_list *list,
+static bool log_locate_cursor(struct log *log, const struct view_list *list,
                               const struct log_cursor *cursor,
                               struct view_mark end, uint32_t max_bytes,
                               struct log_place *place)
 {
     if (cursor->position == 0 || cursor->base != end.base ||
-        end.position - cursor->position > max_bytes) {
+        end.position - cursor->position > max_bytes || log_is_damaged(log)) {
         return false;
     }
     log_place_in(list, list->count - 1, end, place);
@@ -403,7 +546,7 @@ enum err log_read_written(struct log *log, int64_t offset, uint32_t max_bytes,
 {
     struct view_mark end = log_end_mark(log);
     struct view_list *list = view_list(&log->view);
-    struct log_place place;
+    struct log_place place = {0};
     enum err err = ERR_NONE;
 
     *out = (struct log_range){.fd = -1};
@@ -414,7 +557,7 @@ enum err log_read_written(struct log *log, int64_t offset, uint32_t max_bytes,
         return ERR_NONE;
     }
     if (cursor->offset != offset ||
-        !log_locate_cursor(list, cursor, end, max_bytes, &place)) {
+        !log_locate_cursor(log, list, cursor, end, max_bytes, &place)) {
         err = log_locate_by(segment_find, log, list, offset, end, &place);
     }
     if (!err) {
@@ -423,6 +566,7 @@ enum err log_read_written(struct log *log, int64_t offset, uint32_t max_bytes,
     if (!err && out->end_offset == end.offset) {
         *cursor = (struct log_cursor){end.offset, end.base, end.position};
     }
+    log_place_close(&place);
     return err == ERR_NOT_FOUND ? ERR_NONE : log_read_err(err);
 }
 
@@ -430,15 +574,19 @@ uint64_t log_readable_bytes(struct log *log, int64_t offset, uint64_t limit)
 {
     struct view_mark visible;
     struct view_list *list = view_list_at(&log->view, &visible);
-    struct log_place place;
+    struct log_place place = {0};
     uint64_t bytes;
+    enum err err = ERR_NONE;
 
     if (offset < log_start_offset(log) || offset >= visible.offset ||
         list == NULL) {
         return 0;
     }
-    if (!log_locate_near(log, list, offset, visible, UINT32_MAX, &place) &&
-        log_locate(log, list, offset, visible, &place)) {
+    if (!log_locate_near(log, list, offset, visible, UINT32_MAX, &place)) {
+        err = log_locate(log, list, offset, visible, &place);
+    }
+    log_place_close(&place);
+    if (err) {
         return 0;
     }
     bytes = place.limit - place.spot.position;
@@ -471,26 +619,26 @@ void log_range_unpin(struct log_range *range)
  * start reads no old segment for that of its base. */
 static struct view_mark log_mark(struct log *log, int64_t offset)
 {
-    struct segment *segment = log->segments[0];
-    struct view_mark mark;
+    uint32_t at = log->segment_count - 1;
+    struct segment *segment;
     struct segment_spot spot;
+    enum err err;
 
-    for (uint32_t i = log->segment_count; i > 0; i--) {
-        if (log->segments[i - 1]->base <= offset) {
-            segment = log->segments[i - 1];
-            break;
-        }
+    while (at > 0 && log->segments[at]->base > offset) {
+        at--;
     }
-    mark = (struct view_mark){.offset = offset,
-                              .base = segment->base,
-                              .position = segment_bytes(segment)};
+    segment = log->segments[at];
     if (offset == segment->base) {
-        mark.position = 0;
-    } else if (segment_find(segment, offset, mark.position, &spot, NULL) ==
-               ERR_NONE) {
-        mark.position = spot.position;
+        return (struct view_mark){.offset = offset, .base = offset};
     }
-    return mark;
+    err = segment_find(segment, offset, segment_bytes(segment), &spot, NULL);
+    if (err == ERR_DAMAGED || (!err && spot.base_offset > offset)) {
+        err = log_find_batch(log, at, offset, &spot);
+    }
+    return (struct view_mark){.offset = offset,
+                              .base = segment->base,
+                              .position =
+                                  err ? segment_bytes(segment) : spot.position};
 }
 
 void log_show(struct log *log, int64_t offset)

@@ -37,18 +37,15 @@ enum err log_rebuild_full(struct log_rebuild *r, enum err err,
 void log_rebuild_report(struct log_rebuild *r, const struct log_damage *damage,
                         const char *what)
 {
-    struct log_recovery *report = r->report;
     struct log_damage it = *damage;
+    struct log_damage stored;
 
-    it.from = MAX(it.from, r->start);
-    if (!log_damage_found(r->log, NULL, &it, what) ||
-        report->damaged_count++ > 0) {
-        return;
+    /* An empty file may stand for a missing one. */
+    if (it.position == 0 && it.cause == LOG_DAMAGE_SHORT && r->stored != NULL &&
+        damage_find(r->stored, it.from, it.to, &stored)) {
+        it.cause = stored.cause;
     }
-    report->damaged_offset = it.from;
-    report->damaged_position = it.position;
-    (void)snprintf(report->damaged_file, sizeof(report->damaged_file),
-                   "%020lld.log", (long long)it.base);
+    (void)log_damage_found(r->log, NULL, &it, what);
 }
 
 /* Reports bad bytes, and lets readers step over them. */
@@ -59,6 +56,9 @@ static void log_rebuild_report_bytes(struct log_rebuild *r,
 {
     struct log_damage damage = segment_damage_range(segment, bytes);
 
+    if (r->is_short && bytes->end_offset == r->batches_end) {
+        damage.cause = LOG_DAMAGE_SHORT;
+    }
     (void)segment_add_damage(segment, bytes);
     log_rebuild_report(r, &damage, what);
 }
@@ -183,7 +183,30 @@ static enum err log_rebuild_times(struct segment *segment, struct why *why)
                          : index_truncate(&segment->times, keep, why);
 }
 
-/* Whether the last offset entry points to the batch that it says. */
+/* Whether the last time entry agrees with its batch, and is as late as the last
+ * indexed batch, which has this time. */
+static bool log_rebuild_times_right(struct segment *segment, struct scan *scan,
+                                    int64_t time)
+{
+    struct index_entry entry = segment->times.last;
+    struct segment_spot spot;
+    struct scan_batch batch;
+
+    if (index_count(&segment->times) == 0) {
+        return time < 0;
+    }
+    if (entry.key <= time) {
+        return entry.key == time;
+    }
+    if (segment_find(segment, entry.value, scan->end, &spot, NULL)) {
+        return false;
+    }
+    scan->position = spot.position;
+    return scan_next(scan, &batch, NULL) == ERR_NONE &&
+           batch.header.max_timestamp == entry.key;
+}
+
+/* Whether the last entries of both indexes agree with their batches. */
 static bool log_rebuild_points_right(struct log_rebuild *r,
                                      struct segment *segment)
 {
@@ -191,6 +214,7 @@ static bool log_rebuild_points_right(struct log_rebuild *r,
     struct index_entry entry = segment->offsets.last;
     struct scan_batch batch;
     struct scan scan;
+    bool is_right;
     enum err err = segment_take(segment, &handle, NULL);
 
     if (err) {
@@ -198,10 +222,13 @@ static bool log_rebuild_points_right(struct log_rebuild *r,
     }
     log_scan_init(r->log, &scan, handle, (uint64_t)entry.value,
                   segment_bytes(segment));
-    err = scan_next(&scan, &batch, NULL);
+    is_right =
+        scan_next(&scan, &batch, NULL) == ERR_NONE &&
+        batch_last_offset(&batch.header) == entry.key &&
+        log_rebuild_times_right(segment, &scan, batch.header.max_timestamp);
     scan_fini(&scan);
     lazy_handle_unref(handle);
-    return !err && batch_last_offset(&batch.header) == entry.key;
+    return is_right;
 }
 
 static enum err log_rebuild_nothing(struct segment *segment, struct why *why)
@@ -225,11 +252,12 @@ static enum err log_rebuild_check(struct log_rebuild *r,
         err = index_load_checked(&segment->times,
                                  segment->base + INT32_MAX + INT64_C(1), why);
     }
+    err = err ? err : log_rebuild_times(segment, why);
     if (!err && index_count(&segment->offsets) > 0 &&
         !log_rebuild_points_right(r, segment)) {
         return log_rebuild_nothing(segment, why);
     }
-    return err ? err : log_rebuild_times(segment, why);
+    return err;
 }
 
 /* Before an index that the point says is sealed is changed: a crash half way
@@ -280,7 +308,8 @@ static enum err log_rebuild_trust(struct log_rebuild *r,
                                      (uint64_t)segment->offsets.last.value,
                                  .times = index_count(&segment->times),
                                  .last_time_offset = segment->times.last.value};
-    if ((plan->holds_point && !recover_seal_holds(&point, &tail)) ||
+    if ((plan->indexes != 0 && plan->indexes != segment_indexes_crc(segment)) ||
+        (plan->holds_point && !recover_seal_holds(&point, &tail)) ||
         !recover_index_fits(segment_bytes(segment),
                             disk_exists(disk, path) && disk_exists(disk, times),
                             tail.offsets, tail.last_position)) {
@@ -387,7 +416,7 @@ static void log_rebuild_note_epoch(struct log_rebuild_pass *pass)
                                    .end_offset = batch_last_offset(h) + 1,
                                    .epoch = h->leader_epoch};
 
-    if (it.epoch == -1) {
+    if (it.epoch == -1 || r->defers_epochs) {
         return;
     }
     if (r->epoch.segment != NULL && it.epoch < r->epoch.epoch) {
@@ -408,6 +437,24 @@ static void log_rebuild_note_epoch(struct log_rebuild_pass *pass)
     }
 }
 
+/* A good batch takes its offsets off the stored damage: somebody has put the
+ * file back. In a compacted log the gaps around it go too. */
+static void log_rebuild_disprove(struct log_rebuild *r,
+                                 const struct segment *segment,
+                                 const struct batch_header *h)
+{
+    struct log_damage range;
+
+    if (r->stored == NULL ||
+        !damage_find(r->stored, h->base_offset, r->expected, &range)) {
+        return;
+    }
+    (void)damage_remove(
+        r->stored,
+        r->is_compacted ? MAX(range.from, segment->base) : h->base_offset,
+        r->is_compacted ? MIN(range.to, r->batches_end) : r->expected);
+}
+
 /* Notes one good batch: indexes it when it is behind the last entry. */
 static enum err log_rebuild_good(struct log_rebuild_pass *pass, struct why *why)
 {
@@ -418,6 +465,7 @@ static enum err log_rebuild_good(struct log_rebuild_pass *pass, struct why *why)
     r->expected = batch_last_offset(h) + 1;
     r->last_end = r->expected;
     log_rebuild_note_epoch(pass);
+    log_rebuild_disprove(r, pass->segment, h);
     if (pass->first) {
         segment_skip(pass->segment, h);
     } else {
@@ -523,9 +571,6 @@ enum err log_rebuild_scan(struct log_rebuild *r, struct segment *segment,
         err = log_rebuild_next(&pass, &verdict, why);
         err = err ? err : log_rebuild_act(&pass, verdict, why);
     }
-    segment_set_checked(
-        segment, from,
-        segment_forgets_damage(segment) ? from : segment_bytes(segment));
     r->report->scanned_bytes += pass.scan.read_bytes;
     scan_fini(&pass.scan);
     lazy_handle_unref(handle);
@@ -546,6 +591,13 @@ enum err log_rebuild_cut_segment(struct log *log, int64_t base,
     enum err err =
         segment_open(log->env->disk, log->folder, base, &segment, why);
 
+    if (err == ERR_NOT_FOUND && position == 0) { /* somebody has deleted it */
+        err = segment_create(log->env->disk, log->folder, base, &segment, why);
+        segment_unref(segment);
+        err = err ? err
+                  : segment_open(log->env->disk, log->folder, base, &segment,
+                                 why);
+    }
     if (err) {
         return err;
     }
@@ -568,4 +620,83 @@ enum err log_rebuild_cut_segment(struct log *log, int64_t base,
     segment_activate(segment);
     *out = segment;
     return ERR_NONE;
+}
+
+/* ---- the epochs, from the batches ---- */
+
+/* The first good batch that ends at offset or above.
+ * Errors: ERR_NOT_FOUND, ERR_LIMIT, ERR_DISK. */
+static enum err log_rebuild_batch_at(struct log *log, int64_t offset,
+                                     struct segment_spot *spot)
+{
+    uint32_t at = log->segment_count - 1;
+    enum err err = ERR_NOT_FOUND;
+
+    while (at > 0 && log->segments[at]->base > offset) {
+        at--;
+    }
+    for (; err == ERR_NOT_FOUND && at < log->segment_count; at++) {
+        err = log_find_batch(log, at, offset, spot);
+        err = err == ERR_DAMAGED ? ERR_NOT_FOUND : err;
+    }
+    return err;
+}
+
+/* Finds the end of the batches that have the epoch of the first one. */
+static enum err log_rebuild_epoch_end(struct log *log,
+                                      const struct segment_spot *first,
+                                      int64_t *end)
+{
+    int64_t high = log->end_offset;
+
+    *end = first->last_offset + 1;
+    for (int64_t probe = high - 1; *end < high;
+         probe = *end + (high - *end) / 2) {
+        struct segment_spot spot;
+        enum err err = log_rebuild_batch_at(log, probe, &spot);
+
+        if (err && err != ERR_NOT_FOUND) {
+            return err;
+        }
+        if (!err && spot.leader_epoch == first->leader_epoch) {
+            *end = spot.last_offset + 1;
+        } else {
+            high = probe;
+        }
+    }
+    return ERR_NONE;
+}
+
+enum err log_rebuild_epochs(struct log_rebuild *r, struct epochs *doubted)
+{
+    struct log *log = r->log;
+    struct epochs seen = {0};
+    struct segment_spot first;
+    int64_t start = log_start_offset(log);
+    bool agrees = true;
+    enum err err;
+
+    epochs_fini(&log->epochs); /* the searches must not rely on them */
+    err = log_rebuild_batch_at(log, start, &first);
+    while (!err) {
+        int32_t epoch = first.leader_epoch;
+        int64_t from = MAX(first.base_offset, start);
+        int64_t end = 0;
+
+        err = log_rebuild_epoch_end(log, &first, &end);
+        err = err ? err : log_rebuild_batch_at(log, end, &first);
+        /* An epoch above the next one is a flipped bit. */
+        if (epoch > epochs_last(&seen) &&
+            (err || first.leader_epoch >= epoch)) {
+            (void)epochs_assign(&seen, epoch, from);
+            agrees = agrees && epochs_of(doubted, from) == epoch &&
+                     epochs_of(doubted, end - 1) == epoch;
+        }
+    }
+    log->epochs = agrees ? *doubted : seen;
+    *doubted = agrees ? seen : *doubted;
+    (void)epochs_cut_end(&log->epochs, log->end_offset);
+    r->changed = true;
+    r->epochs_changed = true;
+    return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }

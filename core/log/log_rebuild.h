@@ -25,7 +25,11 @@ struct log_rebuild_epoch {
 struct log_rebuild {
     struct log *log;
     struct log_recovery *report;
-    int64_t start;       /* damage below it does not count */
+    struct damage_list
+        *stored; /* of the last run, not disproved; may be NULL */
+    bool is_compacted;
+    bool defers_epochs;  /* to log_rebuild_epochs() */
+    bool is_short;       /* this segment's file is shorter than it was */
     int64_t expected;    /* the lowest offset that may come */
     int64_t last_end;    /* of the last batch that was looked at */
     int64_t batches_end; /* of this segment's sure part; INT64_MAX: unknown */
@@ -40,7 +44,7 @@ struct log_rebuild {
  * again at the next start. Gives another err back as it is. */
 MUST_USE enum err log_rebuild_full(struct log_rebuild *r, enum err err,
                                    const struct why *why);
-/* Adds a range to the log's damage, and to the report. what: may be NULL. */
+/* Adds a range to the log's damage. what: may be NULL. */
 void log_rebuild_report(struct log_rebuild *r, const struct log_damage *damage,
                         const char *what);
 /* The log ends at what is expected; something is to be cut behind it. */
@@ -60,6 +64,10 @@ MUST_USE enum err log_rebuild_scan(struct log_rebuild *r,
                                    const struct recover_segment *found,
                                    const struct recover_plan *plan,
                                    struct why *why);
+/* The file of epochs is in doubt. Keeps its list, doubted, if the batches agree
+ * with it, and takes the epochs from them if not. */
+MUST_USE enum err log_rebuild_epochs(struct log_rebuild *r,
+                                     struct epochs *doubted);
 /* No batch follows: the last one's epoch is believed. */
 void log_rebuild_last_epoch(struct log_rebuild *r);
 

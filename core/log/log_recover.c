@@ -4,7 +4,7 @@
  * 1. Look at the folder (log_folder.h): its owner, its segments, its small
  *    files.
  * 2. Segment by segment: load its indexes or make them anew, read what the plan
- *    says; cut or report.
+ *    says; cut or report. A missing segment gets an empty file.
  * 3. Mend the end: a log shorter than the point goes on at the point.
  * 4. The producers' state.
  * 5. What was read above the point is synced, the point stored: from here on
@@ -15,10 +15,13 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "log/names.h"
+#include <stdio.h>
 
 struct log_recover {
     struct log_rebuild b;
     struct log_folder folder;
+    bool
+        lacks_oldest; /* no segment with a file was read yet, but one follows */
 };
 
 /* ---- one segment ---- */
@@ -46,30 +49,124 @@ static enum err log_recover_away(struct log_recover *r,
     return err;
 }
 
-/* Where the next batch comes, once the segment's sure part was looked at: that
- * ends where we know (sure_end), whatever was found in it. */
-static void log_recover_expect(struct log_recover *r, uint32_t at,
-                               const struct segment *segment,
-                               const struct recover_plan *plan,
-                               int64_t sure_end)
+/* The batches of the segment at this place end below to, where they should.
+ * Fills in the next missing segment, and reports the offsets before it. */
+static enum err log_recover_gap(struct log_recover *r, uint32_t at,
+                                const struct segment *segment, int64_t to,
+                                struct why *why)
 {
-    bool is_sure = plan->sure > 0 || plan->holds_point;
+    struct log_folder *folder = &r->folder;
+    struct log_damage damage = {.from = r->b.last_end,
+                                .base = segment->base,
+                                .position = segment_bytes(segment),
+                                .cause = LOG_DAMAGE_SHORT};
+    const char *what = NULL;
+    int64_t next = to;
+    enum err err = ERR_NONE;
 
-    if (!is_sure || sure_end == INT64_MAX || r->b.ended) {
-        return;
+    if (folder->found[at].is_missing) {
+        damage.cause = r->lacks_oldest ? LOG_DAMAGE_OLDEST : LOG_DAMAGE_MISSING;
+    } else if (recover_list_find(&folder->list, damage.from) == NULL &&
+               segment->base != folder->point.base) {
+        what = "the segment is too short, or the next one is missing";
+    }
+    if (to > folder->start &&
+        recover_lost_end(&folder->list, damage.from, to) > damage.from) {
+        next = recover_list_next(&folder->list,
+                                 MAX(damage.from, segment->base + 1), to);
+        err = next < to ? log_folder_fill(folder, next, why) : ERR_NONE;
+    }
+    damage.to = recover_lost_end(&folder->list, damage.from, next);
+    if (!folder->may_have_gaps || folder->found[at].is_missing ||
+        segment->base == folder->point.base) {
+        log_rebuild_report(&r->b, &damage, what);
+    }
+    r->b.expected = MAX(r->b.expected, next);
+    r->b.last_end = next;
+    return err;
+}
+
+/* Sets where the next batch comes, after the segment's sure part, which ends at
+ * sure_end whatever was found in it. */
+static enum err log_recover_expect(struct log_recover *r, uint32_t at,
+                                   const struct segment *segment,
+                                   const struct recover_plan *plan,
+                                   int64_t sure_end, struct why *why)
+{
+    bool is_last = at + 1 == r->folder.count;
+
+    if (sure_end == INT64_MAX || r->b.ended ||
+        (!plan->holds_point && segment->base >= r->folder.point.base)) {
+        return ERR_NONE;
     }
     if (!plan->read) {
-        r->b.expected = sure_end;
-        r->b.last_end = r->b.batches_end;
-    } else if (r->b.last_end < r->b.batches_end && at + 1 < r->folder.count) {
-        log_rebuild_report(
-            &r->b,
-            &(struct log_damage){r->b.last_end, r->b.batches_end, segment->base,
-                                 segment_bytes(segment), LOG_DAMAGE_SHORT},
-            NULL);
-        r->b.expected = MAX(sure_end, r->folder.found[at + 1].base);
-        r->b.last_end = r->b.expected;
+        r->b.last_end = segment->end_offset;
     }
+    if (r->b.last_end < r->b.batches_end) {
+        return log_recover_gap(
+            r, at, segment, is_last ? sure_end : r->folder.found[at + 1].base,
+            why);
+    }
+    r->b.expected = plan->read ? r->b.expected : sure_end;
+    return ERR_NONE;
+}
+
+/* Where the batches of a closed segment end that is not in the list. If that is
+ * not where the next one begins, the whole segment is to be read. */
+static enum err log_recover_probe(struct log_recover *r,
+                                  struct segment *segment,
+                                  struct recover_plan *plan, struct why *why)
+{
+    int64_t end = 0;
+    enum err err =
+        segment_end_before(segment, segment_bytes(segment), &end, why);
+
+    if ((err && err != ERR_DAMAGED) || (!err && end == r->b.batches_end)) {
+        return err;
+    }
+    plan->index = RECOVER_INDEX_REBUILD;
+    plan->read = true;
+    return log_rebuild_indexes(&r->b, segment, plan, why);
+}
+
+/* Loads the segment's indexes. The plan changes to reading all of it if it had
+ * damage, or differs from its entry in the list. */
+static enum err log_recover_indexes(struct log_recover *r,
+                                    struct segment *segment,
+                                    struct recover_plan *plan, struct why *why)
+{
+    const struct log_folder *folder = &r->folder;
+    const struct small_files_point *point = &r->b.log->loaded;
+    const struct recover_listed *entry =
+        recover_list_find(&folder->list, segment->base);
+    uint64_t bytes = segment_bytes(segment);
+    enum err err;
+
+    if (plan->holds_point || (entry != NULL && entry->base != segment->base)) {
+        entry = NULL;
+    }
+    r->b.is_short = plan->holds_point
+                        ? bytes < point->position
+                        : entry != NULL && bytes < entry->bytes &&
+                              entry->bytes != RECOVER_BYTES_DAMAGED;
+    plan->indexes = entry != NULL       ? entry->indexes
+                    : plan->holds_point ? point->indexes_crc
+                                        : 0;
+    if (folder->reads_all || (entry != NULL && entry->bytes != bytes) ||
+        (folder->damage != NULL &&
+         damage_find(folder->damage, segment->base, r->b.batches_end, NULL))) {
+        plan->index = RECOVER_INDEX_REBUILD;
+        plan->read = true;
+    }
+    err = log_rebuild_indexes(&r->b, segment, plan, why);
+    if (!err && !plan->read && entry == NULL && !plan->holds_point) {
+        err = log_recover_probe(r, segment, plan, why);
+    }
+    if (!plan->read) {
+        segment->end_offset =
+            entry != NULL ? entry->batches_end : r->b.batches_end;
+    }
+    return err;
 }
 
 /* A sealed segment's indexes, made anew. What a full disk keeps short must not
@@ -106,7 +203,7 @@ static enum err log_recover_read(struct log_recover *r, uint32_t at,
     }
     r->b.batches_end =
         plan.holds_point ? small_files_batches_end(point) : sure_end;
-    err = log_rebuild_indexes(&r->b, segment, &plan, why);
+    err = log_recover_indexes(r, segment, &plan, why);
     segment_load_times(segment);
     if (!err && plan.read) {
         err = log_rebuild_scan(&r->b, segment, found, &plan, why);
@@ -118,7 +215,10 @@ static enum err log_recover_read(struct log_recover *r, uint32_t at,
         segment->first_timestamp = point->first_timestamp;
         segment->created_ms = point->created_ms;
     }
-    log_recover_expect(r, at, segment, &plan, sure_end);
+    err = log_recover_expect(r, at, segment, &plan, sure_end, why);
+    if (err) {
+        return err;
+    }
     r->b.last_read = plan.read;
     is_sealed = plan.read && at + 1 < r->folder.count && !r->b.ended;
     if (is_sealed) {
@@ -154,6 +254,7 @@ static enum err log_recover_segment(struct log_recover *r, uint32_t at,
         return err;
     }
     found->bytes = segment_bytes(segment);
+    r->lacks_oldest = r->lacks_oldest && found->is_missing;
     if (r->b.ended) {
         segment_unref(segment);
         return log_recover_away(r, found, why);
@@ -161,7 +262,6 @@ static enum err log_recover_segment(struct log_recover *r, uint32_t at,
     segment->created_ms = env_wall_ms(r->b.log->env);
     log_push_segment(r->b.log, segment);
     err = log_recover_read(r, at, segment, why);
-    segment_set_checked(segment, segment_bytes(segment), UINT64_MAX);
     segment_rest(segment);
     return err;
 }
@@ -242,30 +342,14 @@ static enum err log_recover_end(struct log_recover *r,
     struct log *log = r->b.log;
     enum err err = ERR_NONE;
 
-    if (log->segment_count == 0 && r->folder.point.offset <= r->folder.start) {
+    if (log->segment_count == 0) {
         err = log_recover_begin(r, MAX(r->folder.start, options->start_offset),
                                 why);
-    } else if (log->segment_count == 0) {
-        err = log_recover_begin(r, r->folder.point.offset, why);
-        if (!err) {
-            log_rebuild_report(&r->b,
-                               &(struct log_damage){
-                                   MAX(r->folder.start, options->start_offset),
-                                   r->folder.point.offset,
-                                   log_active(log)->base, 0,
-                                   LOG_DAMAGE_MISSING},
-                               "all segments are missing");
-        }
     } else if (r->b.expected < r->folder.start) {
         err = log_recover_empty(r, why);
-    } else if (r->b.expected < r->folder.point.offset) {
-        log_rebuild_report(
-            &r->b,
-            &(struct log_damage){
-                r->b.expected, r->folder.point.offset, log_active(log)->base,
-                segment_bytes(log_active(log)), LOG_DAMAGE_SHORT},
-            "the log is shorter than what was flushed");
-        err = log_recover_roll(r, r->folder.point.offset, why);
+    } else if (r->b.is_short && log_active(log)->base < r->b.expected) {
+        /* The short file stays as it is, so that it can be put back. */
+        err = log_recover_roll(r, r->b.expected, why);
     } else if (r->b.last_end < r->b.expected &&
                segment_bytes(log_active(log)) > 0) {
         err = log_recover_hole(r, why);
@@ -276,6 +360,96 @@ static enum err log_recover_end(struct log_recover *r,
         segment_activate(log_active(log));
     }
     return err;
+}
+
+/* Fills in the oldest segment and the newest one, if they are missing. Only a
+ * mark tells missing oldest segments from those that retention has deleted. */
+static enum err log_recover_fill(struct log_recover *r,
+                                 const struct log_options *options,
+                                 struct why *why)
+{
+    struct log_folder *folder = &r->folder;
+    int64_t start = MAX(folder->start, options->start_offset);
+    int64_t first = folder->count > 0 ? folder->found[0].base : INT64_MAX;
+    const struct recover_listed *entry =
+        recover_list_find(&folder->list, start);
+    enum err err = ERR_NONE;
+
+    if (folder->mark < 0 && folder->count > 0) {
+        start = MAX(start, first);
+    }
+    if (folder->point.offset <= start) {
+        return ERR_NONE;
+    }
+    if (MIN(first, folder->point.base) > start) {
+        r->lacks_oldest = first <= folder->point.base;
+        err = log_folder_fill(folder, entry != NULL ? entry->base : start, why);
+    }
+    return err ? err : log_folder_fill(folder, folder->point.base, why);
+}
+
+/* Adds the stored damage that no good batch has disproved, and reports and
+ * stores the result. */
+static void log_recover_damage(struct log_recover *r)
+{
+    struct log *log = r->b.log;
+    struct log_recovery *report = r->b.report;
+    struct log_damage ranges[LOG_DAMAGE_MAX];
+    struct why why;
+
+    for (uint32_t i = 0; r->b.stored != NULL && i < r->b.stored->count; i++) {
+        struct log_damage range = r->b.stored->ranges[i];
+
+        range.to = MIN(range.to, log->end_offset);
+        log_damage_report(log, &range, NULL);
+    }
+    log_damage_trim(log);
+    report->damaged_count = log_damage_list(log, ranges);
+    if (report->damaged_count > 0) {
+        report->damaged_offset = ranges[0].from;
+        report->damaged_position = ranges[0].position;
+        (void)snprintf(report->damaged_file, sizeof(report->damaged_file),
+                       "%020lld.log", (long long)ranges[0].base);
+    }
+    if ((report->damaged_count > 0 || r->folder.has_damage) &&
+        log_damage_store(log, &why)) {
+        trace(TRACE_WARN, "cannot store the list of damage yet: %s", why.text);
+    }
+}
+
+static bool log_recover_same_list(const struct recover_list *a,
+                                  const struct recover_list *b)
+{
+    bool is_same = a->count == b->count;
+
+    for (uint32_t i = 0; is_same && i < a->count; i++) {
+        is_same = a->entries[i].base == b->entries[i].base &&
+                  a->entries[i].end == b->entries[i].end &&
+                  a->entries[i].bytes == b->entries[i].bytes &&
+                  a->entries[i].indexes == b->entries[i].indexes;
+    }
+    return is_same;
+}
+
+/* Records the segments and the start, unless the folder has them already. A
+ * full disk is no error: the next start looks at the segments again. */
+static enum err log_recover_list(struct log_recover *r, struct why *why)
+{
+    struct log *log = r->b.log;
+    struct recover_list list = log_segments_list(log, log->loaded.base);
+    int64_t start = log_start_offset(log);
+    enum err err = ERR_NONE;
+
+    log->listed.point_base = log->loaded.base;
+    if (!log_recover_same_list(&list, &r->folder.list) ||
+        (r->folder.has_list && r->folder.list.entries == NULL)) {
+        err = log_segments_store(log, log->loaded.base, false, why);
+    }
+    mem_free(list.entries);
+    if (!err && (log->segment_count > 1 || r->folder.start > 0 || start > 1)) {
+        err = log_mark_start(log, start, why);
+    }
+    return err == ERR_FULL ? ERR_NONE : err;
 }
 
 /* Stores what recovery has changed. */
@@ -323,6 +497,8 @@ static enum err log_recover_store(struct log_recover *r, struct why *why)
     point->base = end.base;
     point->position = end.position;
     point->hole = 0;
+    point->epochs_crc = log->epochs_crc;
+    point->indexes_crc = 0;
     point->seal = SMALL_FILES_OPEN;
     point->first_timestamp = log_active(log)->first_timestamp;
     point->created_ms = log_active(log)->created_ms;
@@ -336,8 +512,9 @@ static enum err log_recover_store(struct log_recover *r, struct why *why)
 enum err log_recover(struct log *log, const struct log_options *options,
                      struct log_recovery *report, struct why *why)
 {
-    struct log_recover r = {.b = {.log = log, .report = report},
-                            .folder = {.log = log, .clean = options->clean}};
+    struct log_recover r = {
+        .b = {.log = log, .report = report},
+        .folder = {.log = log, .mark = -1, .clean = options->clean}};
     struct why own = {""};
     enum err err;
 
@@ -345,7 +522,12 @@ enum err log_recover(struct log *log, const struct log_options *options,
     err = log_folder_claim(&r.folder, options->topic_id, why);
     err = err ? err : log_folder_list(&r.folder, why);
     err = err ? err : log_folder_load(&r.folder, why);
+    err = err ? err : log_recover_fill(&r, options, why);
     r.b.changed = r.folder.changed;
+    r.b.stored = r.folder.damage;
+    r.b.defers_epochs = r.folder.doubts_epochs;
+    r.b.is_compacted = log->config.compact || r.folder.was_compacted;
+    atomic_store(&log->view.start, MAX(r.folder.start, 0));
     for (uint32_t i = 0; !err && i < r.folder.count; i++) {
         err = log_recover_segment(&r, i, why);
     }
@@ -357,15 +539,22 @@ enum err log_recover(struct log *log, const struct log_options *options,
         int64_t first = log->segments[0]->base;
 
         atomic_store(&log->view.start, MAX(r.folder.start, first));
-        if (log_cut_epochs(log, MAX(r.folder.start, first), INT64_MAX)) {
+        if (r.folder.doubts_epochs) {
+            err = log_rebuild_epochs(&r.b, &r.folder.doubted);
+        }
+    }
+    if (!err) {
+        if (log_cut_epochs(log, log_start_offset(log), INT64_MAX)) {
             r.b.epochs_changed = true;
         }
         err = log_replay(log, &report->scanned_bytes, why);
         r.b.changed = r.b.changed || log->state_removed;
     }
     if (!err) {
+        log_recover_damage(&r);
         err = log_recover_store(&r, why);
     }
+    err = err ? err : log_recover_list(&r, why);
     /* An old point does not say that its segment had to be read: the next start
      * would take the indexes for sealed, because the stop was clean. */
     log->unchanged = !r.b.last_read || log->loaded.offset < 0 ||

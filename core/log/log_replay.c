@@ -252,12 +252,16 @@ enum err log_replay_segment(struct log_notes *notes, struct segment *segment,
     enum err err =
         segment_find(segment, notes->from, segment_bytes(segment), &spot, why);
 
-    if (err == ERR_NOT_FOUND || err == ERR_DAMAGED) {
-        return ERR_NONE;
+    if (err == ERR_DAMAGED) {
+        spot.position = 0; /* the scan steps over the damage */
+    } else if (err) {
+        return err == ERR_NOT_FOUND ? ERR_NONE : err;
+    } else if (spot.position > 0) {
+        low = MAX(low, MIN(notes->from, spot.base_offset));
     }
-    err = err ? err : segment_take(segment, &handle, why);
+    err = log_take_segment(log, segment, high, &handle, why);
     if (err) {
-        return err;
+        return err == ERR_DAMAGED ? ERR_NONE : err;
     }
     names_path(path, log->folder, segment->base, NAMES_LOG);
     written_ms = log_written_ms(log, path, notes->wall_ms);
@@ -265,7 +269,7 @@ enum err log_replay_segment(struct log_notes *notes, struct segment *segment,
     for (;;) {
         struct scan_batch batch;
 
-        err = segment_scan_next(segment, &scan, &low, high, &batch, why);
+        err = log_scan_next(log, segment, &scan, &low, high, &batch, why);
         if (err || batch_last_offset(&batch.header) >= notes->end) {
             break;
         }

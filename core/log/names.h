@@ -21,8 +21,10 @@ enum {
 #define NAMES_CUT      ".cut"
 #define NAMES_DELETED  ".deleted"
 #define NAMES_CLEANED  ".cleaned" /* a compacted segment, not complete yet */
-#define NAMES_SWAP     ".swap"  /* complete: it replaces those it is made of */
-#define NAMES_STRAY    "-stray" /* a folder of a topic that is not known */
+#define NAMES_SWAP     ".swap" /* complete: it replaces those it is made of */
+/* The start. Older versions, which do not update it, remove it as temporary. */
+#define NAMES_MARK  ".start.tmp"
+#define NAMES_STRAY "-stray" /* a folder of a topic that is not known */
 
 #define NAMES_POINT    "flushed-point"
 #define NAMES_START    "log-start"
@@ -30,6 +32,7 @@ enum {
 #define NAMES_CLEAN    "compacted"
 #define NAMES_DAMAGE   "damage"
 #define NAMES_PURGED   "purged"
+#define NAMES_SEGMENTS "segments"
 #define NAMES_METADATA "partition.metadata"
 #define NAMES_EPOCHS   "leader-epoch-checkpoint"
 

@@ -93,3 +93,59 @@ bool recover_follows(const struct recover_segment *segments, uint32_t at,
     return (point->offset >= 0 && segments[at].base <= point->base) ||
            segments[at].base == last_end;
 }
+
+/* The number of entries whose base is not above offset. */
+static uint32_t recover_list_rank(const struct recover_list *list,
+                                  int64_t offset)
+{
+    uint32_t low = 0;
+    uint32_t high = list->count;
+
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+
+        if (list->entries[middle].base <= offset) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+const struct recover_listed *recover_list_find(const struct recover_list *list,
+                                               int64_t offset)
+{
+    uint32_t rank = recover_list_rank(list, offset);
+
+    return rank > 0 && offset < list->entries[rank - 1].end
+               ? &list->entries[rank - 1]
+               : NULL;
+}
+
+int64_t recover_list_end(const struct recover_list *list)
+{
+    return list->count == 0 ? 0 : list->entries[list->count - 1].end;
+}
+
+int64_t recover_list_next(const struct recover_list *list, int64_t from,
+                          int64_t to)
+{
+    uint32_t rank = recover_list_rank(list, from - 1);
+
+    return rank < list->count ? MIN(list->entries[rank].base, to) : to;
+}
+
+int64_t recover_lost_end(const struct recover_list *list, int64_t from,
+                         int64_t to)
+{
+    while (to > from) {
+        const struct recover_listed *entry = recover_list_find(list, to - 1);
+
+        if (entry == NULL || entry->batches_end >= to) {
+            return to;
+        }
+        to = entry->batches_end;
+    }
+    return from;
+}

@@ -10,6 +10,9 @@
  *    segments too, was never acknowledged and is moved to *.cut.
  * 3. A log that ends below the point has lost what was acknowledged: damage.
  *    It goes on at the point, so that no offset is given twice.
+ * 4. A closed segment ends where the next one begins. Offsets between the two
+ *    are damage, unless the list of segments has them as a gap, or another
+ *    program may have compacted the log.
  *
  * Pure. */
 #ifndef LOG_RECOVER_CORE_H
@@ -27,7 +30,38 @@ struct recover_point {
 struct recover_segment {
     int64_t base;
     uint64_t bytes;
+    bool is_missing; /* this start has created its empty file */
 };
+
+#define RECOVER_BYTES_DAMAGED UINT64_MAX
+
+/* A closed segment, as the file "segments" has it. */
+struct recover_listed {
+    int64_t base;
+    int64_t end;         /* the next segment's base */
+    int64_t batches_end; /* from here to end is a gap, and no damage */
+    uint64_t bytes;      /* or RECOVER_BYTES_DAMAGED */
+    uint32_t indexes;    /* segment_indexes_crc() */
+};
+
+struct recover_list {
+    struct recover_listed *entries; /* sorted; NULL: there is no list */
+    uint32_t count;
+    int64_t clean_end; /* the file "compacted" says at least this; -1: none */
+};
+
+/* The entry whose offsets include this one; NULL: none. */
+const struct recover_listed *recover_list_find(const struct recover_list *list,
+                                               int64_t offset);
+/* Where the last entry ends; 0: there is none. */
+int64_t recover_list_end(const struct recover_list *list);
+/* The first base of an entry in [from, to); to if there is none. */
+int64_t recover_list_next(const struct recover_list *list, int64_t from,
+                          int64_t to);
+/* The batches of a closed segment end at from, and the next one begins at to.
+ * Returns where the lost offsets end: from if none is lost. */
+int64_t recover_lost_end(const struct recover_list *list, int64_t from,
+                         int64_t to);
 
 enum recover_index {
     RECOVER_INDEX_TRUST,   /* sealed and synced: a look at its size is enough */
@@ -42,6 +76,7 @@ struct recover_plan {
     bool read;        /* look at the batches */
     bool holds_point; /* up to position sure it ends at the point's offset */
     uint64_t sure;    /* below this position a bad batch is damage */
+    uint32_t indexes; /* what segment_indexes_crc() was; 0: unknown */
 };
 
 /* clean: the last stop was a clean one: the point's own segment is as it was

@@ -1,12 +1,18 @@
 /* segment.c - appending to, indexing and searching one .log file. */
 #include "log/segment.h"
 
+#include "base/bytes.h"
+#include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "log/names.h"
 #include "log/scan.h"
 
-enum { SEGMENT_WINDOW_BYTES = 8192, SEGMENT_DAMAGES_MAX = 16 };
+enum {
+    SEGMENT_WINDOW_BYTES = 8192,
+    SEGMENT_DAMAGES_MAX = 16,
+    SEGMENT_FRESH_MS = 250,
+};
 
 /* Entries never change once count says that they are there. */
 struct segment_damages {
@@ -22,7 +28,9 @@ struct segment *segment_new(struct disk *disk, const char *folder, int64_t base)
     segment->disk = disk;
     segment->folder = folder;
     segment->base = base;
+    segment->end_offset = base;
     segment->first_timestamp = -1;
+    checked_init(&segment->checked);
     atomic_init(&segment->refs, 1);
     atomic_init(&segment->max_timestamp, -1);
     atomic_init(&segment->max_timestamp_offset, -1);
@@ -53,10 +61,7 @@ void segment_unref(struct segment *segment)
         (void)pthread_mutex_destroy(&atomic_load(&segment->damages)->lock);
         mem_free(atomic_load(&segment->damages));
     }
-    if (segment->checked != NULL) {
-        checked_fini(segment->checked);
-        mem_free(segment->checked);
-    }
+    checked_fini(&segment->checked);
     mem_free(segment);
 }
 
@@ -225,6 +230,7 @@ static enum err segment_note_time(struct segment *segment, struct why *why)
 static void segment_count_batch(struct segment *segment,
                                 const struct batch_header *batch)
 {
+    segment->end_offset = batch_last_offset(batch) + 1;
     if (segment_bytes(segment) == 0) {
         segment->first_timestamp = batch->max_timestamp;
     }
@@ -275,6 +281,7 @@ enum err segment_seal(struct segment *segment, struct why *why)
 {
     enum err err = segment_note_time(segment, why);
 
+    atomic_store(&segment->written_ms, 0);
     if (!err && segment->room_end > 0) {
         err = segment_take_back(segment, why);
     }
@@ -412,13 +419,50 @@ void segment_rewind(struct segment *segment, uint64_t position)
     atomic_store_explicit(&segment->bytes, position, memory_order_release);
 }
 
-void segment_set_checked(struct segment *segment, uint64_t from, uint64_t to)
+void segment_note_fresh(struct segment *segment, uint64_t position,
+                        int64_t wall_ms)
 {
-    if (segment->checked == NULL) {
-        segment->checked = MEM_NEW(struct checked);
-        checked_init(segment->checked);
+    int64_t age_ms = wall_ms - segment->next_fresh_ms;
+
+    if (age_ms < 0 || age_ms >= SEGMENT_FRESH_MS) {
+        bool is_busy = age_ms >= 0 && age_ms < 2 * SEGMENT_FRESH_MS;
+
+        atomic_store(&segment->fresh_from,
+                     is_busy ? segment->next_fresh_from : position);
+        segment->next_fresh_from = position;
+        segment->next_fresh_ms = wall_ms;
     }
-    checked_add(segment->checked, from, to);
+    atomic_store_explicit(&segment->written_ms, wall_ms, memory_order_release);
+}
+
+uint64_t segment_fresh_from(const struct segment *segment,
+                            const struct file_info *info, int64_t wall_ms)
+{
+    int64_t written_ms = atomic_load(&segment->written_ms);
+
+    return written_ms > 0 && wall_ms >= written_ms &&
+                   wall_ms - written_ms < SEGMENT_FRESH_MS &&
+                   info->modified_ns / 1000000 <= written_ms
+               ? atomic_load(&segment->fresh_from)
+               : UINT64_MAX;
+}
+
+uint32_t segment_indexes_crc(const struct segment *segment)
+{
+    const struct index *indexes[] = {&segment->offsets, &segment->times};
+    uint32_t crc = 0;
+
+    for (size_t i = 0; i < ARRAY_COUNT(indexes); i++) {
+        uint8_t bytes[20] = {0};
+
+        if (index_count(indexes[i]) > 0) {
+            bytes_put_u32(bytes, index_count(indexes[i]));
+            bytes_put_i64(bytes + 4, indexes[i]->last.key);
+            bytes_put_i64(bytes + 12, indexes[i]->last.value);
+        }
+        crc = crc32c(crc, bytes, sizeof(bytes));
+    }
+    return MAX(crc, 1U);
 }
 
 static struct segment_damages *segment_damages(struct segment *segment)
@@ -556,8 +600,53 @@ static enum err segment_header(struct segment_window *window,
     spot->bytes = (uint32_t)h.bytes;
     spot->base_offset = h.base_offset;
     spot->last_offset = batch_last_offset(&h);
+    spot->leader_epoch = h.leader_epoch;
     spot->is_empty = h.record_count == 0;
     return ERR_NONE;
+}
+
+/* Opens the window, and moves back from the entry until one agrees with its
+ * batch. err: of the search for that entry; a short or missing index only makes
+ * the way longer. */
+static enum err segment_seek(struct segment *segment,
+                             struct segment_window *window, enum err err,
+                             bool found, struct index_entry *entry,
+                             struct why *why)
+{
+    enum err taken = err == ERR_DISK || err == ERR_LIMIT
+                         ? err
+                         : segment_take(segment, &window->handle, why);
+
+    if (taken) {
+        *entry = (struct index_entry){segment->base, 0};
+        return taken;
+    }
+    for (int64_t step = 1; !err && found; step *= 2) {
+        struct segment_spot spot = {.position = (uint64_t)entry->value};
+
+        if (spot.position < window->limit &&
+            segment_header(window, &spot, NULL) == ERR_NONE &&
+            spot.last_offset == entry->key) {
+            return ERR_NONE;
+        }
+        err = index_floor(&segment->offsets, entry->key - step, entry, &found,
+                          NULL);
+    }
+    *entry = (struct index_entry){segment->base, 0};
+    return ERR_NONE;
+}
+
+enum err segment_floor(struct segment *segment, int64_t offset, uint64_t limit,
+                       struct index_entry *out)
+{
+    struct segment_window window;
+    bool found = false;
+    enum err err = index_floor(&segment->offsets, offset, out, &found, NULL);
+
+    segment_window_init(&window, limit);
+    err = segment_seek(segment, &window, err, found, out, NULL);
+    lazy_handle_unref(window.handle);
+    return err;
 }
 
 static enum err segment_search(struct segment *segment, int64_t offset,
@@ -566,16 +655,14 @@ static enum err segment_search(struct segment *segment, int64_t offset,
 {
     struct segment_window window;
     struct segment_damage damage = {0};
-    struct index_entry entry;
+    struct index_entry entry = {0};
     bool found = false;
     enum err err = index_floor(&segment->offsets, offset, &entry, &found, why);
 
     segment_window_init(&window, limit);
-    *spot = (struct segment_spot){
-        .position = !err && found ? (uint64_t)entry.value : 0};
-    if (!err) {
-        err = segment_take(segment, &window.handle, why);
-    }
+    err = segment_seek(segment, &window, err, found, &entry, why);
+    *spot = (struct segment_spot){.position = (uint64_t)entry.value};
+    err = err == ERR_NOT_FOUND && limit > 0 ? ERR_DAMAGED : err;
     while (!err) {
         if (segment_damage_at(segment, spot->position, &damage) &&
             damage.position <= spot->position) {
@@ -613,18 +700,18 @@ enum err segment_end_before(struct segment *segment, uint64_t position,
                             int64_t *end_offset, struct why *why)
 {
     struct segment_window window;
-    struct segment_spot spot = {0};
-    struct index_entry entry;
+    struct segment_spot spot = {.last_offset = segment->base - 1};
+    struct index_entry entry = {0};
     bool found = false;
     enum err err = index_floor_value(&segment->offsets, (int64_t)position - 1,
                                      &entry, &found, why);
 
     segment_window_init(&window, position);
     *end_offset = segment->base;
-    spot.position = !err && found ? (uint64_t)entry.value : 0;
-    if (!err) {
-        err = segment_take(segment, &window.handle, why);
-    }
+    err = position == 0
+              ? ERR_NONE
+              : segment_seek(segment, &window, err, found, &entry, why);
+    spot.position = position == 0 ? 0 : (uint64_t)entry.value;
     while (!err && spot.position < position) {
         struct segment_damage damage = {0};
 
@@ -672,34 +759,4 @@ uint64_t segment_trim(struct segment *segment, uint64_t position,
         return bytes;
     }
     return (uint64_t)entry.value - position;
-}
-
-enum err segment_scan_next(const struct segment *segment, struct scan *scan,
-                           int64_t *low, int64_t high, struct scan_batch *out,
-                           struct why *why)
-{
-    for (;;) {
-        struct segment_damage damage = {0};
-        enum err err;
-
-        if (segment_damage_at(segment, scan->position, &damage) &&
-            damage.position <= scan->position) {
-            scan->position = damage.end_position;
-            continue;
-        }
-        scan->headers_only =
-            segment->checked == NULL ||
-            checked_has(segment->checked, scan->position, scan->position + 1);
-        err = scan_next_in(scan, *low, high, out, why);
-        if (!err) {
-            *low = batch_last_offset(&out->header) + 1;
-            return ERR_NONE;
-        }
-        if (err == ERR_CORRUPT || err == ERR_TORN) {
-            err = scan_resync(scan, *low + 1, high, why);
-        }
-        if (err) {
-            return err;
-        }
-    }
 }

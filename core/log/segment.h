@@ -35,13 +35,19 @@ struct segment {
     _Atomic int64_t max_timestamp;             /* -1: no batch has one */
     _Atomic int64_t max_timestamp_offset;      /* last offset of its batch */
     _Atomic(struct segment_damages *) damages; /* NULL: none known */
-    struct checked *checked; /* NULL: all of it; set before readers know it */
+    struct checked checked;
+    /* The bytes from fresh_from on were written a moment before written_ms. */
+    _Atomic uint64_t fresh_from;
+    _Atomic int64_t written_ms;  /* wall clock; 0: no bytes are fresh */
     struct lazy_handle *held[3]; /* segment_hold(); NULL: not held */
     _Atomic int refs;
     /* Set before the log renames or cuts its files: readers that still have it
      * report no damage. */
     _Atomic bool is_retired;
     /* The owner's: */
+    int64_t end_offset;       /* of the last batch; base if there is none */
+    uint64_t next_fresh_from; /* and since when: */
+    int64_t next_fresh_ms;
     int64_t first_timestamp;  /* of the first batch; -1: none */
     int64_t created_ms;       /* wall clock: for batches without timestamps */
     uint64_t unindexed_bytes; /* appended since the last index entry */
@@ -50,15 +56,13 @@ struct segment {
     bool is_rebuilt;   /* by verify/, which has not checked it again yet */
 };
 
-struct scan;
-struct scan_batch;
-
 /* Where a batch lies. */
 struct segment_spot {
     uint64_t position;
     uint32_t bytes;
     int64_t base_offset;
     int64_t last_offset;
+    int32_t leader_epoch;
     bool is_empty; /* compaction has left its header only */
 };
 
@@ -138,9 +142,17 @@ void segment_rest(struct segment *segment);
  * is open still. */
 bool segment_close_idle(struct segment *segment);
 
-/* Recovery, before readers know the segment: bytes in [from, to) were checked,
- * what was before this process began and lies elsewhere is to be. */
-void segment_set_checked(struct segment *segment, uint64_t from, uint64_t to);
+/* The owner has written the bytes from position on just now. */
+void segment_note_fresh(struct segment *segment, uint64_t position,
+                        int64_t wall_ms);
+/* Any thread. Returns the position from which bytes may be sent unverified:
+ * this process wrote them within half a second, and the file has not changed
+ * since. UINT64_MAX: none. info: of the file, just now. */
+uint64_t segment_fresh_from(const struct segment *segment,
+                            const struct file_info *info, int64_t wall_ms);
+/* A checksum of the length and the last entry of both indexes; never 0. */
+uint32_t segment_indexes_crc(const struct segment *segment);
+
 /* The same damage, as the log lists it. */
 static inline struct log_damage
 segment_damage_range(const struct segment *segment,
@@ -165,7 +177,7 @@ bool segment_damage_of(const struct segment *segment, int64_t offset);
 
 /* Any thread. The first batch that ends at offset or above it, below position
  * limit.
- * Errors: ERR_NOT_FOUND (none), ERR_DAMAGED (the chain of headers breaks;
+ * Errors: ERR_NOT_FOUND (none), ERR_DAMAGED (no file, or its headers break off;
  *         spot->position is where), ERR_DISK. */
 MUST_USE enum err segment_find(struct segment *segment, int64_t offset,
                                uint64_t limit, struct segment_spot *spot,
@@ -190,17 +202,14 @@ MUST_USE enum err segment_end_before(struct segment *segment, uint64_t position,
 uint64_t segment_trim(struct segment *segment, uint64_t position,
                       uint64_t bytes);
 
+/* Any thread. Where a search for offset may begin: the last index entry not
+ * above it that agrees with its batch, below limit. Position 0 if there is
+ * none. Errors: ERR_NOT_FOUND (no .log), ERR_LIMIT, ERR_DISK. */
+MUST_USE enum err segment_floor(struct segment *segment, int64_t offset,
+                                uint64_t limit, struct index_entry *out);
+
 /* Gives back the open .log: lazy_handle_unref(). */
 MUST_USE enum err segment_take(struct segment *segment,
                                struct lazy_handle **out, struct why *why);
-
-/* Any thread. The next sound batch of a scan over the segment, in [*low, high):
- * damage is stepped over, known or not (and not noted). *low moves behind it.
- * The CRC is looked at where it never was.
- * Errors: ERR_NOT_FOUND (the end), ERR_DISK. */
-MUST_USE enum err segment_scan_next(const struct segment *segment,
-                                    struct scan *scan, int64_t *low,
-                                    int64_t high, struct scan_batch *out,
-                                    struct why *why);
 
 #endif

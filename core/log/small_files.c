@@ -11,17 +11,20 @@
 
 enum {
     SMALL_FILES_MAGIC = 0x544d4650, /* "TMFP" */
-    SMALL_FILES_SLOT_BYTES = 76,
+    SMALL_FILES_SLOT_BYTES = 88,
     SMALL_FILES_SLOT_STRIDE = 512,
     SMALL_FILES_NOTE_AT = 2 * SMALL_FILES_SLOT_STRIDE,
     SMALL_FILES_SLOT_CRC_AT = 60,
     SMALL_FILES_VISIBLE_AT = 64,
     SMALL_FILES_VISIBLE_CRC_AT = 72,
+    SMALL_FILES_SUMS_AT = 76,
+    SMALL_FILES_SUMS_CRC_AT = 84,
     SMALL_FILES_STATE_MAGIC = 0x544d5053, /* "TMPS" */
     SMALL_FILES_STATE_HEADER_BYTES = 20,
     SMALL_FILES_STATE_BYTES_MAX = 1 << 30,
     SMALL_FILES_TEXT_BYTES_MAX = 4096,
     SMALL_FILES_RANGE_BYTES = 36,
+    SMALL_FILES_ENTRY_BYTES = 36,
 };
 
 /* It continues the slot's CRC: older versions write only the first 64 bytes. */
@@ -31,9 +34,16 @@ static uint32_t small_files_visible_crc(const uint8_t *slot)
                   slot + SMALL_FILES_VISIBLE_AT, sizeof(int64_t));
 }
 
+static uint32_t small_files_sums_crc(const uint8_t *slot)
+{
+    return crc32c(bytes_get_u32(slot + SMALL_FILES_SLOT_CRC_AT),
+                  slot + SMALL_FILES_SUMS_AT, 2 * sizeof(uint32_t));
+}
+
 /* 0 magic, 4 enum small_files_seal, 8 number, 16 offset, 24 base, 32 position,
  * 40 first timestamp, 48 created, 56 hole, 60 CRC-32C of the bytes before,
- * 64 visible, 72 its CRC. */
+ * 64 visible, 72 its CRC, 76 and 80 the sums of epochs and indexes, 84 their
+ * CRC. */
 static void small_files_encode_point(const struct small_files_point *point,
                                      uint8_t slot[SMALL_FILES_SLOT_BYTES])
 {
@@ -53,6 +63,9 @@ static void small_files_encode_point(const struct small_files_point *point,
                   MIN(point->visible, point->offset));
     bytes_put_u32(slot + SMALL_FILES_VISIBLE_CRC_AT,
                   small_files_visible_crc(slot));
+    bytes_put_u32(slot + SMALL_FILES_SUMS_AT, point->epochs_crc);
+    bytes_put_u32(slot + SMALL_FILES_SUMS_AT + 4, point->indexes_crc);
+    bytes_put_u32(slot + SMALL_FILES_SUMS_CRC_AT, small_files_sums_crc(slot));
 }
 
 static bool small_files_decode_point(const uint8_t *slot,
@@ -75,6 +88,11 @@ static bool small_files_decode_point(const uint8_t *slot,
     if (bytes_get_u32(slot + SMALL_FILES_VISIBLE_CRC_AT) ==
         small_files_visible_crc(slot)) {
         out->visible = bytes_get_i64(slot + SMALL_FILES_VISIBLE_AT);
+    }
+    if (bytes_get_u32(slot + SMALL_FILES_SUMS_CRC_AT) ==
+        small_files_sums_crc(slot)) {
+        out->epochs_crc = bytes_get_u32(slot + SMALL_FILES_SUMS_AT);
+        out->indexes_crc = bytes_get_u32(slot + SMALL_FILES_SUMS_AT + 4);
     }
     return out->offset >= 0 && out->base >= 0 &&
            out->base <= out->offset - (int64_t)out->hole;
@@ -116,6 +134,22 @@ enum err small_files_load_point(struct disk *disk, const char *folder,
         }
     }
     return err;
+}
+
+void small_files_raise_point(struct small_files_point *point,
+                             const struct recover_list *list)
+{
+    int64_t end = recover_list_end(list);
+
+    if (list->count > 0 && (point->offset < 0 || point->base < end)) {
+        *point = (struct small_files_point){.offset = end,
+                                            .base = end,
+                                            .first_timestamp = -1,
+                                            .seal = SMALL_FILES_OPEN,
+                                            .visible = point->visible,
+                                            .number = point->number,
+                                            .epochs_crc = point->epochs_crc};
+    }
 }
 
 /* Unless it is open. */
@@ -322,6 +356,19 @@ bool small_files_parse_claim(struct str text, struct uuid *out)
            uuid_parse(str_sub(text.ptr + n, text.len - n), out);
 }
 
+bool small_files_is_flipped_id(struct uuid id, struct uuid topic_id)
+{
+    char texts[2][UUID_TEXT_BYTES];
+    int bits = 0;
+
+    uuid_text(id, texts[0]);
+    uuid_text(topic_id, texts[1]);
+    for (size_t i = 0; i < UUID_TEXT_BYTES; i++) {
+        bits += __builtin_popcount((uint8_t)(texts[0][i] ^ texts[1][i]));
+    }
+    return bits == 1;
+}
+
 enum err small_files_claim(struct disk *disk, const char *folder,
                            struct uuid topic_id, bool *made, struct uuid *other,
                            struct why *why)
@@ -342,7 +389,8 @@ enum err small_files_claim(struct disk *disk, const char *folder,
     err = disk_read_all(disk, path, SMALL_FILES_TEXT_BYTES_MAX, &bytes, &count,
                         why);
     if (err == ERR_NOT_FOUND ||
-        (!err && !small_files_parse_claim(str_sub(bytes, count), other))) {
+        (!err && (!small_files_parse_claim(str_sub(bytes, count), other) ||
+                  small_files_is_flipped_id(*other, topic_id)))) {
         *made = true;
         err = small_files_save_bytes(disk, path, str_sub(text, (size_t)n),
                                      false, why);
@@ -545,4 +593,83 @@ enum err small_files_save_damage(struct disk *disk, const char *folder,
         (void)synced; /* the caller retries in any case */
     }
     return err ? err : disk_sync_folder(disk, folder, why);
+}
+
+/* The header of a state file, with clean_end as its offset. Then for each
+ * segment: 0 base, 8 end, 16 batches' end, 24 bytes, 32 CRC of the indexes. */
+enum err small_files_load_list(struct disk *disk, const char *folder,
+                               struct recover_list *out, struct why *why)
+{
+    char path[NAMES_PATH_BYTES];
+    char *bytes = NULL;
+    size_t size = 0;
+    enum err err;
+
+    *out = (struct recover_list){.clean_end = -1};
+    names_join(path, folder, NAMES_SEGMENTS);
+    err =
+        small_files_load_state(disk, path, &out->clean_end, &bytes, &size, why);
+    if (err) {
+        return err;
+    }
+    out->count = (uint32_t)(size / SMALL_FILES_ENTRY_BYTES);
+    out->entries = mem_alloc((out->count + 1) * sizeof(out->entries[0]));
+    for (size_t i = 0; i < out->count; i++) {
+        const uint8_t *at = (uint8_t *)bytes + i * SMALL_FILES_ENTRY_BYTES;
+
+        out->entries[i] =
+            (struct recover_listed){.base = bytes_get_i64(at),
+                                    .end = bytes_get_i64(at + 8),
+                                    .batches_end = bytes_get_i64(at + 16),
+                                    .bytes = bytes_get_u64(at + 24),
+                                    .indexes = bytes_get_u32(at + 32)};
+    }
+    mem_free(bytes);
+    return ERR_NONE;
+}
+
+enum err small_files_save_list(struct disk *disk, const char *folder,
+                               const struct recover_list *list, bool sync,
+                               struct why *why)
+{
+    size_t size = (size_t)list->count * SMALL_FILES_ENTRY_BYTES;
+    uint8_t *bytes = mem_alloc(size + 1);
+    char path[NAMES_PATH_BYTES];
+    enum err err;
+
+    for (size_t i = 0; i < list->count; i++) {
+        const struct recover_listed *entry = &list->entries[i];
+        uint8_t *at = bytes + i * SMALL_FILES_ENTRY_BYTES;
+
+        bytes_put_i64(at, entry->base);
+        bytes_put_i64(at + 8, entry->end);
+        bytes_put_i64(at + 16, entry->batches_end);
+        bytes_put_u64(at + 24, entry->bytes);
+        bytes_put_u32(at + 32, entry->indexes);
+        sync = sync || entry->batches_end < entry->end;
+    }
+    names_join(path, folder, NAMES_SEGMENTS);
+    err = small_files_save_state(disk, path, list->clean_end,
+                                 str_sub(bytes, size), sync, why);
+    mem_free(bytes);
+    return err;
+}
+
+enum err small_files_move_mark(struct disk *disk, const char *folder,
+                               int64_t from, int64_t to, struct why *why)
+{
+    char old[NAMES_PATH_BYTES];
+    char new[NAMES_PATH_BYTES];
+    enum err err = ERR_NOT_FOUND;
+
+    names_path(old, folder, MAX(from, 0), NAMES_MARK);
+    names_path(new, folder, MAX(to, 0), NAMES_MARK);
+    if (from >= 0) {
+        err = to < 0 ? disk_remove(disk, old, why)
+                     : disk_rename(disk, old, new, why);
+    }
+    if (err != ERR_NOT_FOUND) {
+        return err;
+    }
+    return to < 0 ? ERR_NONE : small_files_touch(disk, new, why);
 }

@@ -3,6 +3,8 @@
  *   flushed-point      two slots of 64 bytes, at 0 and 512, written in turn,
  *                      each synced; a third, at 1024, that is not
  *   log-start          "version: 0", "start_offset: N"
+ *   <offset>.start.tmp empty: the start, of retention too
+ *   segments, damage   the closed segments; the damaged ranges
  *   compacted          "version: 0", "end_offset: N"
  *   purged             "version: 0", "end_offset: N"
  *   partition.metadata Kafka's: "version: 0", "topic_id: <base64>"
@@ -18,6 +20,7 @@
 
 #include "base/uuid.h"
 #include "log/damage_core.h"
+#include "log/recover_core.h"
 #include "run/file.h"
 
 /* What a start may believe of the indexes of the point's segment, where that
@@ -41,6 +44,9 @@ struct small_files_point {
     enum small_files_seal seal;
     int64_t visible; /* readers saw at least this much; 0: unknown */
     uint64_t number; /* of the last time that one was saved; 0: never */
+    /* Checksums of files that have none of their own; 0: unknown. */
+    uint32_t epochs_crc;  /* of leader-epoch-checkpoint */
+    uint32_t indexes_crc; /* segment_indexes_crc(), if the point is sealed */
 };
 
 /* Where the last batch below the point ends, or its segment begins. */
@@ -51,6 +57,10 @@ int64_t small_files_batches_end(const struct small_files_point *point);
 MUST_USE enum err small_files_load_point(struct disk *disk, const char *folder,
                                          struct small_files_point *out,
                                          struct why *why);
+/* The list has only segments below a stored point. A lower point is from an
+ * older file, or was lost: it moves to the end of the list. */
+void small_files_raise_point(struct small_files_point *point,
+                             const struct recover_list *list);
 /* Counts point->number up where it succeeds. *file: NULL, or open from the last
  * call; the caller closes it. */
 MUST_USE enum err small_files_save_point(struct disk *disk, const char *folder,
@@ -111,6 +121,26 @@ MUST_USE enum err small_files_raise_purged(struct disk *disk,
 
 /* The topic id in the text of a partition.metadata; false: not readable. */
 bool small_files_parse_claim(struct str text, struct uuid *out);
+
+/* out->entries: from mem_; NULL unless it succeeds.
+ * Errors: ERR_NOT_FOUND, ERR_CORRUPT, ERR_LIMIT, ERR_DISK. */
+MUST_USE enum err small_files_load_list(struct disk *disk, const char *folder,
+                                        struct recover_list *out,
+                                        struct why *why);
+/* A list with gaps is synced in any case, since only it tells them from damage.
+ * The folder is not synced. */
+MUST_USE enum err small_files_save_list(struct disk *disk, const char *folder,
+                                        const struct recover_list *list,
+                                        bool sync, struct why *why);
+/* Renames the mark of the start; -1 stands for no mark. A name needs no free
+ * block, and reaches the disk before later renames do. Not synced. */
+MUST_USE enum err small_files_move_mark(struct disk *disk, const char *folder,
+                                        int64_t from, int64_t to,
+                                        struct why *why);
+
+/* Whether id is topic_id with one bit of its text flipped. Ids are random, so
+ * no other topic has such an id. */
+bool small_files_is_flipped_id(struct uuid id, struct uuid topic_id);
 /* Makes partition.metadata where there is none that can be read. *made: it was,
  * and wants small_files_sync_claim() before the first record counts as flushed:
  * a folder that lost it after a power failure would look like nobody's.

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "log/names.h"
+#include "log/small_files.h"
 
 /* What is left of a stray's name: a folder's name has 255 bytes. */
 enum { STRAY_NAME_BYTES = 210 };
@@ -74,7 +75,8 @@ static enum stray_fate strays_judge(struct replica_manager *manager,
     if (!strays_read_id(manager, folder, &id)) {
         return topic != NULL ? STRAY_KEEP : STRAY_SET_ASIDE;
     }
-    if (topic != NULL && uuid_eq(topic->id, id)) {
+    if (topic != NULL &&
+        (uuid_eq(topic->id, id) || small_files_is_flipped_id(id, topic->id))) {
         return strays_has_moved(manager, topic, dash + 1) ? STRAY_REMOVE
                                                           : STRAY_KEEP;
     }

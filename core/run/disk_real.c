@@ -248,6 +248,21 @@ static enum err real_size(struct file *file, uint64_t *bytes, struct why *why)
     return ERR_NONE;
 }
 
+static enum err real_stat(struct file *file, struct file_info *out,
+                          struct why *why)
+{
+    struct stat info;
+
+    if (fstat(file->fd, &info) != 0) {
+        return real_failed("read the size of", file->path, why);
+    }
+    out->bytes = (uint64_t)info.st_size;
+    out->modified_ns = (int64_t)((uint64_t)info.st_mtim.tv_sec * 1000000000 +
+                                 (uint64_t)info.st_mtim.tv_nsec);
+    out->is_unlinked = info.st_nlink == 0;
+    return ERR_NONE;
+}
+
 static enum err real_rename(struct disk *disk, const char *from, const char *to,
                             struct why *why)
 {
@@ -403,6 +418,7 @@ static const struct disk_ops real_ops = {
     .sync = real_sync,
     .truncate = real_truncate,
     .size = real_size,
+    .stat = real_stat,
     .rename = real_rename,
     .remove = real_remove,
     .make_folder = real_make_folder,

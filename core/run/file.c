@@ -54,3 +54,10 @@ enum err file_size(struct file *file, uint64_t *bytes, struct why *why)
 {
     return file->disk->ops->size(file, bytes, why);
 }
+
+enum err file_stat(struct file *file, struct file_info *out, struct why *why)
+{
+    *out = (struct file_info){0};
+    return file->disk->ops->stat != NULL ? file->disk->ops->stat(file, out, why)
+                                         : file_size(file, &out->bytes, why);
+}

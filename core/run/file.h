@@ -31,6 +31,12 @@ enum file_mode {
     FILE_CREATE, /* read and write, ERR_EXISTS when it is there */
 };
 
+struct file_info {
+    uint64_t bytes;
+    int64_t modified_ns; /* since 1970 */
+    bool is_unlinked;    /* it was deleted, or replaced by a rename */
+};
+
 /* One entry of a folder; name borrowed for the call. */
 typedef void (*disk_list_cb)(void *arg, const char *name, bool is_folder);
 
@@ -45,6 +51,8 @@ struct disk_ops {
     enum err (*sync)(struct file *file, struct why *why);
     enum err (*truncate)(struct file *file, uint64_t bytes, struct why *why);
     enum err (*size)(struct file *file, uint64_t *bytes, struct why *why);
+    /* NULL: the size is all that this disk knows. */
+    enum err (*stat)(struct file *file, struct file_info *out, struct why *why);
     enum err (*rename)(struct disk *disk, const char *from, const char *to,
                        struct why *why);
     enum err (*remove)(struct disk *disk, const char *path, struct why *why);
@@ -116,6 +124,8 @@ MUST_USE enum err file_truncate(struct file *file, uint64_t bytes,
                                 struct why *why);
 /* What is there now, synced or not. */
 MUST_USE enum err file_size(struct file *file, uint64_t *bytes,
+                            struct why *why);
+MUST_USE enum err file_stat(struct file *file, struct file_info *out,
                             struct why *why);
 /* Replaces to, atomically. The folder still wants disk_sync_folder(). */
 MUST_USE enum err disk_rename(struct disk *disk, const char *from,

@@ -139,6 +139,13 @@ static enum err fault_size(struct file *file, uint64_t *bytes, struct why *why)
     return file_size(fault_inner(file), bytes, why);
 }
 
+/* It reads nothing from the disk, and never fails. */
+static enum err fault_stat(struct file *file, struct file_info *out,
+                           struct why *why)
+{
+    return file_stat(fault_inner(file), out, why);
+}
+
 static enum err fault_rename(struct disk *disk, const char *from,
                              const char *to, struct why *why)
 {
@@ -222,6 +229,7 @@ static const struct disk_ops fault_ops = {
     .sync = fault_sync,
     .truncate = fault_truncate,
     .size = fault_size,
+    .stat = fault_stat,
     .rename = fault_rename,
     .remove = fault_remove,
     .make_folder = fault_make_folder,

@@ -542,6 +542,20 @@ static enum err sim_size(struct file *file, uint64_t *bytes, struct why *why)
     return sim_leave(file, ERR_NONE);
 }
 
+static enum err sim_stat(struct file *file, struct file_info *out,
+                         struct why *why)
+{
+    struct siminode *inode = sim_enter(file, "read the size of", why);
+
+    if (inode == NULL) {
+        return ERR_DISK;
+    }
+    *out = (struct file_info){.bytes = inode->live.len,
+                              .modified_ns = inode->modified_ms * 1000000,
+                              .is_unlinked = inode->names == 0};
+    return sim_leave(file, ERR_NONE);
+}
+
 /* Whether inode may take the place of old: a file that of a file, a folder that
  * of an empty folder. */
 static bool sim_can_replace(const struct siminode *inode,
@@ -793,6 +807,7 @@ static const struct disk_ops sim_ops = {
     .sync = sim_sync,
     .truncate = sim_truncate,
     .size = sim_size,
+    .stat = sim_stat,
     .rename = sim_rename,
     .remove = sim_remove,
     .make_folder = sim_make_folder,

@@ -679,6 +679,9 @@ static void end_life(void)
     bool killed = !clean && chance(40);
 
     acknowledge();
+    if (log_is_damaged(w.log)) {
+        wrong("a read has reported damage");
+    }
     if (clean) {
         w.closed = false;
         simenv_run(w.simenv, do_close, &w.closed);

@@ -69,8 +69,12 @@ static void expect_times(struct one_log *one, const struct flip *flip)
     for (int i = 0; i < BATCHES; i++) {
         struct log_found found;
 
-        if (i == flip->batch) {
-            continue; /* a header is enough for a search */
+        if (i == flip->batch || i == flip->batch + 1) {
+            /* The lost batch may have had the first record of this time. */
+            assert_int_equal(
+                log_find_time(one->log, 1000 + i * 10 - 1, &found, NULL),
+                ERR_DAMAGED);
+            continue;
         }
         assert_int_equal(log_find_time(one->log, 1000 + i * 10, &found, NULL),
                          ERR_NONE);

@@ -196,6 +196,7 @@ static void log_finds_damage_when_it_is_read(void **state)
 
 static void log_that_lost_flushed_bytes_goes_on_behind_them(void **state)
 {
+    struct log_range range;
     struct one_log one;
 
     one_init(&one, 4);
@@ -210,13 +211,16 @@ static void log_that_lost_flushed_bytes_goes_on_behind_them(void **state)
     assert_int_equal(one.report.damaged_offset, 30);
     assert_int_equal(one.report.end_offset, 50);
     one_show(&one);
-    assert_int_equal(one_count(&one, 0, 1 << 20), 30);
+    assert_int_equal(log_read(one.log, 0, 1 << 20, true, &range), ERR_NONE);
+    assert_int_equal(range.end_offset, 30);
+    log_range_unpin(&range);
     assert_int_equal(one_put(&one, (struct one_batch){.count = 1}), 50);
     one_show(&one);
-    assert_int_equal(one_count(&one, 0, 1 << 20), 31);
+    assert_int_equal(log_read(one.log, 30, 1 << 20, true, &range), ERR_DAMAGED);
+    assert_int_equal(one_count(&one, 50, 1 << 20), 1);
     one_close(&one);
     one_open(&one, true);
-    assert_int_equal(one.report.damaged_offset, -1);
+    assert_int_equal(one.report.damaged_offset, 30);
     assert_int_equal(one.report.end_offset, 51);
     one_close(&one);
     one_fini(&one);
@@ -301,7 +305,8 @@ static void log_moves_later_segments_away_behind_a_cut(void **state)
 
     many(&one, 8);
     one_close(&one);
-    drop_file(&one, NAMES_POINT); /* now nothing is sure */
+    drop_file(&one, NAMES_POINT);
+    drop_file(&one, NAMES_SEGMENTS); /* now nothing is sure */
     change(&one, LOG_0, 2000);
     one_open(&one, false);
     assert_int_equal(one.report.cut_from_offset, 10);

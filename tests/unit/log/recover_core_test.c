@@ -5,8 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-static const struct recover_segment segments[] = {
-    {0, 1000}, {100, 1000}, {200, 600}};
+static const struct recover_segment segments[] = {{.base = 0, .bytes = 1000},
+                                                  {.base = 100, .bytes = 1000},
+                                                  {.base = 200, .bytes = 600}};
 
 /* "base index read sure" of each, in one text. */
 static void plans(struct recover_point point, bool clean, char text[200])
