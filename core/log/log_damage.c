@@ -95,7 +95,7 @@ static void log_damage_deliver(struct mail *mail)
     if (log->state == LOG_OPEN && log->damage.changed != NULL) {
         log->damage.changed(log->damage.changed_arg);
     }
-    log_unpin(log);
+    (void)atomic_fetch_sub(&log->pins, 1);
 }
 
 /* Under the lock, after each change of the list. */
@@ -105,7 +105,7 @@ static void log_damage_post(struct log *log)
                           memory_order_release);
     if (log->damage.is_open && !log->damage.is_posted) {
         log->damage.is_posted = true;
-        log_pin(log);
+        (void)atomic_fetch_add(&log->pins, 1);
         env_post(log->env, &log->damage.mail);
     }
 }
@@ -157,13 +157,12 @@ bool log_damage_found(struct log *log, const struct segment *segment,
                       const struct log_damage *damage, const char *what)
 {
     struct log_damage it = *damage;
-    char name[300];
     bool is_new = false;
 
     log_damage_lock(log);
-    it.from = MAX(it.from, log_start_offset(log));
+    it.from = MAX(it.from, atomic_load(&log->view.start));
     if (log->damage.is_open) {
-        it.to = MIN(it.to, log_end_offset(log));
+        it.to = MIN(it.to, atomic_load(&log->view.end));
     }
     if (it.from < it.to && log_damage_is_current(log, segment)) {
         if (log->damage.list == NULL) {
@@ -176,14 +175,15 @@ bool log_damage_found(struct log *log, const struct segment *segment,
     }
     log_damage_unlock(log);
     if (is_new) {
-        trace(TRACE_ERROR,
-              "damage: partition \"%s\" offset %lld, file \"%s/%020lld.log\" "
-              "position %llu: %s; offsets %lld to %lld cannot be read here; "
-              "nothing is cut, the rest is served",
-              log_name(log, name), (long long)it.from, log->folder,
-              (long long)it.base, (unsigned long long)it.position,
-              what != NULL ? what : damage_cause_text(it.cause),
-              (long long)it.from, (long long)it.to - 1);
+        trace(
+            TRACE_ERROR,
+            "damage: partition \"%s-%d\" offset %lld, file \"%s/%020lld.log\" "
+            "position %llu: %s; offsets %lld to %lld cannot be read here; "
+            "nothing is cut, the rest is served",
+            log->topic, log->partition, (long long)it.from, log->folder,
+            (long long)it.base, (unsigned long long)it.position,
+            what != NULL ? what : damage_cause_text(it.cause),
+            (long long)it.from, (long long)it.to - 1);
     }
     return is_new;
 }
@@ -212,7 +212,7 @@ static bool log_damage_remove(struct log *log, int64_t from, int64_t to)
 void log_damage_trim(struct log *log)
 {
     if (log_is_damaged(log)) {
-        (void)log_damage_remove(log, 0, log_start_offset(log));
+        (void)log_damage_remove(log, 0, atomic_load(&log->view.start));
         (void)log_damage_remove(log, log->end_offset, INT64_MAX);
     }
 }
@@ -222,7 +222,7 @@ enum err log_damage_clear(struct log *log, int64_t from, int64_t to,
 {
     bool changed = log_damage_remove(log, from, to);
     enum err err = log_mark_start(
-        log, MAX(log_start_offset(log), log->segments[0]->base), why);
+        log, MAX(atomic_load(&log->view.start), log->segments[0]->base), why);
 
     /* The gaps first: until the range is gone, a start repeats the repair. */
     err =

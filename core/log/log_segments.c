@@ -160,7 +160,9 @@ static void log_segments_done(struct work *work)
 
     log_segments_free_job(log);
     log_segments_update(log);
-    log_close_step(log);
+    if (log->state != LOG_OPEN) {
+        env_timer_set(log->env, &log->close_timer, 0);
+    }
 }
 
 void log_segments_update(struct log *log)

@@ -20,8 +20,8 @@ struct disk;
 /* An open file. Made by file_open(), given up by file_close(). */
 struct file {
     struct disk *disk;
-    int fd;     /* for sendfile(); -1 on a simulated disk */
-    char *path; /* for messages */
+    int fd;         /* for sendfile(); -1 on a simulated disk */
+    char *path;     /* for messages */
     bool is_direct; /* private: see file_bypass_cache() */
 };
 
