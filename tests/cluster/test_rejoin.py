@@ -11,7 +11,7 @@ from placing import create_on
 from cluster import until
 
 HEADER_BYTES = 12
-HANDSHAKE = 1  # the type of a frame
+HANDSHAKE, MESSAGE, REQUEST = 1, 3, 4  # types of frames
 CONTROL, FETCH = 2, 3  # purposes of links
 CHANNEL_BYTES = 8  # at the start of a poll
 CUT_SECONDS = 4  # more, so that a broker gives up its pending commands
@@ -69,51 +69,63 @@ def epoch(node, of):
                     of.id)[0][0]
 
 
-def release(gate, frames):
-    gate.set()
-    for frame in frames:
+class Twice:
+    """Cuts a starting follower off when it has sent its registration. After
+    the cut, it holds back the second registration, and keeps the follower
+    fenced by dropping its heartbeats."""
+
+    def __init__(self, follower, controller, topic_id):
+        host, port = pair(follower.bootstrap)
+        self.listener = host.encode() + port.to_bytes(4, "big")
+        self.follower, self.controller = follower.id, controller.id
+        self.topic_id = topic_id
+        self.first, self.held = None, []
+        self.has_reported = self.has_session = self.is_released = False
+        self.is_mended = threading.Event()
+
+    def watch(self, frame):
+        is_own = frame.dialler == self.follower
+        is_control = is_own and (frame.acceptor, frame.purpose) == (
+            self.controller, CONTROL)
+        if self.first and (is_own or frame.acceptor == self.follower):
+            self.is_mended.wait(60)
+        if is_control and not self.is_released:
+            if self.listener in frame.body:
+                self.first = self.first or frame.body
+                if frame.body != self.first:
+                    self.held.append(frame)
+                    return
+            elif self.first and frame.type == MESSAGE:
+                return
+        elif is_own and (frame.purpose, frame.type) == (FETCH, REQUEST):
+            self.has_session = self.has_reported  # it polls again
+            self.has_reported |= self.topic_id in frame.body
         frame.forward(frame.body)
 
 
 def test_a_follower_that_registers_twice_rejoins(new_cluster):
-    """It is cut off before it learns that its registration has arrived. The
-    second one overtakes the leader's proposal to admit it."""
     cluster = new_cluster(network=Filter, **NO_REVIEW).start()
     leader, follower, topic_id = idle_topic(cluster)
-    host, port = pair(follower.bootstrap)
-    listener = host.encode() + port.to_bytes(4, "big")
-    sent, registrations, proposals = [], [], []  # the last two are held back
-    is_mended, may_register, may_propose = (
-        threading.Event() for _ in range(3))
-
-    def watch(frame):
-        is_own = frame.dialler == follower.id
-        if is_own and frame.purpose == CONTROL and listener in frame.body:
-            sent.append(frame.body)
-            if frame.body != sent[0] and not may_register.is_set():
-                registrations.append(frame)
-                return
-        elif sent and follower.id in (frame.dialler, frame.acceptor):
-            is_mended.wait(60)
-        if (frame.dialler, frame.purpose) == (leader.id, CONTROL) and (
-                topic_id in frame.body and not may_propose.is_set()):
-            proposals.append(frame)
-        else:
-            frame.forward(frame.body)
-
-    cluster.network.watch = watch
+    twice = Twice(follower, cluster.controller(), topic_id)
+    cluster.network.watch = twice.watch
     follower.log.write_text("")
     follower.spawn()
-    until("it has lost the majority",
-          lambda: sent and "cluster: waiting for node" in follower.told())
+    until("it has lost the majority", lambda: twice.first and (
+        "cluster: waiting for node" in follower.told()))
     time.sleep(CUT_SECONDS)
-    is_mended.set()
-    until("it registers again", lambda: registrations)
-    until("the leader proposes it", lambda: proposals)
+    twice.is_mended.set()
+    until("it registers again", lambda: twice.held)
+    until("it has a session", lambda: twice.has_session)
     first = epoch(leader, follower)
-    release(may_register, registrations)
-    until("a new epoch", lambda: epoch(leader, follower) > first)
-    release(may_propose, proposals)
+
+    def has_new_epoch():
+        while twice.held:  # it is repeated if its link closes
+            frame = twice.held.pop()
+            frame.forward(frame.body)
+        return epoch(leader, follower) > first
+
+    until("a new epoch", has_new_epoch)
+    twice.is_released = True
     until("it is in sync", lambda: is_in_sync(cluster, leader, follower))
 
 

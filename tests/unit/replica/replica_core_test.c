@@ -125,6 +125,27 @@ static void a_new_leader_settles_and_then_needs_no_tick(void **state)
     assert_false(isr_core_tick(&core, 1));
 }
 
+static void a_review_renews_only_a_session_without_progress(void **state)
+{
+    struct replica_follower *follower;
+
+    start(1, 2);
+    assert_true(begin(3, 10, 2));
+    follower = replica_core_follower(&core, 3);
+    for (int i = 0; i < 4; i++) { /* a traffic limit holds its records back */
+        assert_int_equal(isr_core_review(follower, &ends, true), STALL_NONE);
+    }
+    report(3, 15);
+    assert_int_equal(isr_core_review(follower, &ends, true), STALL_NONE);
+    assert_int_equal(isr_core_review(follower, &ends, true), STALL_NONE);
+    assert_true(follower->has_session);
+    assert_int_equal(isr_core_review(follower, &ends, true), STALL_NO_PROGRESS);
+    assert_false(follower->has_session);
+    for (int i = 0; i < 4; i++) { /* its broker is down */
+        assert_int_equal(isr_core_review(follower, &ends, false), STALL_NONE);
+    }
+}
+
 static void a_log_that_is_not_a_prefix_is_refused(void **state)
 {
     start(1, 2);
@@ -261,6 +282,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_watermark_waits_for_every_disk_of_the_isr),
         cmocka_unit_test(a_new_leader_settles_and_then_needs_no_tick),
+        cmocka_unit_test(a_review_renews_only_a_session_without_progress),
         cmocka_unit_test(a_log_that_is_not_a_prefix_is_refused),
         cmocka_unit_test(a_follower_cuts_where_either_log_leaves_the_epoch),
         cmocka_unit_test(a_stalled_follower_counts_until_it_is_out),

@@ -163,6 +163,15 @@ static void new_peers_need_no_restart_but_a_new_secret_does(void **state)
                         "cluster.secret");
 }
 
+static void a_new_secret_beside_the_old_one_needs_no_restart(void **state)
+{
+    const char *both = WITH_SECRET("'x" SECRET "', old_secret = '" SECRET "'");
+
+    assert_string_equal(needs_restart(WITH_PEERS("{ 'a:1' }"), both), "");
+    refused(WITH_SECRET("'" SECRET "', old_secret = 'short'"), NULL,
+            "cluster.old_secret: the secret must have 16");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -172,6 +181,7 @@ int main(void)
         cmocka_unit_test(mistakes_in_the_secret_are_named_without_it),
         cmocka_unit_test(other_commands_need_no_access_to_the_secret),
         cmocka_unit_test(new_peers_need_no_restart_but_a_new_secret_does),
+        cmocka_unit_test(a_new_secret_beside_the_old_one_needs_no_restart),
     };
     int failed;
 
