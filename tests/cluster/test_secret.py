@@ -9,7 +9,9 @@ from cluster import SECRET, until
 
 NEW = "the secret that replaces the other one"
 TLS = {"cluster.always_tls": "true"}
-LINKS = pytest.mark.parametrize("links", [{}, TLS], ids=["plain", "tls"])
+LINKS = pytest.mark.parametrize("links", [
+    pytest.param({}, id="plain", marks=pytest.mark.slow),
+    pytest.param(TLS, id="tls")])
 WRITERS = ("confluent-kafka",)
 
 
