@@ -14,7 +14,8 @@
  *     retention or a truncation took it;
  *   - each sequence of a producer is there once, and none is missing, nor is
  *     one taken while one before it was refused;
- *   - nothing is reported as damaged, for nothing was;
+ *   - nothing is reported as damaged but a batch that the test has damaged,
+ *     and a repair brings that batch back, whatever interrupts it;
  *   - after a mere kill little more is read than the last second wrote.
  *
  * Some logs are compacted. Then only the latest record of each key need be
@@ -24,6 +25,7 @@
 #include "base/trace.h"
 #include "lib/simdisk.h"
 #include "lib/simenv.h"
+#include "log/lazy_file.h"
 #include "log/log.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -95,6 +97,9 @@ static struct world {
     bool full; /* the disk is */
     bool used; /* the log was written to since it was opened */
     bool closed;
+    struct str rotten; /* a good copy of the damaged batch; null: none */
+    struct log_repair repair;
+    bool repairs; /* it has not ended */
 } w;
 
 __attribute__((noreturn)) static void wrong(const char *format, ...)
@@ -619,6 +624,88 @@ static void do_close(void *arg)
     log_close(w.log, closed, arg);
 }
 
+/* ---- repairs ---- */
+
+/* The other copy has the damaged batch, and no other one in its range. */
+static void repair_step(struct log_repair *repair, enum err err)
+{
+    struct log_piece piece = {
+        .from = repair->want_from, .to = repair->want_to, .batches = w.rotten};
+
+    if (err && err != ERR_CANCELLED) {
+        wrong("repair: %s", repair->why.text);
+    }
+    w.repairs = repair->job != NULL;
+    if (w.repairs && (piece.from < piece.to ? log_repair_feed(repair, &piece)
+                                            : log_repair_finish(repair))) {
+        wrong("the repair does not go on");
+    }
+}
+
+static void do_repair(void *arg)
+{
+    struct log_damage damage;
+
+    (void)arg;
+    if (w.repairs || !log_damage_in(w.log, 0, INT64_MAX, &damage)) {
+        return;
+    }
+    say("repair [%lld, %lld)", (long long)damage.from, (long long)damage.to);
+    w.repair = (struct log_repair){.log = w.log,
+                                   .from = damage.from,
+                                   .to = damage.to,
+                                   .done = repair_step};
+    w.repairs = log_repair_begin(&w.repair) == ERR_NONE;
+}
+
+static void heal(void)
+{
+    for (int i = 0; w.repairs || log_is_damaged(w.log); i++) {
+        if (i == 1000) {
+            wrong("the log stays damaged");
+        }
+        simenv_run(w.simenv, do_repair, NULL);
+        simclock_run_for_ms(&w.clock, 10);
+    }
+    mem_free((void *)(uintptr_t)w.rotten.ptr);
+    w.rotten = STR_NULL;
+}
+
+/* Damages a visible batch below the stored point; false: there is none. */
+static bool rot(void)
+{
+    int64_t start = log_start_offset(w.log);
+    int64_t count = MIN(log_visible_end(w.log), log_flushed_end(w.log)) - start;
+    const struct lazy_handle *handle;
+    struct batch_header h;
+    struct log_range range;
+    char *bytes;
+
+    simclock_run_for_ms(&w.clock, 2500);
+    if (count <= 0 ||
+        log_read(w.log, start + (int64_t)below((uint64_t)count), 1, true,
+                 &range) ||
+        range.bytes == 0) {
+        return false;
+    }
+    handle = range.pin;
+    bytes = mem_alloc(range.bytes);
+    if (log_range_read(&range, bytes, NULL) ||
+        batch_parse(bytes, range.bytes, &h) ||
+        !simdisk_rot(w.sim, handle->file->path,
+                     range.position + 21 + below(range.bytes - 21), 1)) {
+        wrong("cannot damage a batch");
+    }
+    log_range_unpin(&range);
+    w.rotten = str_sub(bytes, (size_t)h.bytes);
+    log_damage_report(w.log,
+                      &(struct log_damage){.from = h.base_offset,
+                                           .to = batch_last_offset(&h) + 1},
+                      NULL);
+    simclock_run_for_ms(&w.clock, 10);
+    return true;
+}
+
 /* ---- lives ---- */
 
 static void start(bool clean, bool killed)
@@ -646,7 +733,11 @@ static void start(bool clean, bool killed)
         log_begin_epoch(w.log, w.epoch, NULL)) {
         wrong("no epoch goes on");
     }
-    if (report.damaged_offset >= 0) {
+    w.repairs = false;
+    if (w.rotten.ptr != NULL) {
+        heal();
+        clean = killed = false; /* a start reads a damaged segment whole */
+    } else if (report.damaged_offset >= 0) {
         wrong("damage at %lld", (long long)report.damaged_offset);
     }
     if (report.end_offset < w.flushed) {
@@ -718,6 +809,25 @@ static void fill_up(void)
     say("it has room again");
 }
 
+/* A batch is damaged and repaired, while the log is written, trimmed or ends.
+ */
+static void rot_and_repair(void)
+{
+    if (w.config.compact || !rot()) {
+        return;
+    }
+    simenv_run(w.simenv, do_repair, NULL);
+    for (uint64_t n = below(12); n > 0; n--) {
+        simenv_run(w.simenv, chance(90) ? do_send : do_retain, NULL);
+        simclock_run_for_ms(&w.clock, (int64_t)below(15));
+        acknowledge();
+    }
+    if (chance(50)) {
+        end_life();
+    }
+    heal();
+}
+
 static void count_bytes(void)
 {
     if (w.clock.now_us / 1000 - w.bytes_since_ms > 1100) {
@@ -732,7 +842,9 @@ static void step(void)
     uint64_t what = below(100);
 
     count_bytes();
-    if (what < 60) {
+    if (what < 1) {
+        rot_and_repair();
+    } else if (what < 60) {
         simenv_run(w.simenv, do_send, NULL);
     } else if (what < 74) {
         simenv_run(w.simenv, do_given, NULL);

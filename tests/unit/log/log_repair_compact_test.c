@@ -1,0 +1,365 @@
+/* log_repair_compact_test.c - repairs between copies that are compacted
+ * differently: the latest value of each key stays, and no deleted key returns.
+ */
+#include "base/trace.h"
+#include "lib/fault.h"
+#include "unit/log/two_logs.h"
+
+enum { KEYS = 40, HOUR_MS = 3600000, DELETED_KEY = KEYS - 1 };
+
+struct pair {
+    struct one_log logs[2];
+    int values[KEYS]; /* the latest; 0: none */
+};
+
+static void pair_open(struct pair *pair, uint64_t seed)
+{
+    *pair = (struct pair){0};
+    for (int i = 0; i < 2; i++) {
+        struct one_log *one = &pair->logs[i];
+
+        copy_open(one, 2 * seed + (uint64_t)i, i == 0 ? 700 : 1000);
+        one->config.compact = true;
+        one->config.retain = false;
+        one->config.delete_retention_ms = HOUR_MS;
+        one->config.compaction_lag_ms_max = INT64_MAX;
+        log_configure(one->log, &one->config);
+    }
+}
+
+static void pair_end(struct pair *pair)
+{
+    copy_end(&pair->logs[0]);
+    copy_end(&pair->logs[1]);
+}
+
+/* Appends a record to both logs. value 0: a tombstone. Gives its offset. */
+static int64_t put(struct pair *pair, int key, int value)
+{
+    struct batch_options options = BATCH_OPTIONS;
+    struct batch_builder builder;
+    char texts[2][16];
+    struct str batch;
+
+    (void)snprintf(texts[0], sizeof(texts[0]), "%d", key);
+    (void)snprintf(texts[1], sizeof(texts[1]), "%d", value);
+    batch_builder_init(&builder, &pair->logs[0].arena, &options, 256);
+    batch_builder_add(&builder,
+                      &(struct batch_record){
+                          .timestamp = 1000,
+                          .key = str_of(texts[0]),
+                          .value = value == 0 ? STR_NULL : str_of(texts[1])});
+    assert_int_equal(batch_builder_finish(&builder, &batch), ERR_NONE);
+    copy_append(&pair->logs[0], batch, 0);
+    copy_append(&pair->logs[1], batch, 0);
+    pair->values[key] = value;
+    return log_end_offset(pair->logs[0].log) - 1;
+}
+
+/* Writes the keys [first, end) once. */
+static void fill(struct pair *pair, int first, int end)
+{
+    for (int key = first; key < end; key++) {
+        (void)put(pair, key, pair->values[key] + 1);
+    }
+}
+
+static void do_compact(void *arg)
+{
+    struct one_log *one = arg;
+
+    log_compact(one->log, env_wall_ms(simenv_env(one->simenv)));
+}
+
+/* Drops the tombstones that the last call has seen. Only one log of the process
+ * may compact at a time, so it is allowed to during this call only. */
+static void compact(struct one_log *one)
+{
+    struct log_config config = one->config;
+
+    simclock_run_for_ms(&one->clock, 2 * HOUR_MS);
+    log_configure(one->log, &config);
+    simenv_run(one->simenv, do_compact, one);
+    simclock_run_for_ms(&one->clock, 5000);
+    config.compaction_lag_ms_min = INT64_MAX;
+    log_configure(one->log, &config);
+}
+
+static void assert_values(struct pair *pair, struct one_log *one)
+{
+    int values[KEYS] = {0};
+    size_t bytes = 0;
+    uint8_t *all = one_read(one, 0, 400, &bytes);
+    struct batch_header h;
+
+    for (size_t at = 0; at < bytes; at += (uint32_t)h.bytes) {
+        struct record_iter iter;
+        struct record record;
+        struct str payload;
+
+        assert_int_equal(batch_parse(all + at, bytes - at, &h), ERR_NONE);
+        assert_int_equal(
+            batch_payload(all + at, &h, 1 << 20, &one->arena, &payload), 0);
+        record_iter_init(&iter, &h, payload);
+        while (record_iter_next(&iter, &record)) {
+            int64_t key = -1;
+            int64_t value = 0;
+
+            assert_true(str_to_i64(record.key, &key));
+            assert_true(record.value.ptr == NULL ||
+                        str_to_i64(record.value, &value));
+            values[key] = (int)value;
+        }
+    }
+    mem_free(all);
+    assert_false(log_is_damaged(one->log));
+    assert_memory_equal(values, pair->values, sizeof(values));
+}
+
+/* Damages the first batch from offset on. */
+static void rot_at(struct one_log *one, int64_t offset)
+{
+    uint32_t at = view_list_floor(view_list(&one->log->view), offset);
+    struct segment *segment = one->log->segments[at];
+    struct segment_spot spot;
+
+    assert_int_equal(
+        segment_find(segment, offset, segment_bytes(segment), &spot, NULL), 0);
+    copy_rot(one, at, spot.position + 40);
+    copy_scan(one);
+}
+
+struct deletion {
+    int64_t value;
+    int64_t tombstone;
+};
+
+/* A key is written and deleted, with segments before, between and behind. Only
+ * the log at this place compacts, until both records are gone. */
+static struct deletion delete_a_key(struct pair *pair, int compacts)
+{
+    struct deletion it;
+
+    fill(pair, 0, 5);
+    it.value = put(pair, DELETED_KEY, 7);
+    fill(pair, 5, 30);
+    it.tombstone = put(pair, DELETED_KEY, 0);
+    for (int i = 0; i < 2; i++) {
+        fill(pair, 10, DELETED_KEY);
+        compact(&pair->logs[compacts]);
+    }
+    assert_true(copy_piece(&pair->logs[compacts], 0, 1, 1).purged_end >
+                it.tombstone);
+    return it;
+}
+
+static void the_source_has_dropped_the_damaged_tombstone(void **state)
+{
+    struct pair pair;
+
+    pair_open(&pair, 1);
+    rot_at(&pair.logs[0], delete_a_key(&pair, 1).tombstone);
+    copy_heal(&pair.logs[0], &pair.logs[1]);
+    assert_values(&pair, &pair.logs[0]);
+    copy_restart(&pair.logs[0]);
+    copy_check_files(&pair.logs[0]);
+    assert_values(&pair, &pair.logs[0]);
+    pair_end(&pair);
+}
+
+static void the_source_holds_a_value_whose_tombstone_is_dropped(void **state)
+{
+    struct pair pair;
+
+    pair_open(&pair, 1);
+    rot_at(&pair.logs[0], delete_a_key(&pair, 0).value);
+    copy_heal(&pair.logs[0], &pair.logs[1]);
+    assert_values(&pair, &pair.logs[0]);
+    /* Compaction must remove the value again before it drops the tombstone. */
+    for (int i = 0; i < 3; i++) {
+        fill(&pair, 10, DELETED_KEY);
+        compact(&pair.logs[0]);
+        assert_values(&pair, &pair.logs[0]);
+    }
+    assert_true(one_count(&pair.logs[0], 0, 500) < KEYS + 15);
+    pair_end(&pair);
+}
+
+static void copies_that_are_compacted_alike_send_only_the_range(void **state)
+{
+    struct pair pair;
+    struct copy_repair it;
+
+    pair_open(&pair, 1);
+    (void)delete_a_key(&pair, 0);
+    compact(&pair.logs[1]);
+    rot_at(&pair.logs[0], 2);
+    it = copy_repair_of(&pair.logs[0], 0);
+    assert_int_equal(copy_run(&it, &pair.logs[1]), ERR_NONE);
+    assert_true(it.repair.repaired_bytes < 100);
+    assert_values(&pair, &pair.logs[0]);
+    pair_end(&pair);
+}
+
+/* Without the file, all that an older version has compacted counts as purged.
+ */
+static void a_folder_of_an_older_version_is_widened_too(void **state)
+{
+    struct pair pair;
+
+    pair_open(&pair, 1);
+    rot_at(&pair.logs[0], delete_a_key(&pair, 1).tombstone);
+    copy_unlink(&pair.logs[1], ONE_FOLDER "/" NAMES_PURGED);
+    copy_heal(&pair.logs[0], &pair.logs[1]);
+    assert_values(&pair, &pair.logs[0]);
+    pair_end(&pair);
+}
+
+static void a_source_that_lacks_the_widened_range_is_refused(void **state)
+{
+    struct pair pair;
+    struct copy_repair it;
+
+    pair_open(&pair, 1);
+    rot_at(&pair.logs[0], delete_a_key(&pair, 1).tombstone);
+    rot_at(&pair.logs[1], 2);
+    it = copy_repair_of(&pair.logs[0], 0);
+    assert_int_equal(copy_run(&it, &pair.logs[1]), ERR_DAMAGED);
+    assert_true(log_is_damaged(pair.logs[0].log));
+    it.repair.is_last_resort = true;
+    assert_int_equal(copy_run(&it, &pair.logs[1]), ERR_NONE);
+    pair.values[DELETED_KEY] = 7; /* the price; all latest values are there */
+    assert_values(&pair, &pair.logs[0]);
+    pair_end(&pair);
+}
+
+/* The first piece holds the value, and a later one would lack its tombstone. */
+static void a_source_that_drops_tombstones_meanwhile_is_asked_again(void **state)
+{
+    char path[NAMES_PATH_BYTES];
+    struct pair pair;
+    struct one_log *one = &pair.logs[0];
+    struct copy_repair it;
+
+    pair_open(&pair, 1);
+    (void)put(&pair, DELETED_KEY, 7);
+    fill(&pair, 0, 30);
+    (void)put(&pair, DELETED_KEY, 0);
+    fill(&pair, 0, 30);
+    for (uint32_t i = 0; i < 4; i++) {
+        copy_shorten(one, copy_path(one, i, path), 0);
+    }
+    copy_scan(one);
+    it = copy_repair_of(one, 0);
+    simenv_run(one->simenv, copy_do_begin, &it);
+    while (it.repair.want_from == 0) {
+        assert_true(copy_step(&it, &pair.logs[1]));
+    }
+    for (int i = 0; i < 2; i++) {
+        fill(&pair, 0, 30);
+        compact(&pair.logs[1]);
+    }
+    while (copy_step(&it, &pair.logs[1])) {
+    }
+    assert_int_equal(it.err, ERR_BUSY);
+    copy_heal(one, &pair.logs[1]);
+    assert_values(&pair, one);
+    pair_end(&pair);
+}
+
+/* The power fails at the n-th disk call of a widened repair. */
+static bool break_at(uint64_t at, int compacts)
+{
+    struct pair pair;
+    struct one_log *one = &pair.logs[0];
+    struct deletion deletion;
+    struct fault fault;
+    struct copy_repair it;
+    bool met;
+
+    pair_open(&pair, at);
+    one_close(one);
+    fault_init(&fault, one->disk);
+    fault.for_good = true;
+    simenv_env(one->simenv)->disk = &fault.disk;
+    one_open(one, true);
+    deletion = delete_a_key(&pair, compacts);
+    rot_at(one, compacts == 0 ? deletion.value : deletion.tombstone);
+    it = copy_repair_of(one, 0);
+    fault_arm(&fault, at);
+    (void)copy_run(&it, &pair.logs[1]);
+    met = atomic_load(&fault.failed) > 0;
+    fault_heal(&fault);
+    one_kill(one);
+    simdisk_crash(one->sim, at);
+    one->failures = 0;
+    one_open(one, false);
+    one_show(one);
+    copy_heal(one, &pair.logs[1]);
+    copy_check_files(one);
+    for (int i = 0; i < 3; i++) {
+        assert_values(&pair, one);
+        fill(&pair, 10, 22);
+        compact(one);
+    }
+    pair_end(&pair);
+    return met;
+}
+
+static void a_widened_repair_survives_a_crash_at_each_call(void **state)
+{
+    for (int compacts = 0; compacts < 2; compacts++) {
+        uint64_t at = 1;
+
+        while (break_at(at, compacts)) {
+            at++;
+        }
+        assert_true(at > 50);
+    }
+}
+
+static void random_histories_keep_their_values(void **state)
+{
+    for (uint64_t seed = 1; seed <= 40; seed++) {
+        struct pair pair;
+        struct simclock *dice = &pair.logs[0].clock;
+
+        pair_open(&pair, seed);
+        for (int round = 1; round <= 25; round++) {
+            uint64_t which = simclock_random_below(dice, 2);
+            struct one_log *one = &pair.logs[which];
+
+            for (int i = 0; i < 12; i++) {
+                (void)put(&pair, (int)simclock_random_below(dice, KEYS),
+                          simclock_random_below(dice, 3) == 0 ? 0 : round);
+            }
+            if (simclock_random_below(dice, 3) > 0) {
+                compact(one);
+            } else {
+                rot_at(one, (int64_t)simclock_random_below(
+                                dice, (uint64_t)log_end_offset(one->log)));
+                copy_heal(one, &pair.logs[1 - which]);
+            }
+            assert_values(&pair, one);
+        }
+        pair_end(&pair);
+    }
+}
+
+int main(void)
+{
+    trace_level_set(TRACE_ERROR);
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_source_has_dropped_the_damaged_tombstone),
+        cmocka_unit_test(the_source_holds_a_value_whose_tombstone_is_dropped),
+        cmocka_unit_test(copies_that_are_compacted_alike_send_only_the_range),
+        cmocka_unit_test(a_folder_of_an_older_version_is_widened_too),
+        cmocka_unit_test(a_source_that_lacks_the_widened_range_is_refused),
+        cmocka_unit_test(
+            a_source_that_drops_tombstones_meanwhile_is_asked_again),
+        cmocka_unit_test(a_widened_repair_survives_a_crash_at_each_call),
+        cmocka_unit_test(random_histories_keep_their_values),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
