@@ -629,9 +629,13 @@ static void do_close(void *arg)
 /* The other copy has the damaged batch, and no other one in its range. */
 static void repair_step(struct log_repair *repair, enum err err)
 {
-    struct log_piece piece = {
-        .from = repair->want_from, .to = repair->want_to, .batches = w.rotten};
+    struct log_piece piece = {.from = repair->want_from, .to = repair->want_to};
+    struct batch_header h;
 
+    if (!batch_parse(w.rotten.ptr, w.rotten.len, &h) &&
+        h.base_offset < piece.to && batch_last_offset(&h) >= piece.from) {
+        piece.batches = w.rotten;
+    }
     if (err && err != ERR_CANCELLED) {
         wrong("repair: %s", repair->why.text);
     }
@@ -770,7 +774,7 @@ static void end_life(void)
     bool killed = !clean && chance(40);
 
     acknowledge();
-    if (log_is_damaged(w.log)) {
+    if (w.rotten.ptr == NULL && log_is_damaged(w.log)) {
         wrong("a read has reported damage");
     }
     if (clean) {

@@ -553,6 +553,7 @@ static bool break_at(uint64_t at, bool for_good, enum err err, int power,
     one.config.segment_bytes = 1000;
     one_open(&one, false);
     copy_fill(&one, 0, 20);
+    simclock_run_for_ms(&one.clock, 3000); /* the point is stored */
     copy_rot(&one, 0, 6 * BATCH_BYTES + 100);
     copy_shorten(&one, copy_path(&one, 1, path), 0);
     copy_rot(&one, 2, 100);

@@ -263,10 +263,11 @@ static inline void copy_heal(struct one_log *target, struct one_log *source)
 static inline void copy_no_problem(void *arg, const struct dump_event *event)
 {
     (void)arg;
-    /* Kafka's state of producers is not synced. */
+    /* These states of producers are not synced. */
     if (event->kind == DUMP_PROBLEM &&
         (event->file == NULL ||
-         !names_ends_with(event->file, NAMES_SNAPSHOT))) {
+         (!names_ends_with(event->file, NAMES_SNAPSHOT) &&
+          !names_ends_with(event->file, NAMES_STATE)))) {
         fail_msg("%s at %lld: %s", event->file == NULL ? "" : event->file,
                  (long long)event->offset, event->text);
     }
