@@ -6,8 +6,7 @@
  *    waits until the stored point has left the old segment and no compaction
  *    runs.
  * 2. Disk threads merge each piece into new segments (log_repair_run.h).
- * 3. The damage list is stored: the new segments lack the bad bytes, so only
- *    the list knows of the ranges that are not repaired.
+ * 3. The damage list is stored, with the damage that step 2 has found.
  * 4. The new segments replace the old ones (compact_swap.h) and are published.
  * 5. The repaired ranges leave the damage list. After a crash before that they
  *    are repaired again.

@@ -146,9 +146,9 @@ static enum err repair_run_place(struct repair_run *run,
         run, last - run->low <= INT32_MAX ? run->low : h->base_offset, why);
 }
 
-static enum err repair_run_put(struct repair_run *run,
-                               const struct batch_header *h, const void *batch,
-                               struct why *why)
+static enum err repair_run_write(struct repair_run *run,
+                                 const struct batch_header *h,
+                                 const void *batch, struct why *why)
 {
     enum err err = repair_run_place(run, h, why);
 
@@ -160,9 +160,11 @@ static enum err repair_run_put(struct repair_run *run,
 }
 
 /* Writes batches without records for the offsets of [from, to) that the output
- * has not passed, as compaction leaves them: one for each leader epoch. */
-static enum err repair_run_put_gap(struct repair_run *run, int64_t from,
-                                   int64_t to, struct why *why)
+ * has not passed, as compaction leaves them: one for each leader epoch.
+ * is_damaged: they get a wrong CRC. */
+static enum err repair_run_write_empty(struct repair_run *run, int64_t from,
+                                       int64_t to, bool is_damaged,
+                                       struct why *why)
 {
     enum err err = ERR_NONE;
 
@@ -182,9 +184,64 @@ static enum err repair_run_put_gap(struct repair_run *run, int64_t from,
         count = end > from ? MIN(count, end - from) : count;
         h.last_offset_delta = (int32_t)(count - 1);
         compact_header(&h, batch);
-        err = repair_run_put(run, &h, batch, why);
+        batch[BATCH_CRC_AT] ^= is_damaged ? UINT8_MAX : 0;
+        err = repair_run_write(run, &h, batch, why);
     }
     return err;
+}
+
+/* The first covered range that ends above offset; an empty one at INT64_MAX if
+ * there is none. */
+static struct repair_range repair_run_covered(const struct repair_run *run,
+                                              int64_t offset)
+{
+    for (uint32_t i = 0; i < run->covered_count; i++) {
+        if (run->covered[i].to > offset) {
+            return run->covered[i];
+        }
+    }
+    return (struct repair_range){INT64_MAX, INT64_MAX};
+}
+
+/* The output moves on to offset. Damage on the way that no piece covers must
+ * show in the new segment as well: a plain gap would look like compaction. */
+static enum err repair_run_pass(struct repair_run *run, int64_t offset,
+                                struct why *why)
+{
+    int64_t at = MAX(run->low, run->list->segments[run->first]->base);
+    struct log_damage damage;
+    enum err err = ERR_NONE;
+
+    while (!err && at < offset &&
+           log_damage_in(run->log, at, offset, &damage)) {
+        int64_t from = MAX(at, damage.from);
+        struct repair_range covered = repair_run_covered(run, from);
+
+        if (covered.from <= from) {
+            at = covered.to;
+        } else {
+            at = MIN(MIN(damage.to, offset), covered.from);
+            err = repair_run_write_empty(run, from, at, true, why);
+        }
+    }
+    return err;
+}
+
+static enum err repair_run_put(struct repair_run *run,
+                               const struct batch_header *h, const void *batch,
+                               struct why *why)
+{
+    enum err err = repair_run_pass(run, h->base_offset, why);
+
+    return err ? err : repair_run_write(run, h, batch, why);
+}
+
+static enum err repair_run_put_gap(struct repair_run *run, int64_t from,
+                                   int64_t to, struct why *why)
+{
+    enum err err = from < to ? repair_run_pass(run, from, why) : ERR_NONE;
+
+    return err ? err : repair_run_write_empty(run, from, to, false, why);
 }
 
 static enum err repair_run_diverges(const struct batch_header *h,
@@ -418,14 +475,10 @@ static bool repair_run_replaces(const struct repair_run *run,
                                 const struct segment_damage *bad)
 {
     int64_t from = MAX(bad->offset, log_start_offset(run->log));
+    struct repair_range covered = repair_run_covered(run, from);
 
-    for (uint32_t i = 0; !run->accepts_loss && i < run->covered_count; i++) {
-        if (run->covered[i].from <= from &&
-            bad->end_offset <= run->covered[i].to) {
-            return true;
-        }
-    }
-    return false;
+    return !run->accepts_loss && covered.from <= from &&
+           bad->end_offset <= covered.to;
 }
 
 /* Moves the first of these bad bytes to the *.cut file. Bytes that the old file
@@ -517,7 +570,8 @@ enum err log_repair_run_complete(struct repair_run *run, bool *done,
     if (err || !*done) {
         return err;
     }
-    err = repair_run_seal(run, why);
+    err = repair_run_pass(run, run->list->segments[run->at]->base, why);
+    err = err ? err : repair_run_seal(run, why);
     return err ? err : repair_run_store_level(run, why);
 }
 

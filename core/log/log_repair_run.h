@@ -4,7 +4,7 @@
  * that they touch. Where both have a batch, the piece wins. Where only this log
  * has one, it stays, except in a widened range: that becomes the other copy's.
  * Bad bytes are left out. If no piece replaces them they go to a *.cut file,
- * and their offsets stay in the damage list.
+ * and a header with a wrong CRC stands for their offsets.
  *
  * The owner makes a run; then one disk thread at a time has it. Private to
  * log/. */

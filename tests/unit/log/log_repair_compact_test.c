@@ -234,7 +234,8 @@ static void a_source_that_lacks_the_widened_range_is_refused(void **state)
 }
 
 /* The first piece holds the value, and a later one would lack its tombstone. */
-static void a_source_that_drops_tombstones_meanwhile_is_asked_again(void **state)
+static void
+a_source_that_drops_tombstones_meanwhile_is_asked_again(void **state)
 {
     char path[NAMES_PATH_BYTES];
     struct pair pair;
@@ -264,6 +265,28 @@ static void a_source_that_drops_tombstones_meanwhile_is_asked_again(void **state
     assert_int_equal(it.err, ERR_BUSY);
     copy_heal(one, &pair.logs[1]);
     assert_values(&pair, one);
+    pair_end(&pair);
+}
+
+/* In a compacted log only bad bytes tell a lost batch from a removed one. */
+static void a_partial_repair_leaves_its_rest_visible_in_the_files(void **state)
+{
+    struct pair pair;
+    struct one_log *one = &pair.logs[0];
+    struct copy_repair it;
+
+    pair_open(&pair, 1);
+    fill(&pair, 0, 30);
+    for (int64_t offset = 3; offset < 6; offset++) {
+        rot_at(one, offset);
+    }
+    rot_at(&pair.logs[1], 4);
+    copy_heal(one, &pair.logs[1]);
+    one_close(one);
+    copy_shorten(one, ONE_FOLDER "/" NAMES_DAMAGE, 0);
+    one_open(one, true);
+    it = copy_repair_of(one, 0);
+    assert_true(it.repair.from == 4 && it.repair.to == 5);
     pair_end(&pair);
 }
 
@@ -357,6 +380,7 @@ int main(void)
         cmocka_unit_test(a_source_that_lacks_the_widened_range_is_refused),
         cmocka_unit_test(
             a_source_that_drops_tombstones_meanwhile_is_asked_again),
+        cmocka_unit_test(a_partial_repair_leaves_its_rest_visible_in_the_files),
         cmocka_unit_test(a_widened_repair_survives_a_crash_at_each_call),
         cmocka_unit_test(random_histories_keep_their_values),
     };

@@ -105,7 +105,8 @@ static void a_flipped_bit_is_repaired(void **state)
     pair_open(&pair, 1);
     for (size_t i = 0; i < ARRAY_COUNT(bytes); i++) {
         for (int batch = 0; batch < 7; batch += 3) {
-            copy_rot(&pair.target, 2, (uint64_t)(batch * BATCH_BYTES + bytes[i]));
+            copy_rot(&pair.target, 2,
+                     (uint64_t)(batch * BATCH_BYTES + bytes[i]));
             copy_scan(&pair.target);
             assert_damage(&pair.target, 0, 42 + 3 * batch, 45 + 3 * batch);
             copy_heal(&pair.target, &pair.source);
@@ -608,8 +609,9 @@ static void rot_some(struct one_log *one, int parity, uint32_t per_segment)
 {
     for (uint64_t count = 1 + simclock_random_below(&one->clock, 12); count > 0;
          count--) {
-        uint32_t batch = 2 * (uint32_t)simclock_random_below(&one->clock, BATCHES / 2) +
-                         (uint32_t)parity;
+        uint32_t batch =
+            2 * (uint32_t)simclock_random_below(&one->clock, BATCHES / 2) +
+            (uint32_t)parity;
 
         copy_rot(one, batch / per_segment,
                  batch % per_segment * BATCH_BYTES +

@@ -53,12 +53,13 @@ static inline void copy_append(struct one_log *one, struct str batch,
 static inline void copy_fill(struct one_log *one, int first, int end)
 {
     for (int i = first; i < end; i++) {
-        copy_append(one,
-                    one_make(one, (struct one_batch){.count = 3,
-                                                     .timestamp = 1000 + 10 * i,
-                                                     .value_bytes = 20,
-                                                     .fill = (char)(1 + i % 99)}),
-                    i / 25);
+        copy_append(
+            one,
+            one_make(one, (struct one_batch){.count = 3,
+                                             .timestamp = 1000 + 10 * i,
+                                             .value_bytes = 20,
+                                             .fill = (char)(1 + i % 99)}),
+            i / 25);
     }
 }
 
@@ -151,9 +152,9 @@ static inline void copy_scan(struct one_log *one)
         struct log_piece piece = copy_piece(one, at, end, 1 << 20);
 
         if (piece.kind == LOG_PIECE_DAMAGED) {
-            log_damage_report(
-                one->log, &(struct log_damage){.from = at, .to = piece.to},
-                NULL);
+            log_damage_report(one->log,
+                              &(struct log_damage){.from = at, .to = piece.to},
+                              NULL);
         }
         at = piece.to;
     }
