@@ -13,6 +13,7 @@ static const char METADATA_DISCARDED[] = "old-metadata.tmp";
 /* quorum/ comes last: METADATA_TABLES leaves it out. */
 static const char *const METADATA_NAMES[] = {"meta.db-shm", "meta.db-wal",
                                              "meta.db", "quorum"};
+enum { METADATA_DB_AT = 2 };
 
 static const char *metadata_path(struct arena *arena, const char *folder,
                                  const char *name)
@@ -45,20 +46,27 @@ static const char *metadata_quote(struct arena *arena, const char *path)
     return word;
 }
 
-/* The commands that set the first `count` names aside. */
+/* The commands that set the first `count` names aside. A pattern stands for
+ * the WAL's files, because a broker that still runs removes them at its stop.
+ */
 static const char *metadata_commands(struct env *env, const char *folder,
                                      size_t count, struct arena *arena)
 {
     const char *aside =
         metadata_quote(arena, metadata_aside(env, folder, arena));
     struct str text = arena_printf(arena, "    mkdir %s\n    mv", aside);
+    size_t first =
+        disk_exists(env->disk, metadata_path(arena, folder, "meta.db"))
+            ? METADATA_DB_AT
+            : 0;
 
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = first; i < count; i++) {
         const char *path = metadata_path(arena, folder, METADATA_NAMES[i]);
 
         if (disk_exists(env->disk, path)) {
-            text = arena_printf(arena, "%s %s", text.ptr,
-                                metadata_quote(arena, path));
+            text = arena_printf(arena, "%s %s%s", text.ptr,
+                                metadata_quote(arena, path),
+                                i == METADATA_DB_AT ? "*" : "");
         }
     }
     return arena_printf(arena, "%s %s", text.ptr, aside).ptr;
