@@ -20,6 +20,7 @@ import options
 import plugins
 import records
 import results
+import scrub
 import validators
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
@@ -32,6 +33,7 @@ CASES = {
     "validators": validators.run,
     "assignors": assignors.run,
     "records": records.run,
+    "scrub": scrub.run,
     **{name: partial(operator_goals.run, name)
        for name in operator_goals.GOALS},
     **{name: partial(growth.run, name) for name in growth.names()},
