@@ -113,10 +113,16 @@ static void verify_copies(struct admin_call *call)
 
 /* ---- verify.read ---- */
 
-static void verify_write_batches(struct admin_call *call,
-                                 const struct scrub_result *result)
+static void verify_write_lists(struct admin_call *call,
+                               const struct scrub_result *result)
 {
-    fputs(",\"batches\":[", call->out);
+    fputs(",\"lacks\":[", call->out);
+    for (uint32_t i = 0; result->lacks != NULL && i < result->lacks->count;
+         i++) {
+        fprintf(call->out, "%s[%" PRId64 ",%" PRId64 "]", i == 0 ? "" : ",",
+                result->lacks->ranges[i].from, result->lacks->ranges[i].to);
+    }
+    fputs("],\"batches\":[", call->out);
     for (size_t i = 0; i < result->count; i++) {
         const struct compare_batch *b = &result->batches[i];
 
@@ -134,9 +140,10 @@ static const char *verify_result_state(const struct admin_call *call,
 {
     const struct scrub_range *range = result->range;
 
-    if (result->err == ERR_CLOSED && !uuid_is_zero(range->topic_id) &&
-        !verify_is_assigned(call, range->topic_id, range->partition)) {
-        return "gone";
+    if (result->err == ERR_CLOSED && !uuid_is_zero(range->topic_id)) {
+        return verify_is_assigned(call, range->topic_id, range->partition)
+                   ? "closed"
+                   : "gone";
     }
     return result->err == ERR_DAMAGED ? "damaged"
            : result->err              ? "failed"
@@ -166,7 +173,7 @@ static void verify_answer(void *arg, bool has_ended)
         live_number(call, ",\"next\":", result->next);
         live_number(call, ",\"bytes\":", result->read_bytes);
         live_text(call, ",\"text\":", result->text);
-        verify_write_batches(call, result);
+        verify_write_lists(call, result);
         fprintf(call->out, ",\"compacted\":%s}",
                 result->is_compacted ? "true" : "false");
         admin_end_row(call);

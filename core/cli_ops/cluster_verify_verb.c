@@ -153,7 +153,7 @@ static bool verify_is_any(const struct verify_copy *copy)
 
 static bool verify_is_behind(const struct verify_copy *copy)
 {
-    return copy->committed < copy->partition->to;
+    return copy->is_closed || copy->committed < copy->partition->to;
 }
 
 static int64_t verify_count(const struct verify_run *run,
@@ -188,6 +188,10 @@ static void verify_cut_buckets(struct verify_run *run,
     for (int32_t i = 0; i < p->count; i++) {
         struct verify_copy *copy = &p->copies[i];
 
+        if (copy->is_closed) {
+            copy->failure =
+                STR_LIT("the copy is not open: see the broker's log");
+        }
         copy->next = copy->start;
         copy->scan_to = copy->end;
         copy->sum_to = MIN(copy->committed, p->to);

@@ -9,6 +9,7 @@
 enum {
     VERIFY_REQUEST_BYTES = 1 << 30,
     VERIFY_REQUEST_BYTES_MIN = 64 << 10,
+    VERIFY_NAMES_BYTES_MAX = 1000, /* the broker's log has the rest */
     VERIFY_NAP_MS = 20,
 };
 
@@ -131,11 +132,9 @@ static void verify_take_copy(void *arg, const struct jsontree *row,
         return;
     }
     copy = asked->copies[index];
-    if (verify_has_state(row, "gone")) {
-        copy->is_gone = true;
-    } else if (!verify_has_state(row, "open")) {
-        copy->failure = STR_LIT("the copy is not open: see the broker's log");
-    } else {
+    copy->is_gone = verify_has_state(row, "gone");
+    copy->is_closed = verify_has_state(row, "closed");
+    if (verify_has_state(row, "open")) {
         copy->start = jsontree_number(row, "start");
         copy->committed = jsontree_number(row, "committed");
         copy->end = jsontree_number(row, "end");
@@ -192,6 +191,30 @@ void verify_ask_copies(struct verify_run *run,
 
 /* ---- verify.read ---- */
 
+static void verify_note_slice(struct verify_copy *copy,
+                              const struct jsontree *row)
+{
+    struct str names = jsontree_member(row, "text")->text;
+
+    if (names.len > 0 && copy->rebuilt.len < VERIFY_NAMES_BYTES_MAX) {
+        copy->rebuilt = arena_printf(
+            &copy->broker->arena, "%.*s%s%.*s", STR_ARG(copy->rebuilt),
+            copy->rebuilt.len > 0 ? ", " : "", STR_ARG(names));
+    }
+    copy->has_files_checked = true;
+    copy->is_compacted =
+        copy->is_compacted || jsontree_member(row, "compacted")->whole != 0;
+    verify_note_damage(copy, jsontree_number(row, "damaged"),
+                       jsontree_number(row, "next"));
+    for (const struct jsontree *at = jsontree_member(row, "lacks")->first;
+         at != NULL; at = at->next) {
+        int64_t range[2];
+
+        verify_parse_numbers(at, range, ARRAY_COUNT(range));
+        verify_note_damage(copy, range[0], range[1]);
+    }
+}
+
 static void verify_take_slice(void *arg, const struct jsontree *row,
                               struct str line)
 {
@@ -203,7 +226,7 @@ static void verify_take_slice(void *arg, const struct jsontree *row,
 
     (void)line;
     read->ticket = jsontree_number(row, "ticket");
-    if (index >= read->count) {
+    if (index >= read->count || verify_has_state(row, "closed")) {
         return;
     }
     copy = read->copies[index];
@@ -217,16 +240,7 @@ static void verify_take_slice(void *arg, const struct jsontree *row,
     } else if (verify_has_state(row, "failed")) {
         copy->failure = arena_str(arena, text);
     } else {
-        if (text.len > 0 && copy->rebuilt.len < 4096) {
-            copy->rebuilt =
-                arena_printf(arena, "%.*s%s%.*s", STR_ARG(copy->rebuilt),
-                             copy->rebuilt.len > 0 ? ", " : "", STR_ARG(text));
-        }
-        copy->has_files_checked = true;
-        copy->is_compacted =
-            copy->is_compacted || jsontree_member(row, "compacted")->whole != 0;
-        verify_note_damage(copy, jsontree_number(row, "damaged"),
-                           jsontree_number(row, "next"));
+        verify_note_slice(copy, row);
         read->take(read, copy, row);
     }
 }
@@ -309,7 +323,7 @@ void verify_ask_read(struct verify_read *read)
         broker->busy_ms = 0;
         for (size_t i = 0; i < read->count; i++) {
             read->copies[i]->failure =
-                STR_LIT("a compaction, a repair or a sync did not end in time");
+                STR_LIT("the copy was closed or busy for too long");
         }
     }
 }

@@ -93,7 +93,12 @@ static struct compare_view side_view(struct side *side, int64_t offset,
         return (struct compare_view){.is_known = true};
     }
     *end = MIN(*end, batch->to);
-    return (struct compare_view){.is_known = true, .batch = batch};
+    return (struct compare_view){.is_known = true,
+                                 .is_repaired =
+                                     side->copy->damage != NULL &&
+                                     damage_find(&side->copy->damage->found,
+                                                 batch->from, batch->to, NULL),
+                                 .batch = batch};
 }
 
 static void side_mark(struct walk *walk, struct side *side)

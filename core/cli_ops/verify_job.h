@@ -32,6 +32,7 @@ struct verify_copy {
     struct verify_partition *partition;
     struct verify_broker *broker;
     bool is_gone;       /* deleted or moved meanwhile */
+    bool is_closed;     /* the broker may be opening it */
     struct str failure; /* why it is not checked; null: it is */
     int64_t start;      /* as the broker said last */
     int64_t committed;

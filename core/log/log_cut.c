@@ -441,6 +441,8 @@ enum err log_store_start(struct log *log, int64_t offset, struct why *why)
                        "a log cannot start at %lld, behind its end",
                        (long long)offset);
     }
+    atomic_store(&log->listed.asked_start,
+                 MAX(offset, atomic_load(&log->listed.asked_start)));
     err = small_files_save_start(log->env->disk, log->folder, offset, why);
     err = err ? err : log_mark_start(log, offset, why);
     return err ? err : disk_sync_folder(log->env->disk, log->folder, why);

@@ -90,6 +90,7 @@ struct log_listed {
     int64_t end;                  /* the file has no entry that ends above */
     int64_t clean_end;            /* of the last compaction; -1: none */
     bool is_stale;
+    _Atomic int64_t asked_start; /* of the last log_store_start() */
     pthread_mutex_t start_lock; /* guards start */
     int64_t start;              /* in the name of the mark; -1: no mark */
 };

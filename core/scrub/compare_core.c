@@ -96,7 +96,7 @@ static int32_t compare_count_votes(const struct compare_view *views,
     int32_t votes = 0;
 
     for (int32_t i = 0; batch != NULL && i < count; i++) {
-        votes += (voters >> i & 1) != 0 &&
+        votes += (voters >> i & 1) != 0 && !views[i].is_repaired &&
                  compare_agrees(views[i].batch, batch, is_compacted) &&
                  views[i].batch->offsets == batch->offsets;
     }

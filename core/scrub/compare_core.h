@@ -33,7 +33,8 @@ int64_t compare_add(int64_t a, int64_t b);
 
 /* What one copy has at an offset. */
 struct compare_view {
-    bool is_known; /* false: it is down, behind, damaged or starts later */
+    bool is_known;    /* false: it is down, behind, damaged or starts later */
+    bool is_repaired; /* just now, so it repeats another copy: it has no vote */
     const struct compare_batch *batch; /* NULL: none */
 };
 

@@ -87,7 +87,7 @@ static enum err metadata_check_db(struct scrub *scrub, struct why *why)
         }
     }
     path = mem_printf("%s/meta.db", folder);
-    err = db_check_file(path, scrub->metadata.files.command_index, why);
+    err = db_check_file(path, scrub->metadata.index_min, why);
     mem_free(path);
     return err;
 }
@@ -166,6 +166,12 @@ static void metadata_verified(struct verify *verify)
         (void)why_set(&result->why, ERR_NONE, "%s in quorum/log",
                       verify->why.text);
     }
+    if (!verify->err && verify->damaged < verify->next) {
+        verify->err =
+            why_set(&verify->why, ERR_DAMAGED,
+                    "entry %lld in \"%s/log\" cannot be read",
+                    (long long)verify->damaged, scrub->metadata.files.folder);
+    }
     if (!verify->err && scrub->is_closing) {
         verify->err = ERR_BUSY;
     }
@@ -202,6 +208,8 @@ void scrub_metadata_check(struct scrub *scrub)
     struct scrub_metadata *m = &scrub->metadata;
 
     m->files = controller_quorum_files(scrub->options.controller);
+    m->index_min = MIN(m->files.command_index,
+                       (uint64_t)log_start_offset(m->files.log) - 1);
     m->work = (struct work){.run = metadata_run,
                             .done = metadata_read,
                             .key = (uint64_t)(uintptr_t)m};

@@ -29,6 +29,7 @@ struct scrub_metadata {
     struct scrub_fault fault;
     struct arena arena;        /* of its texts */
     struct quorum_files files; /* from here on: while a check runs */
+    uint64_t index_min;        /* a start cannot use a meta.db below this */
     bool is_of_tables;         /* only meta.db is damaged */
     struct work work;
     struct verify verify;

@@ -84,6 +84,12 @@ static void request_add_result(struct scrub_request *r)
                                     .next = verify->next,
                                     .read_bytes = (int64_t)verify->read_bytes,
                                     .err = verify->err};
+    if (verify->lacks.count > 0) {
+        struct damage_list *lacks = ARENA_NEW(&r->arena, struct damage_list);
+
+        *lacks = verify->lacks;
+        result->lacks = lacks;
+    }
     if (verify->err || verify->rebuilt > 0) {
         result->text = arena_str(&r->arena, str_of(verify->why.text));
     }

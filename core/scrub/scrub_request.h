@@ -42,6 +42,7 @@ struct scrub_result {
     int64_t read_bytes;
     enum err err;    /* the range has ended; never ERR_BUSY */
     struct str text; /* of the error, or about rebuilt files; or null */
+    const struct damage_list *lacks; /* NULL: nothing */
     /* A sum has its bucket in `from`, and its value in `hash`. */
     struct compare_batch *batches;
     size_t count;

@@ -151,7 +151,7 @@ static void verify_run(struct work *work)
     if (job->segment == NULL) {
         return;
     }
-    if (verify->checks_files) {
+    if (job->skips_batches) {
         verify->err = verify_open_log(job, &file);
         file_close(file);
         return;
@@ -181,6 +181,7 @@ static void verify_files_checked(struct verify_job *job, enum err err)
         return;
     }
     verify_take_segment(job, job->log->segment_count - 1);
+    job->skips_batches = true;
     verify_submit(job);
 }
 
@@ -201,7 +202,9 @@ static void verify_choose(struct verify_job *job)
         return;
     }
     if (has_damage && known.from <= from) {
-        verify->next = MIN(known.to, verify->to);
+        verify_take_segment(job, verify_find_segment(log, from));
+        job->skips_batches = true; /* the file may still be restored */
+        verify->next = MIN(MIN(known.to, verify->to), job->end_offset);
     } else if (from >= log->flush.flushed.offset) {
         verify->err = ERR_BUSY;
     } else {
@@ -218,6 +221,7 @@ void verify_slice(struct verify *verify)
     verify->begin = verify->damaged = verify->next = verify->from;
     verify->read_bytes = 0;
     verify->rebuilt = 0;
+    verify->lacks.count = 0;
     verify->err = ERR_NONE;
     job->verify = verify;
     job->log = log;

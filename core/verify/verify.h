@@ -36,7 +36,8 @@ struct verify {
     int64_t next;      /* after a rebuild it is from: verify that again */
     bool is_compacted; /* after checks_files: it is, or it once was */
     uint64_t read_bytes;
-    uint32_t rebuilt; /* files; why names them */
+    uint32_t rebuilt;         /* files; why names them */
+    struct damage_list lacks; /* what a rebuild has put on the damage list */
     enum err err;
     struct why why;
 };

@@ -5,10 +5,11 @@
  * the wrong ones; that blocks, as a truncation does, and is as rare. */
 #include "verify/verify_private.h"
 
+#include "base/crc32c.h"
 #include "base/mem.h"
+#include "base/must.h"
 #include "log/names.h"
 #include "log/producer_files_core.h"
-#include <stdio.h>
 
 enum { FILES_BYTES_MAX = 1 << 30, FILES_STATES_MAX = 8 };
 
@@ -21,13 +22,19 @@ struct files {
     int64_t first_base;
     int64_t active_base;
     int64_t flushed;
-    int64_t stored; /* its point */
+    int64_t stored;      /* its point */
+    uint32_t stored_crc; /* of its epochs; 0: unknown, or being written */
     bool had_damage;
+    bool
+        had_state; /* it has stored producer-state, and no cut has removed it */
+    uint32_t list_version;
+    bool was_listing; /* a job was writing the list of segments */
     /* Read: */
     enum err err; /* the files cannot be judged */
     bool lacks_folder;
     bool has_bad_claim;
     struct epochs epochs;
+    uint32_t epochs_crc;
     bool has_bad_epochs;
     struct small_files_point point;
     bool has_other_point; /* the open file has lost its name */
@@ -35,6 +42,9 @@ struct files {
     bool has_bad_start;
     int64_t clean_end; /* -1: no file, or a bad one */
     bool has_clean;
+    bool has_mark;
+    int64_t list_end;
+    bool has_bad_list;
     bool has_damage; /* a file with ranges */
     bool has_state;  /* any file of our producers' state */
     bool has_bad_state;
@@ -107,6 +117,7 @@ static void files_see_name(void *arg, const char *name, bool is_folder)
     bool is_ours = names_parse(name, NAMES_DEEP, &offset);
 
     f->has_clean = f->has_clean || strcmp(name, NAMES_CLEAN) == 0;
+    f->has_mark = f->has_mark || names_ends_with(name, NAMES_MARK);
     f->has_state = f->has_state || is_ours;
     if (!is_folder && (is_ours || names_parse(name, NAMES_SNAPSHOT, &offset)) &&
         offset >= f->active_base && f->states_count < FILES_STATES_MAX &&
@@ -141,6 +152,7 @@ static void files_read_texts(struct files *f)
                        !uuid_eq(id, f->job->verify->topic_id);
     mem_free(bytes);
     bytes = files_read(f, NAMES_EPOCHS, &count, &err);
+    f->epochs_crc = err ? 0 : crc32c(0, bytes, count);
     f->has_bad_epochs =
         err ? err != ERR_NOT_FOUND
             : epochs_decode(&f->epochs, str_sub(bytes, count)) != ERR_NONE;
@@ -153,6 +165,7 @@ static void files_run(struct work *work)
     struct log *log = f->job->log;
     struct disk *disk = log->env->disk;
     struct damage_list damage;
+    struct recover_list list = {0};
     char path[NAMES_PATH_BYTES];
     enum err err =
         disk_list(disk, log->folder, files_see_name, f, &f->job->verify->why);
@@ -169,9 +182,13 @@ static void files_run(struct work *work)
     f->has_damage = !files_is_wrong(f, small_files_load_damage(
                                            disk, log->folder, &damage, NULL)) &&
                     damage.count > 0;
+    f->has_bad_list = files_is_wrong(
+        f, small_files_load_list(disk, log->folder, &list, NULL));
+    f->list_end = list.entries == NULL ? 0 : recover_list_end(&list);
+    mem_free(list.entries);
     names_join(path, log->folder, NAMES_STATE);
     err = files_load_state(log, path);
-    f->has_bad_state = files_is_wrong(f, err);
+    f->has_bad_state = files_is_wrong(f, err) || (err && f->had_state);
     f->has_state = f->has_state || !err;
 }
 
@@ -242,6 +259,8 @@ static bool files_epochs_are_wrong(const struct files *f)
 
     return !log->no_epochs &&
            (f->has_bad_epochs ||
+            (f->stored_crc != 0 && f->stored_crc == log->epochs_crc &&
+             f->stored_crc != f->epochs_crc) ||
             files_epochs_differ(&log->epochs, &f->epochs, start, f->flushed) ||
             files_epochs_differ(&f->epochs, &log->epochs, start, f->flushed));
 }
@@ -271,7 +290,8 @@ static bool files_start_is_wrong(const struct files *f)
     const struct log *log = f->job->log;
 
     return f->has_bad_start || MAX(f->stored_start, f->first_base) < f->start ||
-           f->stored_start > log_visible_end(log);
+           f->stored_start > MAX(log_start_offset(log),
+                                 atomic_load(&log->listed.asked_start));
 }
 
 static enum err files_rewrite_start(struct files *f, struct why *why)
@@ -294,7 +314,59 @@ static enum err files_rewrite_clean(struct files *f, struct why *why)
     const struct log *log = f->job->log;
 
     return small_files_save_clean(log->env->disk, log->folder,
-                                  log_start_offset(log), why);
+                                  MAX(log->listed.clean_end, 0), why);
+}
+
+/* Looks again under the lock: a disk thread may have been renaming it. */
+static bool files_mark_is_wrong(const struct files *f)
+{
+    struct log *log = f->job->log;
+    char path[NAMES_PATH_BYTES];
+    bool is_wrong = false;
+
+    if (!f->has_mark) {
+        must(pthread_mutex_lock(&log->listed.start_lock) == 0);
+        names_path(path, log->folder, MAX(log->listed.start, 0), NAMES_MARK);
+        is_wrong = log->listed.start >= 0 && !disk_exists(log->env->disk, path);
+        must(pthread_mutex_unlock(&log->listed.start_lock) == 0);
+    }
+    return is_wrong;
+}
+
+static enum err files_rewrite_mark(struct files *f, struct why *why)
+{
+    struct log *log = f->job->log;
+    enum err err;
+
+    must(pthread_mutex_lock(&log->listed.start_lock) == 0);
+    err = small_files_move_mark(log->env->disk, log->folder, -1,
+                                log->listed.start, why);
+    must(pthread_mutex_unlock(&log->listed.start_lock) == 0);
+    return err;
+}
+
+static bool files_list_is_wrong(const struct files *f)
+{
+    struct log *log = f->job->log;
+    struct recover_list list;
+    int64_t end;
+
+    if (f->was_listing || log->listed.is_stale ||
+        f->list_version != atomic_load(&log->listed.version)) {
+        return false;
+    }
+    list = log_segments_list(log, log->listed.point_base);
+    end = recover_list_end(&list);
+    mem_free(list.entries);
+    return f->has_bad_list || f->list_end < end;
+}
+
+static enum err files_rewrite_list(struct files *f, struct why *why)
+{
+    struct log *log = f->job->log;
+
+    log->listed.end = MAX(log->listed.end, 1); /* also if it is empty */
+    return log_segments_store(log, log->listed.point_base, true, why);
 }
 
 static bool files_damage_is_wrong(const struct files *f)
@@ -331,6 +403,8 @@ static const struct {
     {NAMES_POINT, files_point_is_wrong, files_rewrite_point},
     {NAMES_START, files_start_is_wrong, files_rewrite_start},
     {NAMES_CLEAN, files_clean_is_wrong, files_rewrite_clean},
+    {"*" NAMES_MARK, files_mark_is_wrong, files_rewrite_mark},
+    {NAMES_SEGMENTS, files_list_is_wrong, files_rewrite_list},
     {NAMES_DAMAGE, files_damage_is_wrong, files_rewrite_damage},
     {NAMES_EPOCHS, files_epochs_are_wrong, files_rewrite_epochs},
     {NAMES_STATE, files_state_is_wrong, files_rewrite_state},
@@ -396,7 +470,13 @@ void verify_files(struct verify_job *job,
     f->active_base = log_active(log)->base;
     f->flushed = log->flush.flushed.offset;
     f->stored = log->flush.stored.offset;
-    f->had_damage = log_is_damaged(log);
+    f->had_damage = log_is_damaged(log) && !log->damage.is_unsaved;
+    if (flush_is_idle(&log->flush) && flush_is_clean(&log->flush)) {
+        f->stored_crc = log->epochs_crc;
+        f->had_state = log->state_bytes > 0 && job->cuts == 0;
+    }
+    f->list_version = atomic_load(&log->listed.version);
+    f->was_listing = log->listed.job != NULL;
     f->work = (struct work){.run = files_run,
                             .done = files_done,
                             .key = job->work.key,

@@ -190,7 +190,8 @@ enum err verify_indexes(struct verify_job *job)
         }
         if (reason != NULL) {
             job->fault = VERIFY_INDEX;
-            (void)why_set(&job->what, ERR_CORRUPT, "\"%s\" %s", path, reason);
+            (void)why_set(&job->what, ERR_CORRUPT, "the %s %s",
+                          strrchr(path, '.'), reason);
         }
     }
     return err;

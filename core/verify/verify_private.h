@@ -33,6 +33,7 @@ struct verify_job {
     uint32_t cuts; /* of the log */
     /* The segment, as the slice began: */
     struct segment *segment; /* a reference; NULL: nothing is read */
+    bool skips_batches;      /* only its .log's name and size are checked */
     bool is_closed;
     uint64_t bytes;      /* written */
     int64_t end_offset;  /* of those */

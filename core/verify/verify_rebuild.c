@@ -240,10 +240,24 @@ static void rebuild_publish(struct verify_job *job, struct segment *fresh)
     fresh->created_ms = job->segment->created_ms;
     fresh->is_rebuilt = !job->verify->checks_files;
     atomic_store(&job->segment->is_retired, true);
-    segment_unref(job->segment);
-    log->segments[at] = fresh;
-    log_publish(log);
-    log_show(log, log_visible_end(log));
+    log_replace_segments(log, at, 1, &fresh, 1);
+    log_segments_update(log);
+}
+
+/* An append or a read may have listed the deleted file as damage. */
+static void rebuild_clear_damage(const struct rebuild *r)
+{
+    struct verify_job *job = r->job;
+    struct log_damage known;
+
+    if (r->damage.count == 0 &&
+        log_damage_in(job->log, r->fresh->base, job->end_offset, &known) &&
+        known.cause == LOG_DAMAGE_MISSING) {
+        enum err err =
+            log_damage_clear(job->log, r->fresh->base, job->end_offset, NULL);
+
+        (void)err; /* the log retries */
+    }
 }
 
 static void rebuild_tell(struct verify_job *job, const char *suffix,
@@ -273,6 +287,7 @@ static enum err rebuild_install(struct rebuild *r)
         log_damage_report(job->log, &r->damage.ranges[i], NULL);
     }
     if (r->damage.count > 0) {
+        job->verify->lacks = r->damage;
         err = log_damage_store(job->log, why);
     }
     (void)!segment_hold(job->segment, NULL);
@@ -282,8 +297,8 @@ static enum err rebuild_install(struct rebuild *r)
     }
     segment_settle(r->fresh);
     rebuild_publish(job, r->fresh);
-    r->fresh = NULL;
-    if (r->source != NULL) {
+    if (r->source != NULL && r->bytes > 0) {
+        rebuild_clear_damage(r);
         rebuild_tell(job, NAMES_LOG,
                      "it was deleted or replaced, but was still open");
     }
@@ -340,7 +355,10 @@ static enum err rebuild_empty(struct verify_job *job, struct why *why)
               : segment_create(log->env->disk, log->folder, job->segment->base,
                                &fresh, why);
     if (!err) {
-        rebuild_publish(job, fresh);
+        fresh->created_ms = job->segment->created_ms;
+        segment_unref(job->segment);
+        log->segments[log->segment_count - 1] = fresh;
+        log_publish(log);
         flush_renamed(&log->flush);
         rebuild_tell(job, NAMES_LOG, "it was deleted or replaced while empty");
     }
