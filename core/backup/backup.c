@@ -73,8 +73,10 @@ static enum err backup_copy_meta(struct backup *b, struct state *state,
     err = db_copy_file(disk_real(), from, to, why);
     err = err ? err : verify_sum(to, &b->run.meta_bytes, &b->run.meta_crc, why);
     err = err ? err : db_read_state(to, state, why);
-    return err ? why_wrap(why, err, "could not copy meta.db to \"%s\"", to)
-               : ERR_NONE;
+    if (err) {
+        (void)why_wrap(why, err, "could not copy meta.db to \"%s\"", to);
+    }
+    return err;
 }
 
 /* Adds a partition to the run, with the files that earlier runs have of it. */

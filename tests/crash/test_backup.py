@@ -10,8 +10,11 @@ import power
 from backups import backup, contents, restored, run, write
 from node import Node
 
-# The gate takes every 11th n.
-STEPS = [11, pytest.param(1, marks=pytest.mark.slow)]
+
+def faults(*kinds):
+    """Each kind at every n; for the gate, the first kind at every 11th."""
+    return pytest.mark.parametrize("how,step", [(kinds[0], 11), *(
+        pytest.param(kind, 1, marks=pytest.mark.slow) for kind in kinds)])
 
 
 class Disk(power.Disk):
@@ -50,8 +53,7 @@ def held(folder):
         return contents(copy)
 
 
-@pytest.mark.parametrize("step", STEPS)
-@pytest.mark.parametrize("how", ["torn", "power", "enospc"])
+@faults("power", "torn", "enospc")
 def test_a_backup_is_the_old_or_the_new_one(changed, tmp_path, how, step):
     node, before = changed
     after = contents(node)
@@ -76,8 +78,7 @@ def test_a_backup_is_the_old_or_the_new_one(changed, tmp_path, how, step):
         assert held(folder) == after, n
 
 
-@pytest.mark.parametrize("step", STEPS)
-@pytest.mark.parametrize("how", ["kill", "enospc"])
+@faults("kill", "enospc")
 def test_no_broker_starts_in_an_unfinished_restore(changed, tmp_path, how,
                                                    step):
     _, before = changed

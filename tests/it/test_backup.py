@@ -181,7 +181,9 @@ def test_plugins_come_back_and_every_producer_goes_on(folder):
             ("plain", 0): b"0 1 2 3 6 7 0 1"}
 
 
-@pytest.mark.parametrize("how", ["kill", "interrupt", "broker"])
+@pytest.mark.parametrize("how", [
+    "kill", pytest.param("interrupt", marks=pytest.mark.slow),
+    pytest.param("broker", marks=pytest.mark.slow)])
 def test_an_interrupted_run_is_continued(node, folder, how):
     create(node, "t")
     write(node, "t", b"first")
@@ -259,6 +261,7 @@ def test_a_broker_that_was_rolled_back_destroys_no_record(node, folder):
 SEGMENT = f"log/t-0/{0:020}.log"
 
 
+@pytest.mark.slow(cover="name")
 @pytest.mark.parametrize("name,damage,words", [
     (SEGMENT, lambda path: flip(path, -1), "at byte 69, offset 1"),
     (SEGMENT, lambda path: flip(path, 69 + 15), "match its checksum"),
