@@ -23,6 +23,7 @@
 struct coordinator;
 struct net;
 struct plugin_manager;
+struct repair;
 struct request_counts;
 struct scrub;
 struct settings;
@@ -50,6 +51,7 @@ struct admin_options {
     struct controller *controller;
     struct replicas *replicas;
     struct scrub *scrub;
+    struct repair *repair;
     struct coordinator *coordinator;
     struct plugin_manager *plugins;
     struct plugin_errors *plugin_errors;

@@ -289,5 +289,10 @@ const struct admin_verb admin_cluster_verbs[] = {
      "Elects for \"partitions\": [{\"topic_id\",\"partition\",\"leader\"}]; "
      "\"unclean\":true may lose records. Lists the refused entries.",
      cluster_elect, ADMIN_HERE},
+    {"cluster.accept_loss",
+     "On the leader of \"topic\" and \"partition\": gives up the lost offsets "
+     "from \"first_offset\" to \"last_offset\"; with \"force\":true also if a "
+     "replica is down.",
+     cluster_accept_loss, ADMIN_HERE},
     {NULL, NULL, NULL, ADMIN_HERE},
 };

@@ -32,6 +32,7 @@ void live_connections(struct admin_call *call);
 void live_producers(struct admin_call *call);
 void live_problems(struct admin_call *call); /* problems.c */
 void log_files(struct admin_call *call);
+void cluster_accept_loss(struct admin_call *call); /* in problems_damage.c */
 
 /* Writes ,"name":text, then a number or a time; -1: null. before: the bytes up
  * to the value, such as ",\"topic\":". */

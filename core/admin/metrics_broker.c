@@ -6,6 +6,7 @@
 #include "base/version.h"
 #include "scrub/scrub.h"
 #include "net/net.h"
+#include "repair/repair.h"
 #include "wire/request_counts.h"
 
 #include <dirent.h>
@@ -139,6 +140,13 @@ bool metrics_gather_problems(struct metrics *m)
 {
     struct problems problems;
 
+    if (m->options->repair != NULL) {
+        struct repair_counts counts = repair_counts(m->options->repair);
+
+        m->broker[BROKER_DAMAGED_RANGES] = (double)counts.found_ranges;
+        m->broker[BROKER_REPAIRED_RANGES] = (double)counts.repaired_ranges;
+        m->broker[BROKER_REPAIRED_BYTES] = (double)counts.repaired_bytes;
+    }
     problems_gather(&problems, m->options, &m->arena);
     for (enum problem_kind kind = 0; kind < PROBLEM_KINDS; kind++) {
         struct str name = str_of(problem_kind_name(kind));

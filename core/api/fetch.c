@@ -262,7 +262,8 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     item->topic_id = found.topic->id;
     item->err = fetch_check_leader(item, &found);
     log = replica_log(found.replica);
-    if (item->err == ERR_NONE && wish->fetch_offset < log_start_offset(log)) {
+    if (item->err == ERR_NONE &&
+        wish->fetch_offset < replica_start_offset(found.replica)) {
         item->err = ERR_OFFSET_OUT_OF_RANGE;
     }
     if (item->err == ERR_NONE) {
@@ -277,7 +278,7 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
         return 0;
     }
     item->high_watermark = log_visible_end(log);
-    item->log_start = log_start_offset(log);
+    item->log_start = replica_start_offset(found.replica);
     if (item->diverging_epoch != -1) {
         return 0;
     }

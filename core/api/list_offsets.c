@@ -95,7 +95,7 @@ static enum err list_offsets_answer(struct list_offsets_item *item,
         return ERR_NONE;
     case LIST_EARLIEST:
     case LIST_EARLIEST_LOCAL:
-        item->found.offset = log_start_offset(log);
+        item->found.offset = replica_start_offset(replica);
         item->found.leader_epoch = log_epoch_of(log, item->found.offset);
         return ERR_NONE;
     case LIST_LATEST_TIERED:

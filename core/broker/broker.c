@@ -238,6 +238,7 @@ static void broker_open_admin(struct server *server)
                                  server->shown_count, &server->shown),
         .shown_count = server->shown_count,
         .replicas = server->replicas,
+        .repair = server->repair,
         .coordinator = server->coordinator,
         .plugins = server->plugins,
         .plugin_errors = server->plugin_errors,
@@ -277,6 +278,10 @@ static void broker_metadata_ready(void *arg,
     server->report = *report;
     server->starts = controller_starts(server->controller);
     folder_take_mark(server->folder);
+    server->repair =
+        repair_open(&(struct repair_options){.controller = server->controller,
+                                             .manager = server->replica_manager,
+                                             .replicas = server->replicas});
     server->coordinator = coordinator_open(&options);
     server->plugin_errors = plugin_errors_open(server->controller);
     server->plugins = plugin_manager_open(&(struct plugin_manager_options){

@@ -15,6 +15,7 @@
 #include "cluster/controller_task.h"
 #include "coord/coordinator.h"
 #include "net/net.h"
+#include "repair/repair.h"
 #include "replica/replica_manager.h"
 #include "scrub/scrub.h"
 #include "route/route.h"
@@ -38,6 +39,7 @@ struct server {
     struct replica_manager *replica_manager; /* freed with the controller */
     struct controller_task *internal_topics;
     struct controller_task *digest_check;
+    struct repair *repair;
     struct controller_task *auto_balance;
     struct scrub *scrub;
     struct coordinator *coordinator;

@@ -72,12 +72,17 @@ static void broker_close_controller(struct server *server)
     controller_close(server->controller, broker_controller_closed, server);
 }
 
+static void broker_repair_closed(void *arg)
+{
+    broker_close_controller(arg);
+}
+
 static void broker_plugins_stopped(void *arg)
 {
     struct server *server = arg;
 
     plugin_errors_stop(server->plugin_errors);
-    broker_close_controller(server);
+    repair_close(server->repair, broker_repair_closed, server);
 }
 
 static void broker_reload_closed(void *arg)

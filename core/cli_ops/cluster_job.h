@@ -72,5 +72,6 @@ int cluster_verb_balance(const struct args *args);
 int cluster_verb_elect(const struct args *args);
 int cluster_verb_recover(const struct args *args);
 int cluster_verb_verify(const struct args *args);
+int cluster_verb_accept_loss(const struct args *args);
 
 #endif

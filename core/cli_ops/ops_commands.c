@@ -98,6 +98,14 @@ static const struct args_option cluster_recover_options[] = {
     CLI_JSON,
 };
 
+static const struct args_option cluster_loss_options[] = {
+    {"partition", "N", "only this partition (default: all)"},
+    {"force", NULL, "also if a replica that may have the records is down"},
+    CLI_CHANGE,
+    CLI_JSON,
+    CLI_DATA,
+};
+
 static const struct args_command ops_table[] = {
     {.name = "doctor",
      .about = "Finds out why clients do not get through to a broker, or get no "
@@ -228,6 +236,16 @@ static const struct args_command ops_table[] = {
      .example = "tidemark cluster recover --data /var/lib/tidemark",
      OPTIONS(cluster_recover_options),
      .run = cluster_verb_recover},
+    {.name = "cluster accept-loss",
+     .operands = "TOPIC",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Gives up the offsets that no replica has, so that consumers and "
+              "new replicas can\npass them. Shows the offsets and asks first. "
+              "Refuses while a replica that may\nhave them is down.",
+     .example = "tidemark cluster accept-loss orders --partition 0",
+     OPTIONS(cluster_loss_options),
+     .run = cluster_verb_accept_loss},
 };
 
 const struct args_group ops_commands = {ops_table, ARRAY_COUNT(ops_table)};

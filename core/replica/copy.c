@@ -72,7 +72,7 @@ void copy_assign(struct replica *replica,
         isr_review_watch(replica->copy);
     } else if (is_new && replica->core.role == REPLICA_FOLLOWER) {
         fetcher_join(replica->copy);
-        follower_repair(replica->copy, partition);
+        follower_refetch(replica->copy, partition);
     }
 }
 
@@ -112,6 +112,12 @@ const struct topic *copy_topic(const struct copy *copy)
                                copy->replica->topic_id);
 }
 
+bool copy_repairs_in_place(const struct copy *copy)
+{
+    return controller_image(copy->copies->controller)->feature_level >=
+           STATE_SCHEMA_OF_FEATURES;
+}
+
 const char *copy_name(const struct copy *copy, char text[COPY_NAME_BYTES])
 {
     (void)snprintf(text, COPY_NAME_BYTES, "%s-%d", copy->replica->topic_name,
@@ -128,7 +134,7 @@ static const char *copy_reason(enum err err)
         return "too many open files; raise ulimit -n";
     }
     if (err == ERR_DAMAGED || err == ERR_CORRUPT) {
-        return "a batch is damaged; run \"tidemark log check\" on the leader";
+        return "the leader's copy is damaged; see \"tidemark cluster status\"";
     }
     if (err == ERR_TOO_LARGE) {
         return "a batch is over 120 MiB; \"tidemark topic trim\" deletes it";

@@ -92,7 +92,8 @@ struct copy {
     struct replica_step cut;
     char *producers; /* the state for a STEP_IMPORT; mem_ */
     size_t producers_bytes;
-    bool is_repairing;         /* that cut is queued, and removes damage */
+    bool is_repairing; /* that cut is queued, and removes damage */
+    bool got_damage; /* from the leader, which is told with the next session */
     struct replica_trim *trim; /* under way; NULL: none */
     enum err told_err;         /* the last one that was logged */
 };
@@ -117,6 +118,8 @@ struct copy *copy_find(struct copies *copies, struct uuid topic_id,
                        int32_t partition);
 /* From the image, for this turn. NULL: a deleted topic, or a journal. */
 const struct topic *copy_topic(const struct copy *copy);
+/* False below feature level 8: see follower_refetch(). */
+bool copy_repairs_in_place(const struct copy *copy);
 /* "orders-3", for messages. */
 const char *copy_name(const struct copy *copy, char text[COPY_NAME_BYTES]);
 /* Logs that copying failed, unless err is the same as last time. */
@@ -163,9 +166,12 @@ void fetchers_close(struct copies *copies);
 bool follower_take(struct copy *copy, const struct copy_reply_update *update);
 /* Deletes the records that the leader has deleted. */
 void follower_trim(struct copy *copy, const struct replica_ends *ends);
-/* Cuts a damaged log, to fetch it again, if others have all its records. */
-void follower_repair(struct copy *copy,
-                     const struct topic_partition *partition);
+/* Below feature level 8, brokers cannot ask each other for a damaged range.
+ * Then this cuts a damaged log, to fetch it again, if enough others are in
+ * sync.
+ */
+void follower_refetch(struct copy *copy,
+                      const struct topic_partition *partition);
 void follower_cut_next(struct env_timer *timer);
 
 #endif

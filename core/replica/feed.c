@@ -201,6 +201,9 @@ static void feed_begin(struct feed *feed, struct copy *copy,
     struct replica_ends ends = replica_ends(copy->replica);
     struct copy_reply_update refusal;
 
+    if (report->got_damage) {
+        replica_verify(copy->replica, report->end_offset);
+    }
     if (replica_core_accept(&copy->replica->core, feed->feeder->follower,
                             report, &ends, &refusal)) {
         feed->copy = copy;
@@ -292,6 +295,11 @@ static enum err feed_read(struct feed *feed,
     /* After retention has overtaken a follower, its next session restarts. */
     if (err && err != ERR_OFFSET_OUT_OF_RANGE) {
         copy_warn(copy, "read for", follower->node, err);
+    }
+    /* Damage has its own rules: the next leader may lack the same records. */
+    if (err == ERR_DAMAGED) {
+        replica_verify(copy->replica, follower->sent_end);
+    } else if (err && err != ERR_OFFSET_OUT_OF_RANGE) {
         isr_core_fault(&copy->replica->core);
     }
     return err;

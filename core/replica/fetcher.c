@@ -246,6 +246,8 @@ static bool fetcher_describe(struct copy *copy, struct copy_request_report *out)
         replica->core.session.broker_epoch != epoch) {
         *out = follower_core_begin(&replica->core, &ends, epoch,
                                    ++copy->copies->last_session);
+        out->got_damage = copy->got_damage;
+        copy->got_damage = false;
     } else if (!follower_core_report(&replica->core, &ends, out)) {
         return false;
     }

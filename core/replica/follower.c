@@ -5,6 +5,7 @@
  * does that for one log a turn. */
 #include "replica/copy.h"
 
+#include "base/bytes.h"
 #include "base/mem.h"
 
 static void follower_queue_cut(struct copy *copy, struct replica_step step)
@@ -80,9 +81,6 @@ static void follower_shorten(struct copy *copy)
     int64_t old_end = log_end_offset(copy->replica->log);
     enum err err = follower_cut(copy->replica, copy->cut);
 
-    if (copy->is_repairing && !err) {
-        copy->replica->core.is_damaged = false;
-    }
     copy->is_repairing = false;
     if (err) {
         follower_fail(copy, err);
@@ -118,34 +116,51 @@ void follower_cut_next(struct env_timer *timer)
 /* Only before the first session of a leader epoch: later, the leader may be
  * about to add it to the ISR for the records that it has reported. A copy that
  * cannot be spared now stays damaged, and resigns if it becomes the leader. */
-void follower_repair(struct copy *copy, const struct topic_partition *partition)
+void follower_refetch(struct copy *copy,
+                      const struct topic_partition *partition)
 {
     struct replica *replica = copy->replica;
     struct replica_core *core = &replica->core;
     struct replica_ends ends = replica_ends(replica);
-    int64_t offset = replica->damaged_offset;
-    bool is_empty = ends.start == ends.end;
+    struct log_damage damage;
 
-    if (!core->is_damaged ||
+    if (copy_repairs_in_place(copy) ||
+        !log_damage_in(replica->log, 0, INT64_MAX, &damage) ||
         broker_ids_have(partition->isr, partition->isr_count, core->node) ||
         broker_ids_have(partition->elr, partition->elr_count, core->node) ||
-        (!is_empty && !replica_core_has_enough(core))) {
-        return;
-    }
-    if (offset < ends.start && !is_empty) {
-        core->is_damaged = false; /* retention has deleted it */
+        (!replica_core_has_enough(core) && log_bytes(replica->log) > 0)) {
         return;
     }
     copy->is_repairing = true;
-    if (offset > ends.start) {
+    if (damage.from > ends.start) {
         /* At the batch before it: the search must not reach the damage. */
-        follower_queue_cut(copy,
-                           (struct replica_step){STEP_TRUNCATE, offset - 1});
+        follower_queue_cut(
+            copy, (struct replica_step){STEP_TRUNCATE, damage.from - 1});
     } else {
-        /* A log that lost all segments starts at its former end. As a leader
-         * it would make the other copies delete their records too. */
-        follower_queue_cut(copy, (struct replica_step){STEP_RESTART, offset});
+        follower_queue_cut(copy,
+                           (struct replica_step){STEP_RESTART, ends.start});
     }
+}
+
+/* A batch's offset and length lie outside its CRC. If one of them went bad on
+ * the leader's disk, the batches do not fit the update, and writing them would
+ * leave a gap. Only a batch behind the update may come in part. */
+static bool follower_batches_fit(struct str rest, int64_t next_offset)
+{
+    struct batch_header batch;
+    int64_t offset = 0;
+    enum err err;
+
+    while (!(err = batch_header_parse(rest.ptr, rest.len, &batch))) {
+        if (batch.base_offset < offset || batch.base_offset >= next_offset ||
+            batch.last_offset_delta >= next_offset - batch.base_offset) {
+            return false;
+        }
+        offset = batch_last_offset(&batch) + 1;
+        rest = str_sub(rest.ptr + batch.bytes, rest.len - (size_t)batch.bytes);
+    }
+    return err == ERR_TORN && (rest.len < sizeof(int64_t) ||
+                               bytes_get_i64(rest.ptr) >= next_offset);
 }
 
 static enum err follower_append(struct replica *replica,
@@ -157,6 +172,9 @@ static enum err follower_append(struct replica *replica,
     struct batch_header first;
     enum err err = ERR_NONE;
 
+    if (!follower_batches_fit(batches, update->next_offset)) {
+        return ERR_CORRUPT;
+    }
     /* DeleteRecords can leave the start of a log inside a batch. */
     if (end == log_start_offset(replica->log) &&
         !batch_parse(batches.ptr, batches.len, &first) &&
@@ -191,6 +209,7 @@ bool follower_take(struct copy *copy, const struct copy_reply_update *update)
         enum err err = follower_append(replica, update);
 
         if (err) {
+            copy->got_damage = err == ERR_CORRUPT;
             follower_fail(copy, err);
             return false;
         }

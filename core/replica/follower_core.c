@@ -8,6 +8,7 @@ follower_core_describe(struct replica_core *core,
 {
     core->session.reported_start = log->start;
     core->session.reported_durable = log->durable;
+    core->session.reported_repair = log->awaits_repair;
     return (struct copy_request_report){
         .kind = (int8_t)kind,
         .leader_epoch = core->leader_epoch,
@@ -16,6 +17,7 @@ follower_core_describe(struct replica_core *core,
         .start_offset = log->start,
         .durable_end = log->durable,
         .end_offset = log->end,
+        .awaits_repair = log->awaits_repair,
         .lacks_producers = log->lacks_producers,
         .last_epoch =
             log->end > log->start ? epochs_of(log->epochs, log->end - 1) : -1};
@@ -43,8 +45,10 @@ bool follower_core_report(struct replica_core *core,
 {
     const struct replica_session *session = &core->session;
 
-    if (session->number == 0 || (session->reported_start == log->start &&
-                                 session->reported_durable == log->durable)) {
+    if (session->number == 0 ||
+        (session->reported_start == log->start &&
+         session->reported_durable == log->durable &&
+         session->reported_repair == log->awaits_repair)) {
         return false;
     }
     *out = follower_core_describe(core, log, REPORT_PROGRESS);

@@ -28,6 +28,8 @@ static struct replica *replica_new(const struct replica_options *options)
     replica->flush_commit = options->config.flush_commit;
     replica->retention_check_ms = options->retention_check_ms;
     replica->wall = options->wall;
+    replica->damage_changed = options->damage_changed;
+    replica->damage_arg = options->damage_arg;
     replica->appends_tick.fire = replica_appends_tick;
     replica->loops_count = count;
     replica_retain_init(replica);
@@ -72,7 +74,9 @@ enum err replica_open(const struct replica_options *options,
                                           &replica->producers.producers,
                                       .clean = options->clean,
                                       .failed = options->failed,
-                                      .failed_arg = options->failed_arg};
+                                      .failed_arg = options->failed_arg,
+                                      .damage_changed = replica_damage_changed,
+                                      .damage_arg = replica};
     enum err err =
         log_open(replica->env, &log_options, &replica->log, report, why);
 
@@ -84,9 +88,7 @@ enum err replica_open(const struct replica_options *options,
     }
     atomic_store(&replica->open, true);
     replica->opened_end = log_end_offset(replica->log);
-    replica->damaged_offset = report->damaged_offset;
     replica_core_init(&replica->core, options->node_id, report->visible_end);
-    replica->core.is_damaged = report->damaged_offset >= 0;
     if (options->leader_epoch >= 0) {
         replica_lead_alone(replica, options->leader_epoch);
     }

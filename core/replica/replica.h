@@ -40,6 +40,9 @@ struct replica_options {
     /* A disk failure: ends the process. */
     void (*failed)(void *arg, const struct why *why);
     void *failed_arg;
+    /* Owner loop: replica_damage() has changed since the open. May be NULL. */
+    void (*damage_changed)(void *arg);
+    void *damage_arg;
 };
 
 /* Opens the log. On the owner loop, or before the loops run. Blocks.
@@ -226,6 +229,16 @@ struct replica_stats {
 
 /* Any loop, within one turn. Does not count as a read of the log. */
 struct replica_stats replica_stats(const struct replica *replica);
+
+/* Any loop. Whether its log lacks good batches for some offsets, and which. */
+bool replica_is_damaged(const struct replica *replica);
+void replica_damage(const struct replica *replica, struct damage_list *out);
+/* Any loop, within a turn. A reader got bad bytes from this offset on: checks
+ * the next batches on a disk thread, and notes their damage. */
+void replica_verify(struct replica *replica, int64_t offset);
+/* Any loop. The first offset for clients: the start of the log. If the only
+ * replica lacks its oldest segments, it is the first offset that is left. */
+int64_t replica_start_offset(const struct replica *replica);
 
 /* Any loop. */
 struct log *replica_log(struct replica *replica);

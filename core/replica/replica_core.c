@@ -311,6 +311,7 @@ bool replica_core_accept(struct replica_core *core, int32_t from,
     if (follower->has_session) {
         follower->has_matched = true;
         follower->unmatched_ms = 0;
+        follower->awaits_repair = report->awaits_repair;
         follower->start = report->start_offset;
         follower->durable = MIN(report->durable_end, report->end_offset);
         follower->sent_end = report->end_offset;
@@ -335,6 +336,7 @@ void replica_core_hear(struct replica_core *core, int32_t from,
         follower->has_session = false;
         return;
     }
+    follower->awaits_repair = report->awaits_repair;
     follower->start = MAX(follower->start, report->start_offset);
     follower->durable = MAX(follower->durable, report->durable_end);
 }

@@ -17,7 +17,9 @@
  *    controller answers: only then is it sure not to be applied later.
  * 3. The high watermark stands still while the ISR is too small. So replicas
  *    that leave it then have all committed records (KIP-966).
- * 4. A follower joins only with all that any leader may have committed.
+ * 4. A follower joins only with all that any leader may have committed. A
+ *    damaged one joins only if the leader is damaged too, so that lost offsets
+ *    do not stop writes.
  * 5. Once a leader is *reconciled*, the log of every replica that could succeed
  *    it is a prefix of its own, for the rest of its epoch.
  *
@@ -57,6 +59,7 @@ struct replica_ends {
     int64_t end;
     const struct epochs *epochs;
     bool lacks_producers; /* see log_lacks_producers() */
+    bool awaits_repair;   /* it is damaged, and will be repaired in place */
 };
 
 /* An offset that a disk has yet to reach. */
@@ -74,6 +77,7 @@ struct replica_follower {
     bool is_proposed;
     bool keeps_up; /* it reached its last goal quickly */
     bool has_session;
+    bool awaits_repair;
     bool has_matched;     /* it had a session in this leader epoch */
     int64_t unmatched_ms; /* so long it has kept the leader from reconciling */
     int64_t broker_epoch;
@@ -97,6 +101,7 @@ struct replica_session {
     int64_t leader_watermark;
     int64_t reported_start;
     int64_t reported_durable;
+    bool reported_repair;
 };
 
 /* The caller may read all of it. */
@@ -116,7 +121,7 @@ struct replica_core {
     struct replica_goal goal; /* of the leader's own disk */
     int64_t fault_ms;         /* since its first fault; -1: there was none */
     bool is_faulty;
-    bool is_damaged;  /* the caller sets it: a leader resigns when it can */
+    bool is_damaged;  /* the caller sets it: the leader must resign */
     int64_t pause_ms; /* until the next proposal */
     bool is_reconciled;
     /* The caller sets it: in this epoch, followers that do not match the leader

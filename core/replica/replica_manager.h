@@ -37,6 +37,10 @@ replica_manager_open(struct controller *controller,
 /* The table of calls for controller_start(). */
 struct controller_replicas *
 replica_manager_calls(struct replica_manager *manager);
+/* Calls changed on the control loop when the damage of a replica has changed,
+ * or a damaged one is published. NULL: stops that. */
+void replica_manager_watch_damage(struct replica_manager *manager,
+                                  void (*changed)(void *arg), void *arg);
 /* The number of replicas that are open. */
 int32_t replica_manager_open_count(const struct replica_manager *manager);
 

@@ -104,7 +104,9 @@ static void load_run(struct call *call)
         .producers_max = options->producers_max,
         .clean = controller_was_clean(part->manager->controller),
         .failed = options->failed,
-        .failed_arg = options->arg};
+        .failed_arg = options->arg,
+        .damage_changed = replica_manager_note_damage,
+        .damage_arg = part->manager};
 
     part->err =
         replica_open(&replica, &part->replica, &part->report, &part->why);

@@ -41,6 +41,11 @@ struct replica_manager {
     bool is_rescue_set;
     struct controller_change rescue_change; /* in use while done is set */
 
+    void (*damage_changed)(void *arg); /* NULL: nobody watches */
+    void *damage_arg;
+    struct mail damage_mail; /* from any loop */
+    _Atomic bool is_damage_mailed;
+
     struct list droppings;   /* topics with partitions left to close */
     uint32_t dropping_count; /* partitions that are being closed */
 };
@@ -82,6 +87,10 @@ replica_manager_of(struct controller_replicas *calls)
 {
     return container_of(calls, struct replica_manager, calls);
 }
+
+/* replica_manager_damage.c */
+/* Any loop. For replica_options.damage_changed; arg: the manager. */
+void replica_manager_note_damage(void *arg);
 
 /* replica_manager_topic.c */
 /* A local topic without replicas, entered in manager->topics. */

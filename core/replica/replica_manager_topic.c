@@ -89,6 +89,12 @@ void replica_manager_publish(struct local_topic *local)
     replicas_publish(local->manager->options.replicas, local->topic->id,
                      local->replicas, local->topic->partitions_count);
     local->is_published = true;
+    for (int32_t i = 0; i < local->topic->partitions_count; i++) {
+        if (local->replicas[i] != NULL &&
+            replica_is_damaged(local->replicas[i])) {
+            replica_manager_note_damage(local->manager);
+        }
+    }
 }
 
 char *replica_manager_folder(const struct local_topic *local, int32_t partition)

@@ -5,6 +5,7 @@
  *   replica_append.c  a client's batch, until it is answered
  *   replica_trim.c    raising the start of the log
  *   replica_read.c    readers on any loop: their waits and their counters
+ *   replica_damage.c  questions about damage in the log
  *   replica_retain.c  retention, compaction, idle files
  *
  * copy.h has the part that only replicas with copies need. */
@@ -47,7 +48,7 @@ struct replica {
     struct replica_core core;
     struct replication *replication; /* NULL: see struct replica_options */
     struct copy *copy;               /* NULL: it never had other copies */
-    char *topic_name; /* for messages */
+    char *topic_name;                /* for messages */
     struct uuid topic_id;
     int32_t partition;
     _Atomic int32_t leader_epoch;
@@ -57,7 +58,11 @@ struct replica {
     _Atomic bool is_reconcile_sent;   /* and has not arrived */
     struct mail reconcile;
     int64_t writable_at_ms; /* when it last began to take acks=all */
-    int64_t damaged_offset; /* as found at open; -1: none */
+    bool awaits_repair;     /* see struct replica_ends */
+    bool is_only_copy;      /* replicas that a move is adding do not count */
+    _Atomic int64_t skipped_end; /* see replica_start_offset() */
+    void (*damage_changed)(void *arg);
+    void *damage_arg;
     struct watch committed; /* the high watermark */
     bool flush_commit;
     bool removing;
@@ -98,6 +103,8 @@ void replica_watch_disk(struct replica *replica);
 void replica_take_role(struct replica *replica,
                        const struct topic_partition *partition);
 void replica_deliver_reconcile(struct mail *mail);
+/* For log_options.damage_changed. */
+void replica_damage_changed(void *arg);
 /* Ends the guest and answers or wakes everybody that waits. */
 void replica_dismiss(struct replica *replica);
 struct replica_ends replica_ends(const struct replica *replica);
@@ -121,6 +128,10 @@ void replica_trims_answer(struct replica *replica);
 void replica_deliver_news(struct mail *mail);
 /* Wakes the waiters of all loops. */
 void replica_tell(struct replica *replica);
+
+/* replica_damage.c */
+/* Publishes skipped_end, after a change of the damage or of the replicas. */
+void replica_note_skipped(struct replica *replica);
 
 /* replica_retain.c */
 void replica_retain_init(struct replica *replica);

@@ -83,7 +83,7 @@ void replica_wait_cancel(struct replica_waiter *waiter)
 
 struct replica_stats replica_stats(const struct replica *replica)
 {
-    struct replica_stats stats = {.log_start = log_start_offset(replica->log),
+    struct replica_stats stats = {.log_start = replica_start_offset(replica),
                                   .high_watermark =
                                       log_visible_end(replica->log),
                                   .bytes = (int64_t)log_bytes(replica->log),

@@ -16,6 +16,7 @@ struct replica_ends replica_ends(const struct replica *replica)
         .durable = replica->flush_commit ? log_flushed_end(replica->log) : end,
         .end = end,
         .epochs = log_epochs(replica->log),
+        .awaits_repair = replica->awaits_repair,
         .lacks_producers = log_lacks_producers(replica->log)};
 }
 
@@ -123,6 +124,32 @@ static void replica_begin_epoch(struct replica *replica)
     replica_tell(replica);
 }
 
+/* From feature level 8 on, the controller takes the leadership from a damaged
+ * replica. Below it, the leader resigns, and is then fetched again. */
+static void replica_review_damage(struct replica *replica)
+{
+    bool is_damaged = replica->copy != NULL && log_is_damaged(replica->log);
+
+    replica->awaits_repair = is_damaged && copy_repairs_in_place(replica->copy);
+    replica->core.is_damaged = is_damaged && !replica->awaits_repair;
+    replica_note_skipped(replica);
+}
+
+void replica_damage_changed(void *arg)
+{
+    struct replica *replica = arg;
+
+    if (!replica_is_open(replica)) {
+        return;
+    }
+    replica_review_damage(replica);
+    replica_advance(replica);
+    replica_want_retention(replica);
+    if (replica->damage_changed != NULL) {
+        replica->damage_changed(replica->damage_arg);
+    }
+}
+
 void replica_take_role(struct replica *replica,
                        const struct topic_partition *partition)
 {
@@ -134,7 +161,12 @@ void replica_take_role(struct replica *replica,
     if (!was_writable) {
         replica->writable_at_ms = env_now_ms(replica->env);
     }
+    if (partition != NULL) {
+        replica->is_only_copy =
+            partition->replicas_count - partition->adding_count == 1;
+    }
     copy_assign(replica, partition, is_new);
+    replica_review_damage(replica);
     if (is_new && core->role == REPLICA_LEADER) {
         replica_begin_epoch(replica);
     } else if (is_new) {

@@ -43,6 +43,7 @@ struct journal {
     struct work work;
     struct env_task task;
     struct log_range range;
+    int64_t range_offset; /* where the range begins */
     int64_t next_offset;
     struct arena arena; /* what entries point to */
     struct str *entries;
@@ -221,6 +222,14 @@ static void journal_read_run(struct work *work)
 
         journal->err =
             journal_read_batch(journal, batches + at, bytes - at, &header);
+        /* The offset of a batch lies outside its CRC. */
+        if (!journal->err &&
+            ((at > 0 && header.base_offset < journal->next_offset) ||
+             header.base_offset >= journal->range.end_offset ||
+             header.last_offset_delta >=
+                 journal->range.end_offset - header.base_offset)) {
+            journal->err = ERR_CORRUPT;
+        }
         if (journal->err) {
             why_set(&journal->why, journal->err,
                     "the batch at or behind offset %lld cannot be read",
@@ -263,12 +272,21 @@ static void journal_read_more(struct env_task *task)
     struct replica *replica =
         journal->is_closed ? NULL : journal_replica(journal);
 
+    if (journal->err && journal->err != ERR_BUSY && replica != NULL) {
+        replica_verify(replica, journal->range_offset);
+    }
     if (!journal->err && replica == NULL) {
         journal_not_open(journal);
+    }
+    if (!journal->err && replica_is_damaged(replica)) {
+        journal->err = why_set(&journal->why, ERR_BUSY,
+                               "the journal of its partitioner waits for a "
+                               "repair; see `tidemark cluster status`");
     }
     if (!journal->err) {
         journal->next_offset =
             MAX(journal->next_offset, log_start_offset(replica_log(replica)));
+        journal->range_offset = journal->next_offset;
         journal->err = log_read(replica_log(replica), journal->next_offset,
                                 JOURNAL_READ_BYTES, true, &journal->range);
         if (journal->err) {

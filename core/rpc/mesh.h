@@ -39,6 +39,7 @@ enum mesh_purpose {
     MESH_MEMBERS, /* forming, joining and leaving a cluster */
     MESH_SETTLE,  /* waiting until another broker has followed a change */
     MESH_SURVEY,  /* ends and rates of partitions, for assignors */
+    MESH_REPAIR,  /* damaged ranges of logs; from feature level 8 on */
     MESH_PURPOSES,
 };
 

@@ -7,11 +7,13 @@
 #include "base/must.h"
 #include "cluster/forward_core.h"
 #include "cluster/liveness_core.h"
+#include "repair/repair_core.h"
 #include "replica/replica_core.h"
 #include "wire/batch.h"
 #include "wire/control.h"
 #include "wire/members.h"
 #include "wire/parts.h"
+#include "wire/repair.h"
 
 enum { LEADER = 1, IN_SYNC = 2, BEHIND = 3, EPOCH = 4, LAG_MS = 500 };
 
@@ -164,6 +166,31 @@ static void take_part(struct world *w)
     }
 }
 
+/* A source never vouches for offsets that it does not have. */
+static void take_repair(struct world *w)
+{
+    struct repair_request asked;
+    struct epochs epochs = {0};
+    int64_t end;
+
+    if (DECODES(w, repair_request, &asked) && asked.from >= 0 &&
+        !epochs_decode(&epochs, asked.epochs) &&
+        !repair_core_shared_end(
+            (struct repair_history){&epochs, asked.end_offset},
+            (struct repair_history){&w->epochs, w->log.end}, w->log.durable,
+            asked.from, &end)) {
+        must(end <= w->log.end);
+    }
+    epochs_fini(&epochs);
+}
+
+static void take_piece(struct world *w)
+{
+    struct repair_reply reply;
+
+    must(!DECODES(w, repair_reply, &reply) || reply.batches.len < UINT8_MAX);
+}
+
 /* Time passes, and the leader writes a record. */
 static void take_tick(struct world *w)
 {
@@ -207,8 +234,9 @@ static void world_init(struct world *w)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     static void (*const events[])(struct world *) = {
-        take_reports, take_updates, take_heartbeat, take_proposal, take_answer,
-        take_orphans, take_chunk,   take_part,      take_tick};
+        take_reports, take_updates, take_heartbeat, take_proposal,
+        take_answer,  take_orphans, take_chunk,     take_part,
+        take_tick,    take_repair,  take_piece};
     struct world w;
 
     world_init(&w);

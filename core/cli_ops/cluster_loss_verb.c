@@ -1,0 +1,204 @@
+/* cluster_loss_verb.c - cluster accept-loss: an operator gives up offsets that
+ * no replica has.
+ *
+ * Only leaders are asked. A leader that lacks a range asks all other replicas
+ * for it, and followers copy the gap from their leader. */
+#include "admin/ask.h"
+#include "cli_ops/cluster_job.h"
+
+#include <stdio.h>
+
+/* A range that a leader lacks. */
+struct loss_range {
+    struct str topic; /* that of the command, or its topic of lanes */
+    int32_t partition;
+    int32_t leader;
+    int64_t first_offset;
+    int64_t last_offset;
+    bool is_lost; /* false: a replica has not answered yet */
+    struct str text;
+    struct loss_range *next;
+};
+
+struct loss {
+    struct cluster_job *job;
+    const struct topic *topic;
+    int64_t partition; /* -1: all */
+    int32_t broker;    /* that is being asked */
+    struct loss_range *first;
+    struct loss_range **end;
+};
+
+static bool loss_covers(const struct loss *loss, int64_t partition)
+{
+    return partition >= 0 && partition < loss->topic->partitions_count &&
+           (loss->partition < 0 || partition == loss->partition);
+}
+
+static void loss_take(void *arg, const struct jsontree *row, struct str line)
+{
+    struct loss *loss = arg;
+    struct cluster_view *view = &loss->job->view;
+    const struct topic *lanes =
+        topics_find_lanes(&view->state.topics, loss->topic);
+    struct str kind = jsontree_member(row, "problem")->text;
+    struct str topic = jsontree_member(row, "topic")->text;
+    int64_t partition = jsontree_number(row, "partition");
+    bool is_lost = str_eq(kind, STR_LIT("lost"));
+
+    (void)line;
+    if ((!is_lost && !str_eq(kind, STR_LIT("damaged"))) ||
+        (!str_eq(topic, loss->topic->name) &&
+         (lanes == NULL || !str_eq(topic, lanes->name))) ||
+        jsontree_number(row, "first_offset") < 0 ||
+        !loss_covers(loss, partition) ||
+        loss->topic->partitions[partition].leader != loss->broker) {
+        return;
+    }
+    *loss->end = ARENA_NEW(&view->arena, struct loss_range);
+    **loss->end = (struct loss_range){
+        .topic = arena_str(&view->arena, topic),
+        .partition = (int32_t)partition,
+        .leader = loss->broker,
+        .first_offset = jsontree_number(row, "first_offset"),
+        .last_offset = jsontree_number(row, "last_offset"),
+        .is_lost = is_lost,
+        .text = arena_str(&view->arena, jsontree_member(row, "text")->text)};
+    loss->end = &(*loss->end)->next;
+}
+
+static enum err loss_find_topic(struct loss *loss)
+{
+    struct cluster_job *job = loss->job;
+    const char *name = job->args->operands[0];
+    const struct cluster_partition *p = cluster_view_find(
+        &job->view, str_of(name), MAX(loss->partition, (int64_t)0));
+
+    if (p == NULL) {
+        return why_set(
+            &job->why, ERR_INVALID,
+            "there is no partition \"%s-%d\": see `tidemark topic list`", name,
+            (int)MAX(loss->partition, (int64_t)0));
+    }
+    loss->topic = p->topic;
+    for (int32_t i = 0; i < p->topic->partitions_count; i++) {
+        if (loss_covers(loss, i) && p->topic->partitions[i].leader < 0) {
+            return why_set(&job->why, ERR_INVALID,
+                           "%s-%d has no leader: see `tidemark cluster status`",
+                           name, i);
+        }
+    }
+    return ERR_NONE;
+}
+
+static enum err loss_gather(struct loss *loss)
+{
+    struct cluster_job *job = loss->job;
+    const struct brokers *brokers = job->view.state.brokers;
+    enum err err = loss_find_topic(loss);
+
+    for (int32_t i = 0; !err && i < brokers->count; i++) {
+        loss->broker = brokers->items[i].id;
+        if (brokers->items[i].state == BROKER_LIVE) {
+            err = ask(job->view.folder,
+                      arena_printf(&job->view.arena,
+                                   "{\"verb\":\"live.problems\",\"broker\":%d}",
+                                   loss->broker),
+                      loss_take, loss, &job->why);
+        }
+    }
+    return err;
+}
+
+/* Shows the ranges. Refuses if a replica may still have one of them. */
+static enum err loss_explain(const struct loss *loss, bool is_forced)
+{
+    bool has_journal = false;
+
+    for (const struct loss_range *r = loss->first; r != NULL; r = r->next) {
+        if (!r->is_lost && !is_forced) {
+            return why_set(&loss->job->why, ERR_INVALID,
+                           "%s. These records may still exist; --force gives "
+                           "them up all the same",
+                           r->text.ptr);
+        }
+    }
+    for (const struct loss_range *r = loss->first; r != NULL; r = r->next) {
+        fprintf(stderr, "  %s\n", r->text.ptr);
+        has_journal |= !str_eq(r->topic, loss->topic->name);
+    }
+    fputs(
+        "Consumers will skip these offsets, and a file that is put back later "
+        "will not restore them.\n",
+        stderr);
+    if (has_journal) {
+        fputs("With a gap in a journal, restart the producers of this topic: "
+              "their retries may be duplicated or dropped.\n",
+              stderr);
+    }
+    return ERR_NONE;
+}
+
+static enum err loss_send(struct cluster_job *job, const struct loss_range *r,
+                          bool is_forced)
+{
+    const char *members =
+        arena_printf(&job->view.arena,
+                     "\"topic\":\"%s\",\"partition\":%d,\"first_offset\":%lld,"
+                     "\"last_offset\":%lld",
+                     r->topic.ptr, r->partition, (long long)r->first_offset,
+                     (long long)r->last_offset)
+            .ptr;
+    enum err err =
+        ask(job->view.folder,
+            arena_printf(&job->view.arena,
+                         "{\"verb\":\"cluster.accept_loss\",\"broker\":%d,%s,"
+                         "\"force\":%s}",
+                         r->leader, members, is_forced ? "true" : "false"),
+            NULL, NULL, &job->why);
+
+    if (!err && job->is_json) {
+        printf("{%s}\n", members);
+    } else if (!err) {
+        printf("Consumers of %s-%d can read past offsets %lld to %lld.\n",
+               r->topic.ptr, r->partition, (long long)r->first_offset,
+               (long long)r->last_offset);
+    }
+    return err;
+}
+
+static enum err loss_run(struct cluster_job *job)
+{
+    struct loss *loss = job->own;
+    bool is_forced = args_has(job->args, "force");
+    enum err err = cluster_view_read(&job->view, &job->why);
+
+    err = err ? err : loss_gather(loss);
+    if (!err && loss->first == NULL && !job->is_json) {
+        printf("No offsets of %s are lost.\n", loss->topic->name.ptr);
+    }
+    if (err || loss->first == NULL) {
+        return err;
+    }
+    err = loss_explain(loss, is_forced);
+    if (err || !cluster_job_agree(job, "accept the loss?")) {
+        return err;
+    }
+    for (const struct loss_range *r = loss->first; !err && r != NULL;
+         r = r->next) {
+        err = loss_send(job, r, is_forced);
+    }
+    return err;
+}
+
+int cluster_verb_accept_loss(const struct args *args)
+{
+    struct loss loss = {.end = &loss.first};
+    struct cluster_job job = {.args = args, .own = &loss};
+
+    loss.job = &job;
+    if (!args_number(args, "partition", 0, INT32_MAX, -1, &loss.partition)) {
+        return ARGS_MISUSED;
+    }
+    return cluster_job_run(&job, loss_run);
+}

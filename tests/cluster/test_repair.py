@@ -1,0 +1,324 @@
+"""Damaged copies are repaired from other copies; offsets that no copy has are
+reported as lost until an operator accepts that."""
+import json
+import shutil
+
+import calls
+import confluent_kafka
+import pytest
+import records
+from cluster import RETRIABLE, until
+from placing import create_on, moves, reassign
+from test_fresh_copies import BY_KEY, BY_NUMBER
+
+COUNT = 350  # records of 10 KB: four segments
+OUT_OF_RANGE, STORAGE_ERROR = 1, 56
+MIB = 1 << 20
+
+
+def value(number):
+    return b"<%d>" % number + bytes(10_000)
+
+
+ALL = [(n, value(n)) for n in range(COUNT)]
+
+
+def fill(cluster, topic, replicas=(1, 2, 3), **configs):
+    """Batches of ten records; the first replica leads."""
+    create_on(cluster[replicas[0]], topic, list(replicas),
+              **{"segment.bytes": MIB, **configs})
+    for first in range(0, COUNT, 10):
+        numbers = range(first, first + 10)
+        cluster.produce(topic, [value(n) for n in numbers],
+                        key=[b"%d" % n for n in numbers])
+
+
+def segments(node, topic):
+    return sorted((node.data / f"log/{topic}-0").glob("*.log"))
+
+
+def overwrite(path, at, mask):
+    with path.open("r+b") as file:
+        file.seek(at)
+        old = file.read(1)[0]
+        file.seek(at)
+        file.write(bytes([old ^ mask]))
+
+
+def flip(node, topic, number):
+    """Changes one bit in the value of that record."""
+    path = next(p for p in segments(node, topic)
+                if value(number) in p.read_bytes())
+    overwrite(path, path.read_bytes().index(value(number)) + 100, 1)
+
+
+def problems(node, kind):
+    """(broker, topic, first offset, last offset) of all running brokers."""
+    rows = calls.ask(node.data / "admin.sock",
+                     {"verb": "live.problems", "broker": "all"})
+    return sorted((r.get("broker", 1), r["topic"], r["first_offset"],
+                   r["last_offset"]) for r in rows if r.get("problem") == kind)
+
+
+def fetch_error(cluster, topic, offset):
+    with cluster.leader(topic).connect() as connection:
+        return calls.fetch(connection, topic, offset)["ErrorCode"]
+
+
+def stored(node, topic):
+    return [(b.base, b.epoch, b.crc, b.intact)
+            for b in records.on_disk(node.data / "log", topic)]
+
+
+def wait_whole(cluster, topic, nodes=None):
+    """Until the copies are equal and intact, and nobody reports damage."""
+    def is_whole():
+        first, *others = (stored(n, topic) for n in nodes or cluster)
+        return (all(other == first for other in others) and
+                all(intact for *_, intact in first) and
+                not problems(cluster.running()[0], "damaged") and
+                not problems(cluster.running()[0], "lost"))
+    until(f"the copies of {topic} are whole", is_whole)
+    cluster.wait_in_sync(topic)
+    until("no replica is marked", lambda: not cluster.running()[0].sql(
+        "select * from partitions where damaged != '[]'"))
+
+
+def restart(cluster, damage, *nodes):
+    """Stops these brokers, or all, calls damage(), and starts them. The first
+    one stops last, so it stays the leader if all stop."""
+    for node in reversed(nodes or cluster.nodes):
+        node.stop()
+    damage()
+    cluster.start()
+
+
+def consume(cluster, topic, count):
+    """(offset, value) of the first records, as confluent-kafka reads them."""
+    consumer = confluent_kafka.Consumer({
+        "bootstrap.servers": cluster.bootstrap, "group.id": "g",
+        "auto.offset.reset": "earliest"})
+    consumer.assign([confluent_kafka.TopicPartition(topic, 0, 0)])
+    found = []
+
+    def has_all():
+        found.extend((m.offset(), m.value()) for m in consumer.consume(
+            count - len(found), 0.1) if not m.error())
+        return len(found) == count
+    try:
+        until(f"{count} records are read", has_all)
+    finally:
+        consumer.close()
+    return found
+
+
+def test_a_flipped_bit_on_the_leader_stops_no_consumer(cluster):
+    fill(cluster, "t")
+    restart(cluster, lambda: flip(cluster[1], "t", 125))
+    until("broker 1 leads", lambda: cluster.leader("t") is cluster[1])
+    assert consume(cluster, "t", COUNT) == ALL
+    wait_whole(cluster, "t")
+    assert cluster[1].log.read_text().count(
+        "repaired 10 of the offsets 120 to 129 of t-0") == 1
+
+
+def test_a_missing_segment_is_fetched_and_no_other_copy_loses_it(cluster):
+    places = {"oldest": 0, "middle": 1, "newest": -1}
+    for topic in places:
+        fill(cluster, topic)
+
+    def delete():
+        for topic, place in places.items():
+            segments(cluster[1], topic)[place].unlink()
+    restart(cluster, delete)
+    for topic in places:
+        cluster.produce(topic, [value(COUNT)])
+        wait_whole(cluster, topic)
+        assert cluster.read(topic) == [*ALL, (COUNT, value(COUNT))]
+
+
+def test_three_copies_with_different_damage_lose_nothing(cluster):
+    for topic in "bits", "files":
+        fill(cluster, topic)
+    fill(cluster, "compacted", **{"cleanup.policy": "compact"})
+
+    def damage():
+        for node in cluster:
+            segments(node, "files")[node.id - 1].unlink()
+            for topic in "bits", "compacted":
+                segments(node, topic)[1].with_suffix(".index").unlink()
+                for number in {1: (125, 135), 2: (135, 145),
+                               3: (125, 145)}[node.id]:
+                    flip(node, topic, number)
+    restart(cluster, damage)
+    for topic in "bits", "files", "compacted":
+        wait_whole(cluster, topic)
+        assert cluster.read(topic) == ALL
+
+
+def test_offsets_that_no_copy_has_are_lost_until_that_is_accepted(cluster):
+    fill(cluster, "t")
+    for node in reversed(cluster.nodes):
+        node.stop()
+        segments(node, "t")[1].unlink()
+    one = cluster[1]
+    cluster.start(one, cluster[2])
+    until("both wait for broker 3", lambda: one.cli(
+        "cluster", "status", status=None).stdout.count(
+            "100 to 199 of t-0 (a segment file is missing): waiting for "
+            "broker 3") == 2)
+    assert not problems(one, "lost")
+    refusal = one.cli("cluster", "accept-loss", "t", "--yes", status=1)
+    assert "waiting for broker 3" in refusal.stderr
+
+    cluster.start()
+    until("the offsets are lost", lambda: problems(one, "lost") == [
+        (n.id, "t", 100, 199) for n in cluster])
+    status = one.cli("cluster", "status", status=1).stdout
+    assert status.count("offsets 100 to 199 of t-0 are lost") == 1
+    assert "`tidemark cluster accept-loss t --partition 0`" in status
+    assert fetch_error(cluster, "t", 100) == STORAGE_ERROR
+    assert cluster.read("t", offset=200) == ALL[200:]
+    cluster.produce("t", [value(COUNT)])
+    cluster[3].lose_disk()
+    cluster.start()
+    until("the new disk is at the gap",
+          lambda: len(stored(cluster[3], "t")) == 10)
+    one.cli("cluster", "accept-loss", "t", "--dry-run", status=None)
+    assert fetch_error(cluster, "t", 100) == STORAGE_ERROR
+
+    done = cluster[3].cli("cluster", "accept-loss", "t", "--yes", "--json")
+    assert json.loads(done.stdout) == {
+        "topic": "t", "partition": 0, "first_offset": 100, "last_offset": 199}
+    wait_whole(cluster, "t")
+    restart(cluster, lambda: None)
+    assert consume(cluster, "t", 251) == [
+        *ALL[:100], *ALL[200:], (COUNT, value(COUNT))]
+    wait_whole(cluster, "t")
+
+
+def test_the_only_replica_says_which_offsets_are_lost(new_cluster):
+    cluster = new_cluster(1)
+    cluster.configure(peers=[])
+    node = cluster.start()[1]
+    for topic in "freed", "found", "gone":
+        fill(cluster, topic, [1])
+    found = segments(node, "found")[1]
+    saved = found.read_bytes()
+
+    def delete():
+        segments(node, "freed")[0].unlink()
+        found.unlink()
+        segments(node, "gone")[1].unlink()
+    restart(cluster, delete)
+    until("all are lost", lambda: problems(node, "lost") == [
+        (1, "found", 100, 199), (1, "freed", 0, 99), (1, "gone", 100, 199)])
+    assert fetch_error(cluster, "freed", 0) == OUT_OF_RANGE
+    assert consume(cluster, "freed", 250) == ALL[100:]
+
+    restart(cluster, lambda: found.write_bytes(saved))
+    assert cluster.read("found") == ALL
+    until("two are still lost", lambda: len(problems(node, "lost")) == 2)
+    for topic in "freed", "gone":
+        node.cli("cluster", "accept-loss", topic, "--yes")
+    restart(cluster, lambda: None)
+    node.cli("cluster", "status")
+    assert consume(cluster, "gone", 250) == ALL[:100] + ALL[200:]
+    assert "No offsets" in node.cli("cluster", "accept-loss", "gone").stdout
+
+
+def test_a_new_disk_and_a_move_wait_for_the_only_good_copy(cluster):
+    fill(cluster, "t", **{"min.insync.replicas": 1})
+    wait_whole(cluster, "t")
+    one, two, three = cluster
+    three.stop()
+    two.stop()
+    one.stop()
+    segments(one, "t")[1].unlink()
+    shutil.rmtree(two.data / "log/t-0")
+    cluster.start(one, two)
+    until("broker 2 is at the gap", lambda: len(stored(two, "t")) == 10)
+    assert reassign(one, "t", [1]) == 0
+    assert fetch_error(cluster, "t", 100) == STORAGE_ERROR
+    assert moves(one) == [("t", [1, 2, 3], [], [2, 3])]
+    assert reassign(one, "t", [1, 2]) == 0
+    assert len(stored(two, "t")) == 10
+    cluster.start()
+    until("the move has ended", lambda: not moves(one))
+    wait_whole(cluster, "t", [one, two])
+    assert cluster.read("t") == ALL
+
+
+def test_a_follower_tells_its_leader_of_bad_bytes(cluster):
+    """The leader wrote these bytes itself, and has not checked them since."""
+    places = {"value": 1000, "offset": 6, "length": 9, "epoch": 15}
+    for topic in places:
+        fill(cluster, topic)
+        wait_whole(cluster, topic)
+    cluster[3].lose_disk()
+    for topic, at in places.items():
+        overwrite(segments(cluster[1], topic)[1], at, 0x10)
+    cluster.start()
+    for topic in places:
+        wait_whole(cluster, topic)
+        assert cluster.read(topic) == ALL
+
+
+def test_a_lane_waits_for_the_repair_of_its_journal(new_cluster):
+    cluster = new_cluster(3, BY_KEY)
+    (cluster.plugins / "by-number.lua").write_text(BY_NUMBER)
+    cluster.start().wait_in_sync("orders", copies=3)
+    journal = "__lanes.orders"
+    with cluster[1].connect(timeout=60) as connection:
+        producer = calls.producer_id(connection)
+
+    def send(number):
+        cluster.produce("orders", [b"a%d" % number, b"b%d" % number],
+                        key=[b"0", b"1"], producer=(producer, 0, 2 * number))
+    for number in range(3):
+        send(number)
+    wait_whole(cluster, "orders")
+    one, two, three = cluster
+    for node in three, two, one:
+        node.stop()
+    for node in one, two:
+        path = segments(node, journal)[0]
+        overwrite(path, path.stat().st_size - 2, 1)
+    cluster.start(one, two)
+    retry = records.batch([b"a2", b"b2"], key=[b"0", b"1"],
+                          producer=(producer, 0, 4))
+
+    def waits():
+        with cluster.leader("orders").connect() as connection:
+            answer = connection.call("Produce", 9, **calls.to_produce(
+                "orders", retry, timeout_ms=100))
+        assert answer["Responses"][0]["PartitionResponses"][0]["ErrorCode"] in (
+            RETRIABLE)
+        return len(problems(one, "damaged")) == 2
+    until("both journals wait for broker 3", waits)
+    cluster.start()
+    send(2)
+    send(3)
+    assert [[v for _, v in cluster.read("orders", i)] for i in (0, 1)] == [
+        [b"a0", b"a1", b"a2", b"a3"], [b"b0", b"b1", b"b2", b"b3"]]
+    until("the journals are equal", lambda: all(
+        stored(n, journal) == stored(three, journal) for n in cluster))
+
+
+@pytest.mark.slow
+def test_at_level_7_a_damaged_copy_is_cut_and_fetched_again(new_cluster):
+    cluster = new_cluster(**{"cluster.max_feature_level": 7}).start()
+    for topic in "bit", "oldest":
+        fill(cluster, topic)
+
+    def damage():
+        flip(cluster[1], "bit", 125)
+        segments(cluster[1], "oldest")[0].unlink()
+    restart(cluster, damage)
+    until("broker 1 leads", lambda: cluster.leader("bit") is cluster[1])
+    for topic in "bit", "oldest":
+        assert cluster.read(topic) == ALL
+
+        def is_equal(topic=topic):
+            return stored(cluster[1], topic) == stored(cluster[2], topic)
+        until("broker 1 has fetched the records again", is_equal)
