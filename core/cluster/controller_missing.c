@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "inspect/peek.h"
+#include "log/names.h"
 
 /* Whether the cluster counts on a copy here that has lost records. */
 static bool missing_is_gone(const struct controller *controller,
@@ -32,8 +33,24 @@ static bool missing_is_gone(const struct controller *controller,
     return is_lost;
 }
 
-/* If only the journal of its lane is missing, the last eligible copy still
- * leads: the brokers may have crashed just after a partitioner was attached. */
+static bool missing_has_file(const struct controller *controller,
+                             const struct topic *topic, int32_t index,
+                             const char *name)
+{
+    char *path = mem_printf("%s/%s-%d/%s", controller->log_folder,
+                            topic->name.ptr, (int)index, name);
+    int64_t wall_ms;
+    enum err err =
+        disk_modified_ms(controller->env->disk, path, &wall_ms, NULL);
+
+    mem_free(path);
+    return err != ERR_NOT_FOUND;
+}
+
+/* A journal that had records and has lost even its flushed point would open as
+ * a whole, empty log. Otherwise the last eligible copy may lead without the
+ * journal's segments: its lane waits for their repair, or the brokers crashed
+ * just after a partitioner was attached. */
 static struct command_register_broker_missing
 missing_of_topic(struct controller_change *change, const struct topic *topic,
                  const struct topic *lanes)
@@ -50,7 +67,12 @@ missing_of_topic(struct controller_change *change, const struct topic *topic,
             found.lost[found.lost_count++] = i;
         } else if (lanes != NULL &&
                    missing_is_gone(change->controller, lanes, i)) {
-            found.indexes[found.indexes_count++] = i;
+            if (missing_has_file(change->controller, topic, i, NAMES_JOURNAL) &&
+                !missing_has_file(change->controller, lanes, i, NAMES_POINT)) {
+                found.lost[found.lost_count++] = i;
+            } else {
+                found.indexes[found.indexes_count++] = i;
+            }
         }
     }
     return found;

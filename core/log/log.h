@@ -117,6 +117,25 @@ void log_remove(struct log *log, void (*done)(void *arg), void *arg);
 MUST_USE enum err log_sweep(struct disk *disk, const char *folder,
                             struct why *why);
 
+/* The offsets and leader epochs of a log, without its records. */
+struct log_outline {
+    int64_t start_offset;
+    int64_t end_offset;
+    int64_t visible_end;
+    char *epochs; /* as in the checkpoint file; the caller frees them */
+    size_t epochs_bytes;
+};
+
+/* Owner loop. Whether somebody has deleted the folder of the open log. */
+bool log_has_lost_folder(const struct log *log);
+/* Owner loop. */
+struct log_outline log_outline(const struct log *log);
+/* Makes a folder that opens as a log of this outline, with all its offsets as
+ * damage. Blocks. Errors: ERR_DISK, ERR_FULL, ERR_LIMIT. */
+MUST_USE enum err log_write_outline(struct disk *disk, const char *folder,
+                                    const struct log_outline *outline,
+                                    struct why *why);
+
 /* One batch of a client, of the quorum, of a leader. Caller's memory, in use
  * until done. */
 struct log_append {

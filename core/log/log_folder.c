@@ -313,3 +313,53 @@ void log_folder_fini(struct log_folder *folder)
     epochs_fini(&folder->doubted);
     folder->found = NULL;
 }
+
+/* ---- a folder that was deleted while its log was open ---- */
+
+bool log_has_lost_folder(const struct log *log)
+{
+    int64_t wall_ms;
+
+    return disk_modified_ms(log->env->disk, log->folder, &wall_ms, NULL) ==
+           ERR_NOT_FOUND;
+}
+
+struct log_outline log_outline(const struct log *log)
+{
+    struct log_outline outline = {.start_offset = atomic_load(&log->view.start),
+                                  .end_offset = log->end_offset,
+                                  .visible_end =
+                                      view_visible_offset(&log->view)};
+
+    outline.epochs = epochs_encode(&log->epochs, &outline.epochs_bytes);
+    return outline;
+}
+
+enum err log_write_outline(struct disk *disk, const char *folder,
+                           const struct log_outline *outline, struct why *why)
+{
+    struct small_files_point point = {.offset = outline->end_offset,
+                                      .base = outline->end_offset,
+                                      .first_timestamp = -1,
+                                      .seal = SMALL_FILES_OPEN,
+                                      .visible = outline->visible_end};
+    char path[NAMES_PATH_BYTES];
+    struct file *file = NULL;
+    enum err err = disk_make_folder(disk, folder, why);
+
+    names_join(path, folder, NAMES_EPOCHS);
+    if (!err) {
+        err = disk_replace(disk, path, outline->epochs, outline->epochs_bytes,
+                           why);
+    }
+    if (!err) {
+        err = small_files_save_start(disk, folder, outline->start_offset, why);
+    }
+    if (!err) {
+        err = small_files_save_point(disk, folder, &file, &point, why);
+    }
+    if (file != NULL) {
+        file_close(file);
+    }
+    return err ? err : disk_sync_parent(disk, folder, why);
+}

@@ -33,6 +33,7 @@ enum {
 #define NAMES_DAMAGE   "damage"
 #define NAMES_PURGED   "purged"
 #define NAMES_SEGMENTS "segments"
+#define NAMES_JOURNAL  "has-journal" /* see replica/replica_folder.c */
 #define NAMES_METADATA "partition.metadata"
 #define NAMES_EPOCHS   "leader-epoch-checkpoint"
 

@@ -87,6 +87,8 @@ enum err replica_open(const struct replica_options *options,
         return err;
     }
     atomic_store(&replica->open, true);
+    replica->marker =
+        options->marker == NULL ? NULL : str_dup(str_of(options->marker));
     replica->opened_end = log_end_offset(replica->log);
     replica_core_init(&replica->core, options->node_id, report->visible_end);
     if (options->leader_epoch >= 0) {
@@ -108,6 +110,7 @@ static void replica_free(struct env_fence *fence)
     void *arg = replica->closed_arg;
 
     mem_free(replica->copy);
+    mem_free(replica->marker);
     mem_free(replica->topic_name);
     replica_core_fini(&replica->core);
     producer_state_fini(&replica->producers);

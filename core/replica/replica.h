@@ -40,7 +40,10 @@ struct replica_options {
     /* A disk failure: ends the process. */
     void (*failed)(void *arg, const struct why *why);
     void *failed_arg;
-    /* Owner loop: replica_damage() has changed since the open. May be NULL. */
+    /* Of a journal: an empty file to create once it has records; copied. */
+    const char *marker;
+    /* Owner loop: replica_damage() or replica_has_lost_folder() has changed
+     * since the open. May be NULL. */
     void (*damage_changed)(void *arg);
     void *damage_arg;
 };
@@ -233,6 +236,8 @@ struct replica_stats replica_stats(const struct replica *replica);
 /* Any loop. Whether its log lacks good batches for some offsets, and which. */
 bool replica_is_damaged(const struct replica *replica);
 void replica_damage(const struct replica *replica, struct damage_list *out);
+/* Any loop. Its folder was found deleted while it was open. */
+bool replica_has_lost_folder(const struct replica *replica);
 /* Any loop, within a turn. A reader got bad bytes from this offset on: checks
  * the next batches on a disk thread, and notes their damage. */
 void replica_verify(struct replica *replica, int64_t offset);

@@ -1,6 +1,9 @@
 /* replica_manager_drop.c - closes partitions, and removes those that will not
  * be back.
  *
+ * A partition whose folder somebody has deleted is closed too. It gets a folder
+ * with its offsets and no records, and is then opened and repaired.
+ *
  * They are unpublished first. After a fence no loop can find them any more, and
  * they are closed on their loops, a bounded number at a time: a log opens files
  * while it closes. Topics take turns. */
@@ -25,6 +28,8 @@ struct drop {
     struct replica *replica; /* NULL: it could not be opened */
     int32_t partition;
     bool removes;
+    char *lost_folder; /* to be made again from the outline; NULL: none */
+    struct log_outline outline;
 };
 
 /* The folder of a partition that has no open log to remove it. */
@@ -45,6 +50,8 @@ static void drop_done(struct call *call)
 
     local->manager->dropping_count--;
     local->manager->open_count -= drop->replica != NULL ? 1 : 0;
+    mem_free(drop->lost_folder);
+    mem_free(drop->outline.epochs);
     mem_free(drop);
     if (--local->pending == 0) {
         replica_manager_touch(local);
@@ -52,9 +59,29 @@ static void drop_done(struct call *call)
     drop_more(local->manager);
 }
 
+/* Without the outline the log would open empty, and might lead. So a failure
+ * ends the node, whose next start reports the partition as missing. */
+static void drop_restore_folder(const struct drop *drop)
+{
+    const struct replica_manager *manager = drop->local->manager;
+    struct why why = {""};
+
+    trace(TRACE_ERROR, "the folder \"%s\" was deleted; creating it again",
+          drop->lost_folder);
+    if (log_write_outline(manager->env->disk, drop->lost_folder, &drop->outline,
+                          &why)) {
+        manager->options.failed(manager->options.arg, &why);
+    }
+}
+
 static void drop_closed(void *arg)
 {
-    call_return(arg);
+    struct drop *drop = arg;
+
+    if (drop->lost_folder != NULL && drop->removes) {
+        drop_restore_folder(drop);
+    }
+    call_return(&drop->call);
 }
 
 /* On the owner's loop. */
@@ -62,7 +89,11 @@ static void drop_run(struct call *call)
 {
     struct drop *drop = container_of(call, struct drop, call);
 
-    replica_close(drop->replica, drop->removes, drop_closed, call);
+    if (drop->lost_folder != NULL) { /* somebody may have put it back */
+        drop->removes = log_has_lost_folder(replica_log(drop->replica));
+        drop->outline = log_outline(replica_log(drop->replica));
+    }
+    replica_close(drop->replica, drop->removes, drop_closed, drop);
 }
 
 static void drop_file(void *arg, const char *name, bool is_folder)
@@ -168,7 +199,8 @@ static void drop_fenced(struct env_fence *fence)
 }
 
 /* Moves a partition from the local topic's tables to its list of drops. */
-static void drop_add(struct local_topic *local, int32_t partition, bool removes)
+static struct drop *drop_add(struct local_topic *local, int32_t partition,
+                             bool removes)
 {
     struct drop *drop = MEM_NEW(struct drop);
 
@@ -183,6 +215,7 @@ static void drop_add(struct local_topic *local, int32_t partition, bool removes)
     local->replicas[partition] = NULL;
     local->states[partition] = LOCAL_PARTITION_ABSENT;
     local->pending++;
+    return drop;
 }
 
 static bool drop_is_due(const struct local_topic *local, int32_t partition,
@@ -204,7 +237,11 @@ bool replica_manager_drop(struct local_topic *local,
 
     for (int32_t i = 0; i < local->topic->partitions_count; i++) {
         if (drop_is_due(local, i, kind)) {
-            drop_add(local, i, kind != REPLICA_DROP_STOP);
+            (void)drop_add(local, i, kind != REPLICA_DROP_STOP);
+        } else if (local->replicas[i] != NULL &&
+                   replica_has_lost_folder(local->replicas[i])) {
+            drop_add(local, i, true)->lost_folder =
+                replica_manager_folder(local, i);
         }
     }
     if (kind != REPLICA_DROP_MOVED) {

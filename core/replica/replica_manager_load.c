@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "base/trace.h"
+#include "log/names.h"
 
 enum {
     /* Opening a partition creates a folder and files, a millisecond of work.
@@ -87,7 +88,14 @@ static void load_run(struct call *call)
 {
     struct opening *part = container_of(call, struct opening, call);
     const struct replica_manager_options *options = &part->manager->options;
+    char *marker =
+        part->topic->is_lanes
+            ? mem_printf("%s/%s-%d/" NAMES_JOURNAL, part->manager->log_folder,
+                         part->topic->name.ptr + TOPIC_LANES_PREFIX_BYTES,
+                         (int)part->partition)
+            : NULL;
     struct replica_options replica = {
+        .marker = marker,
         .replication = part->manager->replication,
         .node_id = part->manager->node_id,
         .loops = options->loops,
@@ -113,6 +121,7 @@ static void load_run(struct call *call)
     if (part->err == ERR_NONE) {
         replica_assign(part->replica, part->takes_role ? part->topic : NULL);
     }
+    mem_free(marker);
     call_return(call);
 }
 

@@ -6,6 +6,7 @@
  *   replica_trim.c    raising the start of the log
  *   replica_read.c    readers on any loop: their waits and their counters
  *   replica_damage.c  questions about damage in the log
+ *   replica_folder.c  notices a deleted folder
  *   replica_retain.c  retention, compaction, idle files
  *
  * copy.h has the part that only replicas with copies need. */
@@ -61,6 +62,9 @@ struct replica {
     bool awaits_repair;     /* see struct replica_ends */
     bool is_only_copy;      /* replicas that a move is adding do not count */
     _Atomic int64_t skipped_end; /* see replica_start_offset() */
+    _Atomic bool has_lost_folder;
+    int64_t folder_check_at_ms;
+    char *marker; /* NULL: none is due */
     void (*damage_changed)(void *arg);
     void *damage_arg;
     struct watch committed; /* the high watermark */
@@ -132,6 +136,11 @@ void replica_tell(struct replica *replica);
 /* replica_damage.c */
 /* Publishes skipped_end, after a change of the damage or of the replicas. */
 void replica_note_skipped(struct replica *replica);
+
+/* replica_folder.c */
+void replica_check_folder(struct replica *replica);
+/* The same, unless the last check was a moment ago. */
+void replica_check_folder_maybe(struct replica *replica);
 
 /* replica_retain.c */
 void replica_retain_init(struct replica *replica);

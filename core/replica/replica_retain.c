@@ -37,6 +37,7 @@ static void replica_retain(struct env_timer *timer)
     int64_t due = log_retain(replica->log, wall_ms);
 
     log_compact(replica->log, wall_ms);
+    replica_check_folder_maybe(replica);
     replica->retention_at_ms = INT64_MAX;
     if (log_close_idle(replica->log) || replica_take_read(replica)) {
         due = MIN(due, replica->retention_check_ms);

@@ -68,6 +68,7 @@ static void replica_flushed(struct waiter *waiter)
 
     replica_watch_disk(replica);
     replica_advance(replica);
+    replica_check_folder_maybe(replica);
 }
 
 void replica_watch_disk(struct replica *replica)
@@ -142,6 +143,7 @@ void replica_damage_changed(void *arg)
     if (!replica_is_open(replica)) {
         return;
     }
+    replica_check_folder(replica);
     replica_review_damage(replica);
     replica_advance(replica);
     replica_want_retention(replica);

@@ -79,7 +79,7 @@ def wait_whole(cluster, topic, nodes=None):
                 not problems(cluster.running()[0], "damaged") and
                 not problems(cluster.running()[0], "lost"))
     until(f"the copies of {topic} are whole", is_whole)
-    cluster.wait_in_sync(topic)
+    cluster.wait_in_sync(topic.removeprefix("__lanes."))
     until("no replica is marked", lambda: not cluster.running()[0].sql(
         "select * from partitions where damaged != '[]'"))
 
@@ -303,6 +303,36 @@ def test_a_lane_waits_for_the_repair_of_its_journal(new_cluster):
         [b"a0", b"a1", b"a2", b"a3"], [b"b0", b"b1", b"b2", b"b3"]]
     until("the journals are equal", lambda: all(
         stored(n, journal) == stored(three, journal) for n in cluster))
+
+
+def test_the_last_eligible_copy_does_not_lead_without_its_journal(new_cluster):
+    cluster = new_cluster(3, BY_KEY.replace(
+        "partitions = 2",
+        'partitions = 2, config = { ["min.insync.replicas"] = "1" }'))
+    (cluster.plugins / "by-number.lua").write_text(BY_NUMBER)
+    cluster.start().wait_in_sync("orders", copies=3)
+    cluster.produce("orders", [b"a", b"b"], key=[b"0", b"1"])
+    wait_whole(cluster, "__lanes.orders")
+    one, two, _ = cluster
+    receipts = stored(two, "__lanes.orders")
+    restart(cluster, lambda: shutil.rmtree(one.data / "log/__lanes.orders-0"))
+    assert cluster.partition("orders")["LeaderId"] == -1
+    assert stored(two, "__lanes.orders") == receipts != []
+
+
+def test_a_folder_that_is_deleted_under_a_broker_comes_back(cluster):
+    owners = {"leader": cluster[1], "follower": cluster[2]}
+    for topic, node in owners.items():
+        fill(cluster, topic)
+        wait_whole(cluster, topic)
+        shutil.rmtree(node.data / f"log/{topic}-0")
+    for topic, node in owners.items():
+        def is_back(topic=topic, node=node):
+            cluster.produce(topic, [b"more"])
+            return segments(node, topic)
+        until("the folder is back", is_back)
+        wait_whole(cluster, topic)
+        assert cluster.read(topic)[:COUNT] == ALL
 
 
 @pytest.mark.slow
