@@ -26,7 +26,6 @@ static void replica_write_marker(struct replica *replica)
 void replica_check_folder(struct replica *replica)
 {
     replica->folder_check_at_ms = env_now_ms(replica->env) + FOLDER_CHECK_MS;
-    replica_write_marker(replica);
     if (replica->damage_changed != NULL && log_has_lost_folder(replica->log)) {
         atomic_store(&replica->has_lost_folder, true);
         replica->damage_changed(replica->damage_arg);
@@ -35,6 +34,7 @@ void replica_check_folder(struct replica *replica)
 
 void replica_check_folder_maybe(struct replica *replica)
 {
+    replica_write_marker(replica);
     if (env_now_ms(replica->env) >= replica->folder_check_at_ms) {
         replica_check_folder(replica);
     }

@@ -139,7 +139,7 @@ void replica_note_skipped(struct replica *replica);
 
 /* replica_folder.c */
 void replica_check_folder(struct replica *replica);
-/* The same, unless the last check was a moment ago. */
+/* The same, unless the last check was a moment ago. Writes a due marker. */
 void replica_check_folder_maybe(struct replica *replica);
 
 /* replica_retain.c */

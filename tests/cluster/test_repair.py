@@ -311,7 +311,10 @@ def test_the_last_eligible_copy_does_not_lead_without_its_journal(new_cluster):
         'partitions = 2, config = { ["min.insync.replicas"] = "1" }'))
     (cluster.plugins / "by-number.lua").write_text(BY_NUMBER)
     cluster.start().wait_in_sync("orders", copies=3)
-    cluster.produce("orders", [b"a", b"b"], key=[b"0", b"1"])
+    with cluster[1].connect(timeout=60) as connection:
+        producer = calls.producer_id(connection)
+    cluster.produce("orders", [b"a", b"b"], key=[b"0", b"1"],
+                    producer=(producer, 0, 0))
     wait_whole(cluster, "__lanes.orders")
     one, two, _ = cluster
     receipts = stored(two, "__lanes.orders")
