@@ -210,7 +210,8 @@ static enum isr_stall isr_core_stall(const struct replica_follower *follower,
     if (!follower->is_eligible) {
         return STALL_OTHER_EPOCH;
     }
-    return is_held_back ? STALL_NONE : STALL_NO_PROGRESS;
+    return is_held_back || follower->awaits_repair ? STALL_NONE
+                                                   : STALL_NO_PROGRESS;
 }
 
 enum isr_stall isr_core_review(struct replica_follower *follower,
