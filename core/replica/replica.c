@@ -28,6 +28,8 @@ static struct replica *replica_new(const struct replica_options *options)
     replica->flush_commit = options->config.flush_commit;
     replica->retention_check_ms = options->retention_check_ms;
     replica->wall = options->wall;
+    replica->failed = options->failed;
+    replica->failed_arg = options->failed_arg;
     replica->damage_changed = options->damage_changed;
     replica->damage_arg = options->damage_arg;
     replica->appends_tick.fire = replica_appends_tick;
@@ -73,8 +75,8 @@ enum err replica_open(const struct replica_options *options,
                                       .producers =
                                           &replica->producers.producers,
                                       .clean = options->clean,
-                                      .failed = options->failed,
-                                      .failed_arg = options->failed_arg,
+                                      .failed = replica_log_failed,
+                                      .failed_arg = replica,
                                       .damage_changed = replica_damage_changed,
                                       .damage_arg = replica};
     enum err err =

@@ -165,11 +165,12 @@ struct replica_append {
 
 /* Appends and waits for what acks asks for. Answers by mail.
  * Errors (in append->err): those of log_append() (ERR_DISK for
- * ERR_LIMIT), ERR_STOPPING, ERR_NOT_ENOUGH_REPLICAS (nothing was written),
- * ERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND, ERR_NOT_LEADER_OR_FOLLOWER (unless
- * base_offset is -1 it was written, and the next leader may have it),
- * ERR_UNKNOWN_TOPIC_OR_PARTITION (deleted meanwhile), ERR_REQUEST_TIMED_OUT (it
- * was written, and may still get where it was to get). */
+ * ERR_LIMIT and for a deleted folder), ERR_STOPPING, ERR_NOT_ENOUGH_REPLICAS
+ * (nothing was written), ERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+ * ERR_NOT_LEADER_OR_FOLLOWER (unless base_offset is -1 it was written, and the
+ * next leader may have it), ERR_UNKNOWN_TOPIC_OR_PARTITION (deleted meanwhile),
+ * ERR_REQUEST_TIMED_OUT (it was written, and may still get where it was to
+ * get). */
 void replica_append(struct replica_append *append);
 
 /* Owner loop, before done: the batch is in the log and waits for the disk. Its

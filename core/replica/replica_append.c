@@ -106,7 +106,8 @@ static void replica_append_refused(struct replica_append *append, enum err err)
         err = ERR_NOT_LEADER_OR_FOLLOWER;
     }
     /* Clients do not know our limits, but they retry after a disk error. */
-    replica_append_finish(append, err == ERR_LIMIT ? ERR_DISK : err);
+    replica_append_finish(
+        append, err == ERR_LIMIT || err == ERR_NOT_FOUND ? ERR_DISK : err);
 }
 
 static void replica_append_written(struct log_append *log_append, enum err err)

@@ -40,6 +40,18 @@ void replica_check_folder_maybe(struct replica *replica)
     }
 }
 
+void replica_log_failed(void *arg, const struct why *why)
+{
+    struct replica *replica = arg;
+
+    if (atomic_load(&replica->open)) {
+        replica_check_folder(replica);
+    }
+    if (!replica_has_lost_folder(replica) && replica->failed != NULL) {
+        replica->failed(replica->failed_arg, why);
+    }
+}
+
 bool replica_has_lost_folder(const struct replica *replica)
 {
     return atomic_load(&replica->has_lost_folder);

@@ -65,6 +65,8 @@ struct replica {
     _Atomic bool has_lost_folder;
     int64_t folder_check_at_ms;
     char *marker; /* NULL: none is due */
+    void (*failed)(void *arg, const struct why *why);
+    void *failed_arg;
     void (*damage_changed)(void *arg);
     void *damage_arg;
     struct watch committed; /* the high watermark */
@@ -138,6 +140,8 @@ void replica_tell(struct replica *replica);
 void replica_note_skipped(struct replica *replica);
 
 /* replica_folder.c */
+/* For log_options.failed. The loss of the folder does not end the process. */
+void replica_log_failed(void *arg, const struct why *why);
 void replica_check_folder(struct replica *replica);
 /* The same, unless the last check was a moment ago. Writes a due marker. */
 void replica_check_folder_maybe(struct replica *replica);
