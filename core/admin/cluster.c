@@ -249,6 +249,7 @@ static void cluster_elect(struct admin_call *call)
     struct cluster_change *c = cluster_begin(call, COMMAND_ELECT_LEADERS);
     struct command_elect_leaders *out = &c->change.command.elect_leaders;
     bool is_unclean = members_bool(&c->members, "unclean");
+    bool is_forced = members_find(&c->members, "forced") != NULL && members_bool(&c->members, "forced");
     size_t count;
     const struct jsontree *at = cluster_read_list(&c->members, &count);
 
@@ -261,7 +262,8 @@ static void cluster_elect(struct admin_call *call)
 
         cluster_read_partition(&one, &p->topic_id, &p->index);
         p->broker_id = (int32_t)members_number(&one, "leader", 0, INT32_MAX);
-        p->is_unclean = is_unclean;
+        p->is_unclean = is_unclean || is_forced;
+        p->is_forced = is_forced;
         members_leave(&c->members, &one);
     }
     cluster_propose(c);
@@ -287,7 +289,8 @@ const struct admin_verb admin_cluster_verbs[] = {
      cluster_move, ADMIN_HERE},
     {"cluster.elect",
      "Elects for \"partitions\": [{\"topic_id\",\"partition\",\"leader\"}]; "
-     "\"unclean\":true may lose records. Lists the refused entries.",
+     "\"unclean\":true may lose records, and \"forced\":true also replaces a "
+ "leader. Lists the refused entries.",
      cluster_elect, ADMIN_HERE},
     {"cluster.accept_loss",
      "On the leader of \"topic\" and \"partition\": gives up the lost offsets "

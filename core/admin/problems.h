@@ -56,6 +56,7 @@ const char *problem_kind_name(enum problem_kind kind);
 void problems_find_conflicts(struct problems *problems);
 void problems_find_damaged_metadata(struct problems *problems);
 void problems_find_damage(struct problems *problems);
+void problems_find_forks(struct problems *problems);
 void problems_find_held_wal(struct problems *problems);
 void problems_find_old_secret(struct problems *problems);
 

@@ -313,6 +313,7 @@ static void rewrite_lead(struct rewrite *r, struct draft *draft,
                          const struct recover_partition *fate)
 {
     const struct topic_partition *old = &draft->partitions[fate->index];
+    bool is_noted = r->state->schema_version >= STATE_SCHEMA_OF_FEATURES;
     int32_t epoch = MAX(rewrite_last_epoch(r, draft->topic, fate->index),
                         rewrite_last_epoch(r, draft->lanes, fate->index));
 
@@ -326,6 +327,7 @@ static void rewrite_lead(struct rewrite *r, struct draft *draft,
         draft, fate->index,
         (struct topic_partition){.leader = r->input->node_id,
                                  .leader_epoch = epoch + RECOVER_EPOCH_GAP,
+                                 .forced_epoch = is_noted ? epoch + RECOVER_EPOCH_GAP : 0,
                                  .min_insync = 1,
                                  .replicas = &r->input->node_id,
                                  .replicas_count = 1,

@@ -9,6 +9,17 @@ struct elect {
     int64_t broker;
 };
 
+/* Whether the partition or its journal has two histories. */
+static bool elect_has_conflict(const struct cluster_job *job,
+                               const struct cluster_partition *p)
+{
+    const struct topic *lanes =
+        topics_find_lanes(&job->view.state.topics, p->topic);
+
+    return p->is->conflicting_count > 0 ||
+           (lanes != NULL && lanes->partitions[p->index].conflicting_count > 0);
+}
+
 static enum err elect_check(struct cluster_job *job,
                             const struct cluster_partition *p, int32_t id)
 {
@@ -24,7 +35,7 @@ static enum err elect_check(struct cluster_job *job,
         return why_set(&job->why, ERR_INVALID,
                        "broker %d is down: start it first", id);
     }
-    if (p->is->leader >= 0 && !cluster_partition_is_in_sync(p, id)) {
+    if (p->is->leader >= 0 && !cluster_partition_is_in_sync(p, id) && !elect_has_conflict(job, p)) {
         return why_set(&job->why, ERR_INVALID,
                        "broker %d is not in sync with the leader, broker %d: "
                        "wait until it has caught up",
@@ -33,8 +44,17 @@ static enum err elect_check(struct cluster_job *job,
     return ERR_NONE;
 }
 
-static void elect_explain(const struct cluster_partition *p, int32_t id)
+static void elect_explain(const struct cluster_job *job,
+                          const struct cluster_partition *p, int32_t id)
 {
+    if (elect_has_conflict(job, p)) {
+        fprintf(stderr,
+                "Warning: %s-%d has two histories, and that of broker %d will "
+                "continue.\nOther replicas move the records that it lacks to "
+                "*.cut files, which no client reads.\n",
+                p->topic->name.ptr, p->index, id);
+        return;
+    }
     if (p->is->leader >= 0) {
         fprintf(stderr, "Broker %d is in sync: no record is lost.\n", id);
         return;
@@ -56,8 +76,9 @@ static enum err elect_send(struct cluster_job *job,
     struct arena *arena = &job->view.arena;
     struct cluster_batch batch = {
         .job = job,
-        .head = arena_printf(arena, "\"verb\":\"cluster.elect\",\"unclean\":%s",
-                             p->is->leader < 0 ? "true" : "false")
+        .head = arena_printf(arena, "\"verb\":\"cluster.elect\",\"unclean\":%s%s",
+                             p->is->leader < 0 ? "true" : "false",
+ elect_has_conflict(job, p) ? ",\"forced\":true" : "")
                     .ptr};
     enum err err;
 
@@ -91,8 +112,8 @@ static enum err elect_run(struct cluster_job *job)
             (int)elect->partition);
     }
     err = elect_check(job, p, id);
-    if (!err && p->is->leader != id) {
-        elect_explain(p, id);
+    if (!err && (p->is->leader != id || elect_has_conflict(job, p))) {
+        elect_explain(job, p, id);
         if (!cluster_job_agree(job, "change the leader?")) {
             return ERR_NONE;
         }
@@ -101,7 +122,7 @@ static enum err elect_run(struct cluster_job *job)
     if (!err && job->is_json) {
         printf("{\"topic\":\"%s\",\"partition\":%d,\"leader\":%d,\"unclean\":%"
                "s}\n",
-               topic, p->index, id, p->is->leader < 0 ? "true" : "false");
+               topic, p->index, id, p->is->leader < 0 || elect_has_conflict(job, p) ? "true" : "false");
     } else if (!err) {
         printf("Broker %d leads %s-%d.\n", id, topic, p->index);
     }

@@ -17,6 +17,7 @@
 
 #include "base/uuid.h"
 #include "log/damage_core.h"
+#include "log/names.h"
 #include "log/producers.h"
 #include "run/env.h"
 #include "run/watch.h"
@@ -299,6 +300,9 @@ void log_epoch_end(struct log *log, int32_t leader_epoch, int32_t *found_epoch,
 /* Any loop. The epoch that offset was written in; -1: unknown. */
 int32_t log_epoch_of(struct log *log, int64_t offset);
 
+/* A free name for bytes that are cut: <base>.cut, <base>.1.cut and so on. */
+void log_cut_path(const struct log *log, int64_t base,
+                  char path[NAMES_PATH_BYTES]);
 /* Owner loop. Cuts everything from offset on; durable on return. */
 MUST_USE enum err log_truncate(struct log *log, int64_t offset,
                                struct why *why);

@@ -49,9 +49,6 @@ void log_rebuild_report(struct log_rebuild *r, const struct log_damage *damage,
                         const char *what);
 /* The log ends at what is expected; something is to be cut behind it. */
 void log_rebuild_end(struct log_rebuild *r);
-/* <base>.cut, or <base>.1.cut and so on: what was cut before stays. */
-void log_cut_path(const struct log *log, int64_t base,
-                  char path[NAMES_PATH_BYTES]);
 /* Loads the indexes as planned; a sealed segment whose indexes cannot be
  * trusted is to be read after all: the plan is changed. */
 MUST_USE enum err log_rebuild_indexes(struct log_rebuild *r,

@@ -36,8 +36,8 @@
     COMMAND(16, ADD_PARTITIONS, add_partitions, 3, 0, false)                   \
     COMMAND(17, CORRECT_GROUPS, correct_groups, 5, 0, false)                   \
     COMMAND(18, CHANGE_BROKER, change_broker, 6, 0, true)                      \
-    COMMAND(19, ALTER_ISR, alter_isr, 6, 0, true)                              \
-    COMMAND(20, ELECT_LEADERS, elect_leaders, 6, 0, true)                      \
+    COMMAND(19, ALTER_ISR, alter_isr, 6, level >= 8 ? 1 : 0, true)             \
+    COMMAND(20, ELECT_LEADERS, elect_leaders, 6, level >= 8 ? 1 : 0, true)     \
     COMMAND(21, REASSIGN, reassign, 6, 0, true)                                \
     COMMAND(22, SHOW_DIGEST, show_digest, 6, 0, true)                          \
     COMMAND(23, ENVELOPE, envelope, 6, 0, true)                                \
@@ -62,6 +62,14 @@ enum broker_change {
     BROKER_CHANGE_LEAVE = 4,      /* refused if no other broker stays */
     BROKER_CHANGE_STAY = 5,       /* takes LEAVE back */
     BROKER_CHANGE_UNREGISTER = 6, /* refused while it holds replicas */
+};
+
+/* Of alter_isr: a follower has committed records that its leader lacks. These
+ * numbers are stored too. */
+enum conflict_kind {
+    CONFLICT_NONE,
+    CONFLICT_STALE, /* the leader has committed nothing in their place */
+    CONFLICT_FORK,  /* it has, so an operator must choose */
 };
 
 struct command {

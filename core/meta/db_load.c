@@ -220,6 +220,16 @@ static enum err db_load_throttle(struct db_loader *loader, sqlite3_stmt *row)
 
 /* topics, with their partitions and configs. */
 
+static bool db_read_conflict(struct arena *arena, sqlite3_stmt *row,
+                             struct topic_partition *p)
+{
+    p->conflict_from = sqlite3_column_int64(row, 14);
+    p->conflict_to = sqlite3_column_int64(row, 15);
+    p->forced_epoch = db_i32(row, 16);
+    return db_numbers(arena, db_text(row, 13), &p->conflicting,
+                      &p->conflicting_count);
+}
+
 static bool db_read_partition(struct db_loader *loader, sqlite3_stmt *row,
                               struct topic_partition *p)
 {
@@ -238,7 +248,7 @@ static bool db_read_partition(struct db_loader *loader, sqlite3_stmt *row,
         return true;
     }
     if (loader->state->schema_version >= STATE_SCHEMA_OF_FEATURES &&
-        !db_numbers(arena, db_text(row, 12), &p->damaged, &p->damaged_count)) {
+        (!db_numbers(arena, db_text(row, 12), &p->damaged, &p->damaged_count) || !db_read_conflict(arena, row, p))) {
         return false;
     }
     p->min_insync = db_i32(row, 7);
@@ -536,7 +546,7 @@ struct db_table {
     struct {
         const char *sql;
         enum row_kind kind;
-    } writes[5];
+    } writes[7];
     const char *read; /* NULL: read with another table, or never */
     /* Read for each row of it, by its first column; NULL: nothing. */
     const char *children;
@@ -634,6 +644,10 @@ static const struct db_table db_tables[] = {
                 {"update partitions set damaged = ? "
                  "where topic = ? and partition = ?",
                  ROW_PARTITION_DAMAGE},
+                {"update partitions set conflicting = ?, conflict_from = ?, "
+                 "conflict_to = ?, forced_epoch = ? "
+                 "where topic = ? and partition = ?",
+                 ROW_PARTITION_CONFLICT},
                 {"delete from partitions where topic = ?",
                  ROW_PARTITIONS_DELETE}}},
 

@@ -42,6 +42,8 @@ struct election draft_election(const struct draft *draft, int32_t index)
             draft->step->state->schema_version >= STATE_SCHEMA_OF_FEATURES,
         .shrink_waits =
             draft->step->state->schema_version >= STATE_SCHEMA_OF_FEATURES,
+        .notes_forced =
+            draft->step->state->schema_version >= STATE_SCHEMA_OF_FEATURES,
         .arena = draft->arena};
 }
 
@@ -58,6 +60,15 @@ static void draft_write_row(struct str topic, int32_t index,
     if (p->damaged_count > 0) { /* the row above has reset the column */
         rows_add(rows, ROW_PARTITION_DAMAGE);
         rows_numbers(rows, p->damaged, p->damaged_count);
+        rows_text(rows, topic);
+        rows_i64(rows, index);
+    }
+    if (topic_partition_had_loss(p)) {
+        rows_add(rows, ROW_PARTITION_CONFLICT);
+        rows_numbers(rows, p->conflicting, p->conflicting_count);
+        rows_i64(rows, p->conflict_from);
+        rows_i64(rows, p->conflict_to);
+        rows_i64(rows, p->forced_epoch);
         rows_text(rows, topic);
         rows_i64(rows, index);
     }

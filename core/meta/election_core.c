@@ -21,6 +21,7 @@ struct claims {
     struct ids isr;
     struct ids elr; /* in the order in which they left the ISR */
     struct ids damaged;
+    struct ids conflicting;
 };
 
 /* A partition and its journal during an event. */
@@ -34,6 +35,7 @@ struct round {
     struct claims own;
     struct claims journal; /* unused if there is no journal */
     bool needs_epoch;      /* even if the leader stays */
+    bool is_forced;
 };
 
 static bool ids_have(struct ids ids, int32_t id)
@@ -123,11 +125,11 @@ static struct round election_begin(const struct election *e)
                       .adding = IDS(p, adding),
                       .removing = IDS(p, removing),
                       .bytes_per_second = p->move_bytes_per_second,
-                      .own = {IDS(p, isr), IDS(p, elr), IDS(p, damaged)}};
+                      .own = {IDS(p, isr), IDS(p, elr), IDS(p, damaged), IDS(p, conflicting)}};
 
     if (e->journal != NULL) {
         r.journal = (struct claims){IDS(e->journal, isr), IDS(e->journal, elr),
-                                    IDS(e->journal, damaged)};
+                                    IDS(e->journal, damaged), IDS(e->journal, conflicting)};
     }
     return r;
 }
@@ -260,6 +262,12 @@ static void election_advance_move(struct round *r)
     int32_t needed =
         MIN(election_min_insync(r, target.count), claims_all(r, &r->own).count);
 
+    /* A replica in conflict may have the only copy of its history. */
+    if (ids_common(r, r->removing,
+                   ids_plus(r, r->own.conflicting, r->journal.conflicting))
+            .count > 0) {
+        return;
+    }
     election_drop_replicas(r, ids_minus(r, abandoned, claims_all(r, &r->own)));
     if (in_sync >= MAX(needed, 1) &&
         ids_minus(r, awaited, r->own.isr).count == 0) {
@@ -305,6 +313,11 @@ static void election_store(const struct round *r, const struct claims *claims,
         election_store_ids(&p->removing, &p->removing_count, r->removing);
     changed |=
         election_store_ids(&p->damaged, &p->damaged_count, claims->damaged);
+    changed |= election_store_ids(&p->conflicting, &p->conflicting_count,
+                                  claims->conflicting);
+    if (r->is_forced && r->e->notes_forced) {
+        p->forced_epoch = p->leader_epoch;
+    }
     p->leader = r->leader;
     p->min_insync = min_insync;
     p->move_bytes_per_second = limit;
@@ -331,6 +344,9 @@ static void election_finish(struct round *r)
 
     election_demote_absent(r);
     election_find_leader(r);
+    r->own.conflicting = ids_minus(r, r->own.conflicting, r->own.isr);
+    r->journal.conflicting =
+        ids_minus(r, r->journal.conflicting, r->journal.isr);
     if ((r->adding.count > 0 || r->removing.count > 0) &&
         !election_awaits_repair(r)) {
         election_advance_move(r);
@@ -428,12 +444,71 @@ election_read_isr(const struct round *r, const struct topic_partition *of,
     return ids_are_distinct(*isr) ? ERR_NONE : ERR_INVALID_REQUEST;
 }
 
+/* Without another eligible replica, the follower has the best known copy. */
+static void election_depose(struct round *r, int32_t follower_id)
+{
+    election_disqualify(r, IDS_ONE(r->leader));
+    if (claims_all(r, &r->own).count == 0) {
+        r->own.elr = ids_plus(r, IDS_NONE, IDS_ONE(follower_id));
+        r->journal.elr = ids_plus(r, r->journal.elr, r->own.elr);
+    }
+}
+
+static enum err
+election_take_conflict(struct round *r, struct topic_partition *of,
+                       const struct command_alter_isr_partition *request)
+{
+    const struct broker *follower =
+        brokers_find(r->e->brokers, request->follower_id);
+    struct claims *claims = of == r->e->journal ? &r->journal : &r->own;
+
+    if (follower == NULL || follower->epoch != request->follower_epoch ||
+        follower->id == r->leader || !ids_have(r->replicas, follower->id) ||
+        request->to <= 0) {
+        return ERR_INELIGIBLE_REPLICA;
+    }
+    if (request->conflict == CONFLICT_STALE) {
+        election_depose(r, follower->id);
+        return ERR_NONE;
+    }
+    if (claims->conflicting.count == 0) {
+        of->conflict_from = request->from;
+        of->conflict_to = request->to;
+    }
+    of->conflict_from = MIN(of->conflict_from, request->from);
+    of->conflict_to = MAX(of->conflict_to, request->to);
+    claims->conflicting =
+        ids_plus(r, claims->conflicting, IDS_ONE(follower->id));
+    election_disqualify(r, IDS_ONE(follower->id));
+    return ERR_NONE;
+}
+
+static enum err
+election_take_isr(struct round *r, const struct topic_partition *of,
+                  const struct command_alter_isr_partition *request)
+{
+    struct ids isr = IDS_NONE;
+    enum err err = election_read_isr(r, of, request, &isr);
+
+    if (err != ERR_NONE) {
+        return err;
+    }
+    if (of == r->e->journal) {
+        claims_set_isr(r, &r->journal, isr);
+        isr = ids_common(r, r->own.isr, isr);
+    }
+    if (isr.count == 0) {
+        return ERR_INELIGIBLE_REPLICA;
+    }
+    claims_set_isr(r, &r->own, isr);
+    return ERR_NONE;
+}
+
 enum err election_alter_isr(const struct election *e,
                             struct topic_partition *of, int32_t leader_id,
                             const struct command_alter_isr_partition *request)
 {
     struct round r = election_begin(e);
-    struct ids isr = IDS_NONE;
     enum err err;
 
     if (request->leader_epoch != of->leader_epoch) {
@@ -445,18 +520,12 @@ enum err election_alter_isr(const struct election *e,
     if (request->partition_epoch != of->partition_epoch) {
         return ERR_INVALID_UPDATE_VERSION;
     }
-    err = election_read_isr(&r, of, request, &isr);
+    err = request->conflict != CONFLICT_NONE
+              ? election_take_conflict(&r, of, request)
+              : election_take_isr(&r, of, request);
     if (err != ERR_NONE) {
         return err;
     }
-    if (of == e->journal) {
-        claims_set_isr(&r, &r.journal, isr);
-        isr = ids_common(&r, r.own.isr, isr);
-    }
-    if (isr.count == 0) {
-        return ERR_INELIGIBLE_REPLICA;
-    }
-    claims_set_isr(&r, &r.own, isr);
     election_finish(&r);
     of->partition_epoch = election_next_epoch(request->partition_epoch);
     return ERR_NONE;
@@ -475,6 +544,22 @@ void election_mark_damage(const struct election *e,
     election_finish(&r);
 }
 
+enum err election_force(const struct election *e, int32_t broker_id)
+{
+    struct round r = election_begin(e);
+
+    if (!ids_have(r.replicas, broker_id) ||
+        !brokers_is_live(e->brokers, broker_id)) {
+        return ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
+    }
+    election_disqualify(&r, r.replicas);
+    election_appoint(&r, broker_id);
+    r.own.conflicting = r.journal.conflicting = IDS_NONE;
+    r.needs_epoch = r.is_forced = true;
+    election_finish(&r);
+    return ERR_NONE;
+}
+
 enum err election_elect(const struct election *e, int32_t broker_id,
                         bool is_unclean)
 {
@@ -486,15 +571,14 @@ enum err election_elect(const struct election *e, int32_t broker_id,
     }
     if (is_unclean && ids_have(r.replicas, broker_id) &&
         brokers_is_live(e->brokers, broker_id)) {
-        election_disqualify(&r, r.replicas);
-        election_appoint(&r, broker_id);
-    } else if (ids_have(election_whole(&r, r.own.isr), id)) {
-        r.leader = id;
-    } else {
+        return election_force(e, broker_id);
+    }
+    if (!ids_have(election_whole(&r, r.own.isr), id)) {
         return broker_id == -1 && !is_unclean
                    ? ERR_PREFERRED_LEADER_NOT_AVAILABLE
                    : ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
     }
+    r.leader = id;
     election_finish(&r);
     return ERR_NONE;
 }

@@ -38,6 +38,7 @@ struct election {
     /* From feature level 8 on: see election_journal_min_insync(). */
     bool journal_waits;
     bool shrink_waits;   /* the same: see election_awaited() */
+    bool notes_forced;   /* the same: it sets forced_epoch */
     struct arena *arena; /* holds the new lists */
 };
 
@@ -68,7 +69,8 @@ void election_restart(const struct election *e, int32_t broker_id,
 
 /* The broker leader_id asks for another ISR; this may complete a move. An ISR
  * without the leader makes it resign. An accepted request always raises the
- * partition epoch, which voids older requests.
+ * partition epoch, which voids older requests. A request with a conflict takes
+ * a stale leader, or else the follower, out of ISR and ELR.
  * of: e->partition or e->journal. The topic id and index are not read.
  * Errors: ERR_FENCED_LEADER_EPOCH, ERR_INVALID_UPDATE_VERSION (the partition
  *         epoch), ERR_INVALID_REQUEST, ERR_INELIGIBLE_REPLICA (a new member is
@@ -90,6 +92,11 @@ void election_mark_damage(const struct election *e,
  * ERR_PREFERRED_LEADER_NOT_AVAILABLE, ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE. */
 MUST_USE enum err election_elect(const struct election *e, int32_t broker_id,
                                  bool is_unclean);
+
+/* Makes a live replica the leader and the only eligible one, in a new epoch,
+ * whichever records it lacks. This ends all conflicts.
+ * Errors: ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE. */
+MUST_USE enum err election_force(const struct election *e, int32_t broker_id);
 
 /* Starts a move to these replicas, or replaces its target; count 0 cancels it.
  * The move is complete when the new replicas are in sync and dropping the old

@@ -69,6 +69,7 @@
     KIND(TOPIC_FACTOR, "topics factor", 2)                                     \
     KIND(PARTITION_CHANGE, "partitions change", 12)                            \
     KIND(PARTITION_DAMAGE, "partitions damage", 3)                             \
+    KIND(PARTITION_CONFLICT, "partitions conflict", 6)                         \
     KIND(DIGEST_PUT, "digest put", 2)
 
 enum row_kind {

@@ -27,6 +27,7 @@ static size_t topic_numbers_count(const struct topic_parts *parts)
         count += (size_t)parts->partitions[i].adding_count;
         count += (size_t)parts->partitions[i].removing_count;
         count += (size_t)parts->partitions[i].damaged_count;
+        count += (size_t)parts->partitions[i].conflicting_count;
     }
     return count;
 }
@@ -157,6 +158,8 @@ struct topic *topic_new(const struct topic_parts *parts)
         p->adding = topic_keep_numbers(&room, p->adding, p->adding_count);
         p->removing = topic_keep_numbers(&room, p->removing, p->removing_count);
         p->damaged = topic_keep_numbers(&room, p->damaged, p->damaged_count);
+        p->conflicting =
+            topic_keep_numbers(&room, p->conflicting, p->conflicting_count);
     }
     topic_keep_overrides(&room, parts);
     topic->overrides = room.overrides;
@@ -275,6 +278,12 @@ static uint64_t topic_partition_fingerprint(uint64_t h,
     fingerprint_int(&h, p->move_bytes_per_second);
     if (p->damaged_count > 0) {
         fingerprint_ids(&h, p->damaged, p->damaged_count);
+    }
+    if (topic_partition_had_loss(p)) {
+        fingerprint_ids(&h, p->conflicting, p->conflicting_count);
+        fingerprint_int(&h, p->conflict_from);
+        fingerprint_int(&h, p->conflict_to);
+        fingerprint_int(&h, p->forced_epoch);
     }
     return h;
 }

@@ -27,6 +27,10 @@ struct topic_partition {
     int32_t adding_count;
     int32_t removing_count;
     int32_t damaged_count;
+    int32_t conflicting_count;
+    /* The leader epoch of the last election that accepted a loss; 0: none.
+     * Replicas give up the older records that the leader lacks. */
+    int32_t forced_epoch;
     const int32_t *replicas; /* during a move: the target, then `removing` */
     const int32_t *isr;
     const int32_t *elr;      /* not in sync, but have all committed records */
@@ -35,6 +39,11 @@ struct topic_partition {
     /* Replicas that lack some records and wait for a repair. They know which
      * offsets these are and never skip them, so they may stay in the ISR. */
     const int32_t *damaged;
+    /* Replicas with other committed records than the leader. They keep them
+     * until an operator chooses. The offsets [from, to) outlast that. */
+    const int32_t *conflicting;
+    int64_t conflict_from;
+    int64_t conflict_to;
     /* Limits the traffic of a broker to all its `adding` replicas that are not
      * in sync yet. 0: no limit. */
     int64_t move_bytes_per_second;
@@ -43,6 +52,11 @@ struct topic_partition {
 static inline bool topic_partition_is_moving(const struct topic_partition *p)
 {
     return p->adding_count > 0 || p->removing_count > 0;
+}
+
+static inline bool topic_partition_had_loss(const struct topic_partition *p)
+{
+    return p->conflict_to > 0 || p->forced_epoch > 0;
 }
 
 /* How many replicas it has once its move, if any, is complete. */

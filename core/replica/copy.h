@@ -90,6 +90,7 @@ struct copy {
     struct list member;      /* of the fetcher */
     struct list due;         /* in a queue of the fetcher, or in `cutting` */
     struct replica_step cut;
+    struct follower_keep *keep; /* saves records before it; NULL: not begun */
     char *producers; /* the state for a STEP_IMPORT; mem_ */
     size_t producers_bytes;
     bool is_repairing; /* that cut is queued, and removes damage */
@@ -173,5 +174,12 @@ void follower_trim(struct copy *copy, const struct replica_ends *ends);
 void follower_refetch(struct copy *copy,
                       const struct topic_partition *partition);
 void follower_cut_next(struct env_timer *timer);
+
+/* follower_keep.c */
+/* Saves the next piece; clears copy->cut.keeps when all is on disk.
+ * Errors: ERR_FULL, ERR_LIMIT, ERR_DAMAGED, ERR_DISK; the file is removed. */
+MUST_USE enum err follower_keep_step(struct copy *copy);
+/* The cut is off: removes an unfinished file. */
+void follower_keep_abandon(struct copy *copy);
 
 #endif

@@ -204,6 +204,7 @@ static void feed_begin(struct feed *feed, struct copy *copy,
     if (report->got_damage) {
         replica_verify(copy->replica, report->end_offset);
     }
+    copy->replica->core.is_async = !copy->replica->flush_commit;
     if (replica_core_accept(&copy->replica->core, feed->feeder->follower,
                             report, &ends, &refusal)) {
         feed->copy = copy;

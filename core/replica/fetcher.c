@@ -99,6 +99,7 @@ void fetcher_leave(struct copy *copy)
     copy->is_repairing = false;
     mem_free(copy->producers);
     copy->producers = NULL;
+    follower_keep_abandon(copy);
 }
 
 void fetcher_queue(struct copy *copy)
@@ -117,6 +118,7 @@ void fetcher_retry(struct copy *copy)
         return; /* no leader would ask for that cut again */
     }
     follower_core_end_session(&copy->replica->core);
+    follower_keep_abandon(copy);
     list_remove(&copy->due);
     list_push(&fetcher->resting, &copy->due);
     if (!fetcher->is_pausing) {
@@ -244,6 +246,9 @@ static bool fetcher_describe(struct copy *copy, struct copy_request_report *out)
 
     if (replica->core.session.number == 0 ||
         replica->core.session.broker_epoch != epoch) {
+        replica->core.defends =
+            controller_image(copy->copies->controller)->feature_level >=
+            STATE_SCHEMA_OF_FEATURES;
         *out = follower_core_begin(&replica->core, &ends, epoch,
                                    ++copy->copies->last_session);
         out->got_damage = copy->got_damage;

@@ -95,6 +95,17 @@ static void follower_shorten(struct copy *copy)
     fetcher_retry(copy);
 }
 
+static void follower_save(struct copy *copy)
+{
+    enum err err = follower_keep_step(copy);
+
+    if (err) {
+        follower_fail(copy, err);
+    } else {
+        follower_queue_cut(copy, copy->cut);
+    }
+}
+
 void follower_cut_next(struct env_timer *timer)
 {
     struct copies *copies = container_of(timer, struct copies, cut);
@@ -108,6 +119,8 @@ void follower_cut_next(struct env_timer *timer)
     copy = container_of(node, struct copy, due);
     if (copy->cut.kind == STEP_IMPORT) {
         follower_import(copy);
+    } else if (copy->cut.keeps) {
+        follower_save(copy);
     } else {
         follower_shorten(copy);
     }
@@ -135,10 +148,10 @@ void follower_refetch(struct copy *copy,
     if (damage.from > ends.start) {
         /* At the batch before it: the search must not reach the damage. */
         follower_queue_cut(
-            copy, (struct replica_step){STEP_TRUNCATE, damage.from - 1});
+            copy, (struct replica_step){.kind = STEP_TRUNCATE, .offset = damage.from - 1});
     } else {
         follower_queue_cut(copy,
-                           (struct replica_step){STEP_RESTART, ends.start});
+                           (struct replica_step){.kind = STEP_RESTART, .offset = ends.start});
     }
 }
 

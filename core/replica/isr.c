@@ -36,6 +36,21 @@ static void isr_warn_if_left_out(struct copy *copy, int32_t node,
                     : "it has fallen behind; check its disk and network");
 }
 
+static void isr_warn_of_conflict(struct copy *copy,
+                                 const struct command_alter_isr_partition *ask)
+{
+    char name[COPY_NAME_BYTES];
+
+    trace_gated(&copy->copies->warnings, env_now_ms(copy->copies->env), 2,
+                "partition \"%s\": this leader lacks offsets %lld to %lld, "
+                "which broker %d has committed; %s",
+                copy_name(copy, name), (long long)ask->from,
+                (long long)ask->to - 1, ask->follower_id,
+                ask->conflict == CONFLICT_STALE
+                    ? "it gives up the leadership, and fetches them"
+                    : "both keep their records: see `tidemark cluster status`");
+}
+
 /* False: the leader wants no change any more. */
 static bool isr_describe(struct copy *copy, struct arena *arena,
                          struct command_alter_isr_partition *ask)
@@ -49,6 +64,10 @@ static bool isr_describe(struct copy *copy, struct arena *arena,
     ask->topic_id = copy->replica->topic_id;
     ask->index = copy->replica->partition;
     replication_watch(copy->copies, copy);
+    if (ask->conflict != CONFLICT_NONE) {
+        isr_warn_of_conflict(copy, ask);
+        return true;
+    }
     isr_warn_if_left_out(copy, core->node, ask);
     for (int32_t i = 0; i < core->followers_count; i++) {
         if (core->followers[i].is_in_sync) {

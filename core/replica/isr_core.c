@@ -140,6 +140,9 @@ bool isr_core_wants_change(const struct replica_core *core,
     if (core->role != REPLICA_LEADER || core->pause_ms > 0) {
         return false;
     }
+    if (conflict_core_to_report(core) != NULL) {
+        return true;
+    }
     plan = isr_core_plan(core, log);
     for (int32_t i = 0; i < core->followers_count; i++) {
         const struct replica_follower *follower = &core->followers[i];
@@ -161,10 +164,21 @@ static void isr_core_add(struct command_alter_isr_partition *request,
     request->isr[request->isr_count++].broker_epoch = broker_epoch;
 }
 
+static void isr_core_add_conflict(struct command_alter_isr_partition *request,
+                                  const struct replica_follower *follower)
+{
+    request->conflict = (int8_t)follower->conflict.kind;
+    request->follower_id = follower->node;
+    request->follower_epoch = follower->broker_epoch;
+    request->from = follower->conflict.from;
+    request->to = follower->conflict.to;
+}
+
 bool isr_core_propose(struct replica_core *core, const struct replica_ends *log,
                       struct arena *arena,
                       struct command_alter_isr_partition *out)
 {
+    const struct replica_follower *opponent = conflict_core_to_report(core);
     struct isr_plan plan = isr_core_plan(core, log);
 
     if (!isr_core_wants_change(core, log)) {
@@ -175,6 +189,11 @@ bool isr_core_propose(struct replica_core *core, const struct replica_ends *log,
         .partition_epoch = core->partition_epoch,
         .isr = arena_array(arena, (size_t)core->followers_count + 1,
                            sizeof(*out->isr))};
+    core->pause_ms = ISR_PAUSE_MS;
+    if (opponent != NULL) {
+        isr_core_add_conflict(out, opponent);
+        return true;
+    }
     if (!plan.resigns) {
         isr_core_add(out, core->node, -1);
     }
@@ -187,7 +206,6 @@ bool isr_core_propose(struct replica_core *core, const struct replica_ends *log,
                          follower->is_in_sync ? -1 : follower->broker_epoch);
         }
     }
-    core->pause_ms = ISR_PAUSE_MS;
     return true;
 }
 

@@ -10,7 +10,7 @@ void replica_core_init(struct replica_core *core, int32_t node,
                                   .leader = -1,
                                   .leader_epoch = -1,
                                   .partition_epoch = -1,
-
+ .conflict_from = -1,
                                   .high_watermark = high_watermark,
                                   .fault_ms = -1};
 }
@@ -58,6 +58,8 @@ replica_core_carry_over(const struct replica_core *core, int32_t node,
     follower.is_in_sync = is_in_sync;
     follower.is_in_elr =
         broker_ids_have(partition->elr, partition->elr_count, node);
+    follower.is_conflicting = broker_ids_have(
+        partition->conflicting, partition->conflicting_count, node);
     return follower;
 }
 
@@ -99,6 +101,7 @@ static void replica_core_change_role(struct replica_core *core,
                                      enum replica_role role, int64_t log_end)
 {
     core->role = role;
+    core->has_doubt = core->has_doubt && role != REPLICA_LEADER;
     core->epoch_start = log_end;
     core->goal = (struct replica_goal){0};
     core->fault_ms = -1;
@@ -111,6 +114,17 @@ static void replica_core_change_role(struct replica_core *core,
         core->followers[i].goal.waited_ms = 0;
         core->followers[i].unmatched_ms = 0;
     }
+}
+
+/* A replica in the ISR or ELR has matched a leader since that election. */
+static void replica_core_note_losses(struct replica_core *core,
+                                     const struct topic_partition *p)
+{
+    bool may_lead = broker_ids_have(p->isr, p->isr_count, core->node) ||
+                    broker_ids_have(p->elr, p->elr_count, core->node);
+
+    core->forced_epoch = may_lead ? 0 : p->forced_epoch;
+    core->conflict_from = p->conflict_to > 0 ? p->conflict_from : -1;
 }
 
 bool replica_core_assign(struct replica_core *core,
@@ -147,6 +161,7 @@ bool replica_core_assign(struct replica_core *core,
     core->partition_epoch = partition->partition_epoch;
     core->isr_count = partition->isr_count;
     core->min_insync = partition->min_insync;
+    replica_core_note_losses(core, partition);
     return is_new;
 }
 
@@ -196,7 +211,7 @@ static int64_t replica_core_safe_end(struct replica_core *core,
             safe = MIN(safe, follower->durable);
         }
     }
-    return replica_core_has_enough(core) ? safe : 0;
+    return replica_core_has_enough(core) && !conflict_core_is_stale(core) ? safe : 0;
 }
 
 /* While the ISR is too small, replicas outside it may be elected too. Later
@@ -221,6 +236,8 @@ void replica_core_advance(struct replica_core *core,
     safe = MAX(safe, core->high_watermark);
     safe = MAX(safe, log->start);
     core->high_watermark = MIN(safe, log->end);
+    core->has_doubt = core->has_doubt && (core->role == REPLICA_LEADER ||
+                                          log->end > core->doubt_from);
     core->is_reconciled =
         core->is_reconciled || replica_core_all_have_matched(core);
 }
@@ -292,6 +309,7 @@ bool replica_core_accept(struct replica_core *core, int32_t from,
                          struct copy_reply_update *refusal)
 {
     struct replica_follower *follower = replica_core_follower(core, from);
+    enum conflict_verdict verdict;
 
     *refusal = replica_core_retry(report);
     if (follower == NULL || report->leader_epoch != core->leader_epoch ||
@@ -301,7 +319,9 @@ bool replica_core_accept(struct replica_core *core, int32_t from,
     follower->broker_epoch = report->broker_epoch;
     follower->session = report->session;
     follower->keeps_up = false;
-    follower->has_session =
+    verdict = conflict_core_judge(core, follower, report, log);
+    refusal->accepts_loss = verdict == CONFLICT_OVERRULE;
+    follower->has_session = verdict != CONFLICT_REFUSE &&
         replica_core_matches(follower, report, log, refusal);
     if (follower->has_session && report->lacks_producers) {
         follower->has_session = false;

@@ -10,6 +10,11 @@
  * A follower that is empty above offset 0 first gets the leader's producer
  * state for that offset, and begins again.
  *
+ * From feature level 8 on, a follower also reports its high watermark. A leader
+ * that lacks those records is in *conflict* with it. If the leader has
+ * committed nothing in their place, it is *stale* and gives up its leadership.
+ * Otherwise both keep their records until an operator's election.
+ *
  * Invariants:
  * 1. The high watermark is at most the durable end of the leader, of all
  *    in-sync replicas (the ISR), and of all that were proposed for the ISR.
@@ -22,6 +27,8 @@
  *    do not stop writes.
  * 5. Once a leader is *reconciled*, the log of every replica that could succeed
  *    it is a prefix of its own, for the rest of its epoch.
+ * 6. A follower cuts below its high watermark only after an operator's election
+ *    or with flush = "async", and then saves those records first.
  *
  * Time passes only in isr_core_tick(), so a leader that was paused does not
  * blame its followers. Pure. Source: KIP-101, KIP-279, KIP-497, KIP-903. */
@@ -68,6 +75,13 @@ struct replica_goal {
     int64_t waited_ms;
 };
 
+/* A follower has committed offsets [from, to) that its leader lacks. */
+struct replica_conflict {
+    enum conflict_kind kind;
+    int64_t from;
+    int64_t to;
+};
+
 /* What a leader knows of a follower. */
 struct replica_follower {
     int32_t node;
@@ -75,6 +89,7 @@ struct replica_follower {
     bool is_in_sync;
     bool is_in_elr; /* it is not in sync, but may be elected (KIP-966) */
     bool is_proposed;
+    bool is_conflicting; /* the metadata says so */
     bool keeps_up; /* it reached its last goal quickly */
     bool has_session;
     bool awaits_repair;
@@ -85,6 +100,7 @@ struct replica_follower {
     int64_t start;
     int64_t durable;
     struct replica_goal goal;
+    struct replica_conflict conflict; /* as of its last REPORT_BEGIN */
     int64_t sent_end;
     int64_t sent_start;
     int64_t sent_watermark;
@@ -102,6 +118,7 @@ struct replica_session {
     int64_t reported_start;
     int64_t reported_durable;
     bool reported_repair;
+    int64_t defended_end; /* it refuses a cut below this offset */
 };
 
 /* The caller may read all of it. */
@@ -127,6 +144,16 @@ struct replica_core {
     /* The caller sets it: in this epoch, followers that do not match the leader
      * within the lag leave the ISR, even if the partition is idle. */
     bool must_reconcile;
+    bool is_async;    /* the caller sets these three; flush = "async" */
+    bool has_journal; /* it is a lane, or the journal of one */
+    bool defends;     /* the feature level is 8 or higher */
+    /* It may hold records that an operator's election has given up. */
+    int32_t forced_epoch;  /* 0: it does not */
+    int64_t conflict_from; /* of the partition's last conflict; -1: none */
+    /* As a leader it had forgotten records of its own epoch. So epochs do not
+     * tell whether those from doubt_from on are right, and it cuts them. */
+    bool has_doubt;
+    int64_t doubt_from;
     struct replica_session session;
 };
 
@@ -185,6 +212,25 @@ struct copy_reply_update replica_core_send(const struct replica_core *core,
                                            int64_t next_offset);
 /* Whether the logs of all in-sync followers start at offset or later. */
 bool replica_core_all_start_at(const struct replica_core *core, int64_t offset);
+
+/* ---- Conflicts (conflict_core.c) ---- */
+
+enum conflict_verdict {
+    CONFLICT_ACCEPT,
+    CONFLICT_REFUSE,   /* the follower keeps its log, and retries */
+    CONFLICT_OVERRULE, /* it must cut committed records */
+};
+
+/* Compares the log with a REPORT_BEGIN, and sets follower->conflict. */
+enum conflict_verdict
+conflict_core_judge(struct replica_core *core, struct replica_follower *follower,
+                    const struct copy_request_report *report,
+                    const struct replica_ends *log);
+/* A stale leader commits nothing, and begins no session. */
+bool conflict_core_is_stale(const struct replica_core *core);
+/* A follower whose conflict the controller must hear of; NULL: none. */
+const struct replica_follower *
+conflict_core_to_report(const struct replica_core *core);
 
 /* ---- The ISR (isr_core.c) ---- */
 
@@ -247,6 +293,8 @@ struct replica_step {
         STEP_IMPORT,   /* the producer state in the update */
     } kind;
     int64_t offset;
+    bool keeps; /* before the cut, it saves the records from keep_from on */
+    int64_t keep_from;
 };
 
 /* Takes an update from the leader. */

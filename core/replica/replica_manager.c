@@ -188,6 +188,7 @@ replica_manager_open(struct controller *controller,
 
     manager->options = *options;
     manager->controller = controller;
+    manager->began_empty = controller_state(controller)->index == 0;
     manager->env = loop_env(controller_loop(controller));
     manager->node_id = controller_node_id(controller);
     manager->log_folder = controller_log_folder(controller);

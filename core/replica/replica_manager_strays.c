@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "base/trace.h"
+#include "inspect/extent.h"
 #include "log/names.h"
 #include "log/small_files.h"
 
@@ -44,18 +45,47 @@ struct strays {
     struct why *why;
 };
 
-enum stray_fate { STRAY_KEEP, STRAY_REMOVE, STRAY_SET_ASIDE };
+enum stray_fate {
+    STRAY_KEEP,
+    STRAY_REMOVE,
+    STRAY_SET_ASIDE,
+    STRAY_UNIQUE, /* set aside too: no replica may have its records */
+};
 
-/* A single node never removes a partition of a topic that exists. */
-static bool strays_has_moved(const struct replica_manager *manager,
-                             const struct topic *topic, const char *number)
+/* Whether an operator has accepted a loss since the folder's last record. */
+static bool strays_is_overruled(const struct replica_manager *manager,
+                                const char *folder,
+                                const struct topic_partition *partition)
 {
-    int64_t partition;
+    char *path = mem_printf("%s/%s", manager->log_folder, folder);
+    struct extent extent;
+    bool is_overruled = partition->forced_epoch > 0 &&
+                        (extent_read(manager->env->disk, path, &extent, NULL) ||
+                         extent.last_epoch < partition->forced_epoch);
 
-    return controller_is_clustered(manager->controller) &&
-           str_to_i64(str_of(number), &partition) && partition >= 0 &&
-           partition < topic->partitions_count &&
-           !replica_manager_is_assigned(manager, topic, (int32_t)partition);
+    mem_free(path);
+    return is_overruled;
+}
+
+/* A single node never removes a partition of a topic that exists. Nor does a
+ * node that came without metadata: it may be from before a recovery. */
+static enum stray_fate strays_judge_known(const struct replica_manager *manager,
+                                          const struct topic *topic,
+                                          const char *folder)
+{
+    int64_t index;
+
+    if (!controller_is_clustered(manager->controller) ||
+        !str_to_i64(str_of(strrchr(folder, '-') + 1), &index) || index < 0 ||
+        index >= topic->partitions_count ||
+        replica_manager_is_assigned(manager, topic, (int32_t)index)) {
+        return STRAY_KEEP;
+    }
+    return manager->began_empty ||
+                   strays_is_overruled(manager, folder,
+                                       &topic->partitions[index])
+               ? STRAY_UNIQUE
+               : STRAY_REMOVE;
 }
 
 static enum stray_fate strays_judge(struct replica_manager *manager,
@@ -77,8 +107,7 @@ static enum stray_fate strays_judge(struct replica_manager *manager,
     }
     if (topic != NULL &&
         (uuid_eq(topic->id, id) || small_files_is_flipped_id(id, topic->id))) {
-        return strays_has_moved(manager, topic, dash + 1) ? STRAY_REMOVE
-                                                          : STRAY_KEEP;
+        return strays_judge_known(manager, topic, folder);
     }
     return topics_find_id(topics, id) == NULL &&
                    map_find(&manager->known_ids, str_sub(&id, sizeof(id))) !=
@@ -112,6 +141,12 @@ static void strays_look_at(void *arg, const char *name, bool is_folder)
         trace(TRACE_WARN,
               "%s belongs to no topic of this cluster: set aside as %s; remove "
               "it if you do not need it",
+              from, to);
+        manager->report.strays++;
+    } else if (strays->err == ERR_NONE && fate == STRAY_UNIQUE) {
+        trace(TRACE_WARN,
+              "%s is no longer a replica, and may hold records that the "
+              "cluster lacks: set aside as %s",
               from, to);
         manager->report.strays++;
     }

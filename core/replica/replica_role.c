@@ -190,6 +190,7 @@ void replica_assign(struct replica *replica, const struct topic *topic)
     if (topic != NULL) {
         must(replica->partition < topic->partitions_count);
         partition = &topic->partitions[replica->partition];
+        replica->core.has_journal = topic->is_lanes || topic_has_lanes(topic);
         replica->needs_guest = lineup_count(topic->serializers) > 0;
     }
     /* Most changes of a topic concern only a few of its partitions. */

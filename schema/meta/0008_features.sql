@@ -12,6 +12,13 @@ create table topic_incarnations (
 -- The replicas that lack some records and wait for a repair.
 alter table partitions add column damaged text not null default '[]';
 
+-- The replicas with other committed records than the leader, at which offsets,
+-- and the leader epoch of the last election that accepted a loss.
+alter table partitions add column conflicting text not null default '[]';
+alter table partitions add column conflict_from integer not null default 0;
+alter table partitions add column conflict_to integer not null default 0;
+alter table partitions add column forced_epoch integer not null default 0;
+
 -- Replication throttles that clients have set, in bytes a second.
 create table broker_configs (
     broker_id integer not null,

@@ -143,6 +143,13 @@ def fall_behind(cluster):
     assert two.alive()
 
 
+def rejoin(cluster, node):
+    """Does what the message of an old member says."""
+    for path in [*node.data.glob("meta.db*"), node.data / "quorum"]:
+        path.rename(node.folder / path.name)
+    cluster.start(node).wait_in_sync("t", copies=2)
+
+
 def test_it_says_what_is_lost_and_old_members_do_no_harm(cluster):
     one, two, three = cluster
     fall_behind(cluster)
@@ -166,10 +173,9 @@ def test_it_says_what_is_lost_and_old_members_do_no_harm(cluster):
         assert "broker 1 was recovered without this broker" in said(node)
     assert [files_of(node.data / "log") for node in (two, three)] == before
 
-    for path in [*two.data.glob("meta.db*"), two.data / "quorum"]:
-        path.rename(two.folder / path.name)  # as its message says
-    cluster.start(two).wait_in_sync("t", copies=2)
+    rejoin(cluster, two)
     assert values(cluster, "t") == [*FIRST, b"new"]
+    assert stored_anywhere(two) >= set(LATER)
     until("the status names the disk that is back", lambda: (
         "elect away --partition 0 --broker 2"
         in one.cli("cluster", "status", status=None).stdout))

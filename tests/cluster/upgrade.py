@@ -7,6 +7,7 @@ import clients
 import lanes
 import letters
 import pytest
+import test_recover
 import test_secret
 from node import PROGRAM
 from sifting import write_plugins
@@ -252,3 +253,18 @@ def test_a_released_broker_works_with_two_secrets_of_others(new_cluster, tls):
     until("only broker 3 is left", lambda: test_secret.problems(cluster[1]) == {
         "broker 3 does not use the new secret yet"})
     assert values(cluster, topic) == [b"v", b"v"]
+
+
+def test_a_folder_of_the_released_program_is_recovered(new_cluster):
+    cluster = new_cluster()
+    one, two, _ = cluster
+    released(cluster)
+    test_recover.fall_behind(cluster.start())
+    test_recover.kill_all(cluster)
+    for node in cluster:
+        node.program = PROGRAM
+    test_recover.recover(one, "--yes")
+    assert cluster.start(one).produce("t", [b"new"]) == 3
+    test_recover.rejoin(cluster, two)
+    assert values(cluster, "t") == [*test_recover.FIRST, b"new"]
+    assert test_recover.stored_anywhere(two) >= set(test_recover.LATER)

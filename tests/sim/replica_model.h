@@ -31,6 +31,7 @@ enum bug {
     BUG_PRODUCERS,
     BUG_SETTLED,
     BUG_ELIGIBLE,
+    BUG_UNDEFENDED,
     BUG_COUNT,
 };
 
@@ -87,6 +88,9 @@ static struct world {
     bool is_loud;
     bool is_async;
     bool has_lane; /* its leaders must reconcile */
+    /* Copies were rolled back, so the committed records are not checked. */
+    bool is_rolled_back;
+    bool may_fork; /* and several histories may be committed */
     char failure[200];
     struct simclock clock;
     struct arena arena;
@@ -248,6 +252,7 @@ static struct election command_begin(const struct broker *changed)
     w.last = next;
     return (struct election){.partition = &next->partition,
                              .brokers = next->brokers,
+                             .notes_forced = true,
                              .arena = &w.arena};
 }
 
@@ -288,8 +293,12 @@ static void command_set_state(int32_t node, enum broker_state state)
 static void command_take_proposal(const struct message *message)
 {
     struct election election = command_begin(NULL);
+    int8_t conflict = message->proposal.conflict;
 
-    command_end("proposal of", message->from,
+    expect(conflict == CONFLICT_NONE || w.may_fork ||
+               (conflict == CONFLICT_STALE && w.is_rolled_back),
+           &w.nodes[message->from], "reports a false conflict");
+    command_end(conflict != CONFLICT_NONE ? "conflict of" : "proposal of", message->from,
                 election_alter_isr(&election, election.partition, message->from,
                                    &message->proposal));
 }

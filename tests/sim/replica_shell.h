@@ -22,6 +22,9 @@ static void node_acknowledge(struct node *node)
 {
     const struct replica_core *core = &node->core;
 
+    if (w.is_rolled_back) {
+        return;
+    }
     while (core->role == REPLICA_LEADER &&
            w.committed_end < core->high_watermark) {
         w.committed[w.committed_end] = node->log[w.committed_end];
@@ -149,6 +152,22 @@ static void node_take_report(const struct message *message)
     node_advance(node, false);
 }
 
+/* A cut of committed records needs a cause, and they must be saved. */
+static void node_check_cut(const struct node *node, struct replica_step step)
+{
+    const struct topic_partition *p = &node->known->partition;
+
+    if (step.offset < node->core.high_watermark &&
+        node->start < node->core.high_watermark) {
+        expect(w.may_fork && (w.is_async || p->forced_epoch > 0), node,
+               "cuts below its high watermark");
+        expect(step.keeps && step.keep_from <= MAX(step.offset, node->start),
+               node, "does not save committed records");
+    } else {
+        expect(w.may_fork || !step.keeps, node, "saves records for nothing");
+    }
+}
+
 static void node_take_update(const struct message *message)
 {
     const struct copy_reply_update *update = &message->update;
@@ -156,6 +175,9 @@ static void node_take_update(const struct message *message)
     struct replica_ends ends = log_ends(node);
     struct replica_step step = follower_core_take(&node->core, update, &ends);
 
+    if (step.kind == STEP_TRUNCATE || step.kind == STEP_RESTART) {
+        node_check_cut(node, step);
+    }
     if (step.kind == STEP_APPEND && now_ms() < node->full_ms) {
         follower_core_end_session(&node->core);
     } else if (step.kind == STEP_APPEND) {
@@ -200,6 +222,8 @@ static void node_open(struct node *node)
     replica_core_fini(&node->core);
     replica_core_init(&node->core, node->id, node->stored_watermark);
     node->core.lag_ms = LAG_MS;
+    node->core.is_async = w.is_async;
+    node->core.defends = w.bug != BUG_UNDEFENDED;
 }
 
 /* Applies some commands, and acts only on the last one. */

@@ -19,12 +19,26 @@
  * 5. every replica that could be elected knows the producers below its start;
  * 6. none has a record that its reconciled leader lacks.
  *
+ * No conflict may be reported until then. Afterwards copies are rolled back:
+ * 7. one old copy in a calm cluster loses nothing, and needs no operator;
+ * 8. with any old copies and faults, no follower cuts committed records without
+ *    saving them and without a cause, and an operator ends every conflict.
+ *
  * A run that begins with seed 1 also fails unless it finds each planted bug. */
 #include "sim/replica_shell.h"
 
 #include <stdlib.h>
 
-enum { STORM_MS = 60000, CALM_MS = 10000, FAULT_MS_MAX = 3000 };
+enum {
+    STORM_MS = 60000,
+    OLD_STORM_MS = 15000, /* with copies that are rolled back */
+    CALM_MS = 10000,
+    QUIET_MS = 2000, /* without records, at the end of a calm */
+    FAULT_MS_MAX = 3000,
+};
+
+/* An older state of each node. */
+static struct node snapshots[NODES_MAX];
 
 static const char *const bug_names[BUG_COUNT] = {
     [BUG_WATERMARK] = "watermark", /* it runs ahead of the followers */
@@ -36,6 +50,7 @@ static const char *const bug_names[BUG_COUNT] = {
     [BUG_PRODUCERS] = "producers", /* an empty copy does not ask for them */
     [BUG_SETTLED] = "settled",     /* a settled leader counts as reconciled */
     [BUG_ELIGIBLE] = "eligible",   /* so does one that is alone in its ISR */
+    [BUG_UNDEFENDED] = "undefended", /* followers hide their high watermark */
 };
 
 static bool has_lost_records(const struct node *node)
@@ -185,7 +200,7 @@ static void check_candidate(struct node *node)
 {
     const struct topic_partition *p = &w.last->partition;
 
-    if (!has_lost_records(node) &&
+    if (!w.is_rolled_back && !has_lost_records(node) &&
         (broker_ids_have(p->isr, p->isr_count, node->id) ||
          broker_ids_have(p->elr, p->elr_count, node->id))) {
         node_check_records(node, w.committed_end);
@@ -243,6 +258,139 @@ static void check_calm(void)
     }
 }
 
+static void calm(int64_t ms)
+{
+    int64_t end_ms = now_ms() + ms;
+
+    w.mishaps = 0;
+    while (w.failure[0] == 0 && now_ms() < end_ms) {
+        step(now_ms() < end_ms - QUIET_MS);
+    }
+}
+
+/* ---- copies that are rolled back ---- */
+
+static void copy_log(struct node *to, const struct node *from)
+{
+    size_t bytes;
+    char *text = epochs_encode(&from->epochs, &bytes);
+
+    expect(epochs_decode(&to->epochs, str_sub(text, bytes)) == ERR_NONE, to,
+           "has bad epochs");
+    mem_free(text);
+    memcpy(to->log, from->log, (size_t)from->end * sizeof(struct entry));
+    to->start = from->start;
+    to->flushed = to->end = from->end;
+    to->checked_end = 0;
+    to->lacks_producers = from->lacks_producers;
+    to->stored_watermark = from->stored_watermark;
+}
+
+static void take_snapshot(const struct node *node)
+{
+    copy_log(&snapshots[node->id], node);
+}
+
+/* Its files are replaced while it is stopped, and it does not notice. */
+static void restore_folder(struct node *node)
+{
+    node->stored_watermark = node->core.high_watermark;
+    node_stop(node, ELECTION_LOST_NOTHING);
+    copy_log(node, &snapshots[node->id]);
+    say("node %d is rolled back to %lld", node->id, (long long)node->end);
+}
+
+/* The leader forgets its last records, and goes on in the same run. */
+static void restore_machine(struct node *node)
+{
+    struct replica_core *core = &node->core;
+    int64_t end = MAX(node->end - 1 - below(50), core->epoch_start);
+
+    log_cut(node, MAX(end, node->start));
+    (void)epochs_assign(&node->epochs, core->leader_epoch, node->end);
+    core->high_watermark = node->end;
+    for (int32_t i = 0; i < core->followers_count; i++) {
+        core->followers[i].has_session = false;
+        core->followers[i].durable = node->end;
+        link_break(core->followers[i].node);
+    }
+    say("node %d forgets all from %lld", node->id, (long long)node->end);
+}
+
+static void check_equal(void)
+{
+    const struct topic_partition *p = &w.last->partition;
+    const struct node *leader = &w.nodes[MAX(p->leader, 0)];
+
+    for (int32_t i = 0; i < p->replicas_count; i++) {
+        const struct node *node = &w.nodes[p->replicas[i]];
+
+        expect(broker_ids_have(p->isr, p->isr_count, node->id) &&
+                   node->core.high_watermark == leader->end,
+               node, "does not get in sync after a rollback");
+        for (int64_t at = MAX(node->start, leader->start); at < node->end;
+             at++) {
+            expect(node->log[at].value == leader->log[at].value, node,
+                   "differs from its leader after a rollback");
+        }
+    }
+}
+
+static void roll_back_one(void)
+{
+    struct node *leader = &w.nodes[MAX(w.last->partition.leader, 0)];
+
+    w.is_rolled_back = true;
+    if (below(3) == 0) {
+        restore_machine(leader);
+    } else {
+        restore_folder(leader);
+    }
+    calm(QUIET_MS + 3000);
+    check_equal();
+    for (int32_t i = 0; i < w.last->partition.replicas_count; i++) {
+        node_check_records(&w.nodes[w.last->partition.replicas[i]],
+                           w.committed_end);
+    }
+}
+
+static void operator_decides(void)
+{
+    const struct topic_partition *p = &w.last->partition;
+    int32_t id = p->replicas[below(p->replicas_count)];
+
+    if (p->conflicting_count > 0 || p->leader < 0) {
+        struct election election = command_begin(NULL);
+
+        command_end("forced election of", id, election_force(&election, id));
+    }
+}
+
+static void roll_back_many(int32_t kinds)
+{
+    int64_t end_ms = now_ms() + OLD_STORM_MS;
+
+    w.may_fork = true;
+    while (w.failure[0] == 0 && now_ms() < end_ms) {
+        struct node *node = &w.nodes[below(w.count)];
+
+        if (node->known != NULL && below(80) == 0) {
+            restore_folder(node);
+        } else if (below(40) == 0) {
+            take_snapshot(node);
+        } else if (below(15) == 0) {
+            strike(kinds);
+        } else if (below(400) == 0) {
+            operator_decides();
+        }
+        step(true);
+    }
+    calm(CALM_MS);
+    operator_decides();
+    calm(CALM_MS / 2);
+    check_equal();
+}
+
 static void world_open(void)
 {
     static const int32_t ids[NODES_MAX] = {0, 1, 2, 3, 4};
@@ -271,6 +419,7 @@ static void world_close(void)
         w.nodes[i].known = NULL;
         replica_core_fini(&w.nodes[i].core);
         epochs_fini(&w.nodes[i].epochs);
+        epochs_fini(&snapshots[i].epochs);
     }
     simclock_run_for_ms(&w.clock, DELAY_MS_MAX); /* frees the messages */
     for (struct version *at = w.first; at != NULL; at = at->next) {
@@ -291,17 +440,28 @@ static bool run(uint64_t seed, enum bug bug, bool is_loud)
     kinds = below(1 << ARRAY_COUNT(faults));
     kinds |= below(1 << ARRAY_COUNT(faults));
     rarity = 3 + below(30);
-    while (w.failure[0] == 0 && now_ms() < STORM_MS + CALM_MS) {
-        if (now_ms() >= STORM_MS) {
-            w.mishaps = 0;
-        } else if (below(rarity) == 0) {
+    for (int32_t i = 0; i < w.count; i++) {
+        take_snapshot(&w.nodes[i]);
+    }
+    while (w.failure[0] == 0 && now_ms() < STORM_MS) {
+        if (below(rarity) == 0) {
             strike(kinds);
         }
-        step(now_ms() < STORM_MS + CALM_MS - 2000);
+        if (now_ms() == (int64_t)(seed % 60) * 1000) {
+            for (int32_t i = 0; i < w.count; i++) {
+                take_snapshot(&w.nodes[i]);
+            }
+        }
+        step(true);
     }
+    calm(CALM_MS);
     check_calm();
     say("%lld of %d records are committed", (long long)w.committed_end,
         w.last_value);
+    if (w.failure[0] == 0) {
+        roll_back_one();
+        roll_back_many(kinds);
+    }
     world_close();
     return w.failure[0] == 0;
 }

@@ -1,0 +1,171 @@
+"""A leader lacks committed records: its followers keep theirs."""
+import json
+import shutil
+
+import pytest
+from cluster import until
+from lanes import TOPIC
+from placing import create_on, moves, reassign
+from test_fresh_copies import Client, start_by_key, trim
+from test_recover import said, stored_anywhere, values
+
+FIRST = [b"a", b"b", b"c"]
+LATER = [b"d", b"e"]
+OTHER = [b"x", b"y", b"z"]
+
+
+def stop_all(cluster, last):
+    """`last` stays eligible, and starts first."""
+    for node in [*cluster.others(last), last]:
+        node.stop()
+
+
+def save(node, name):
+    shutil.copytree(node.data / "log" / name, node.folder / name)
+
+
+def roll_back(node, name):
+    shutil.rmtree(node.data / "log" / name)
+    shutil.copytree(node.folder / name, node.data / "log" / name)
+
+
+def conflicts(node):
+    lines = node.cli("cluster", "status", "--json", status=None).stdout
+    return [row for row in map(json.loads, lines.splitlines())
+            if "two histories" in row.get("text", "")]
+
+
+def write_and_stop(cluster, **configs):
+    """All have FIRST and LATER; saved copies of "t-0" have only FIRST."""
+    create_on(cluster[1], "t", [1, 2, 3], **configs)
+    cluster.wait_in_sync("t")
+    cluster.produce("t", FIRST)
+    for node in cluster:
+        save(node, "t-0")
+    cluster.produce("t", LATER)
+    cluster.produce("t", [b"last"])
+    stop_all(cluster, last=cluster[1])
+
+
+def wait_equal(cluster, topic):
+    cluster.wait_in_sync(topic, copies=3)
+    until("the copies are equal", lambda: len(
+        {tuple(node.on_disk(topic)) for node in cluster}) == 1)
+
+
+@pytest.mark.parametrize("configs", [
+    {}, pytest.param({"min.insync.replicas": 1}, marks=pytest.mark.slow),
+    pytest.param({"tidemark.flush": "async"}, marks=pytest.mark.slow)])
+def test_a_leader_with_an_old_partition_gives_way(cluster, configs):
+    write_and_stop(cluster, **configs)
+    roll_back(cluster[1], "t-0")
+    cluster.start()
+    wait_equal(cluster, "t")
+    assert values(cluster, "t") == [*FIRST, *LATER, b"last"]
+    assert "it gives up the leadership" in said(cluster[1])
+    assert not list(cluster.folder.rglob("*.cut"))
+    assert "All copies are in sync." in cluster[2].cli(
+        "cluster", "status").stdout
+
+
+@pytest.mark.slow
+def test_a_leader_with_an_old_journal_gives_way(new_cluster):
+    cluster = start_by_key(new_cluster)
+    leader, journal = cluster.leader(TOPIC), f"__lanes.{TOPIC}-0"
+    client = Client(cluster)
+    client.send((b"0", b"a"), (b"1", b"b"))
+    save(leader, journal)
+    client.send((b"0", b"c"), (b"1", b"d"))
+    client.send((b"0", b"e"), (b"1", b"f"))
+    stop_all(cluster, last=leader)
+    roll_back(leader, journal)
+    cluster.start()
+    client.send((b"0", b"g"), (b"1", b"h"))
+    assert values(cluster, TOPIC, 1) == [b"b", b"d", b"f", b"h"]
+    assert "it gives up the leadership" in said(leader)
+    assert not conflicts(leader)
+
+
+def fork(cluster, **configs):
+    """Brokers 1 and 2 commit OTHER where broker 3 has LATER."""
+    one, two, three = cluster
+    write_and_stop(cluster, **configs)
+    roll_back(one, "t-0")
+    roll_back(two, "t-0")
+    cluster.start(one, two)
+    assert cluster.produce("t", OTHER) == 3
+    before = three.on_disk("t")
+    cluster.start(three)
+    return before
+
+
+@pytest.mark.parametrize("winner", [3, pytest.param(1, marks=pytest.mark.slow)])
+def test_two_histories_are_kept_until_an_operator_chooses(cluster, winner):
+    one, two, three = cluster
+    before = fork(cluster)
+    found = until("the status shows the conflict", lambda: conflicts(two))
+    assert "offsets 3 to " in found[0]["text"]
+    assert "broker 3 has other committed records" in found[0]["text"]
+    assert "cluster elect t --partition 0" in found[0]["remedy"]
+    one.cli("cluster", "status", status=1)
+    assert cluster.produce("t", [b"more"]) == 6
+    assert reassign(one, "t", [1, 2]) == 0
+    assert moves(one) == [("t", [1, 2, 3], [], [3])]
+    assert reassign(one, "t", None) == 0
+    assert three.on_disk("t") == before
+
+    assert "two histories" in one.cli(
+        "cluster", "elect", "t", "--partition", 0, "--broker", winner,
+        "--yes").stderr
+    wait_equal(cluster, "t")
+    kept, lost = [*LATER, b"last"], [*OTHER, b"more"]
+    if winner == 1:
+        kept, lost = lost, kept
+    assert values(cluster, "t") == FIRST + kept
+    assert stored_anywhere(one if winner == 3 else three) >= set(lost)
+    assert not conflicts(two)
+
+
+@pytest.mark.slow
+def test_a_conflict_outlasts_restarts_and_a_raised_start(cluster):
+    one, _, three = cluster
+    before = fork(cluster)
+    until("the status shows the conflict", lambda: conflicts(one))
+    three.stop()
+    cluster.produce("t", OTHER)
+    assert trim(cluster, "t", 0) == 9
+    stop_all(cluster, last=one)
+    cluster.start()
+    assert cluster.produce("t", OTHER) == 9
+    assert conflicts(three)
+    assert three.on_disk("t") == before
+    one.cli("cluster", "elect", "t", "--partition", 0, "--broker", 1, "--yes")
+    cluster.wait_in_sync("t", copies=3)
+    assert stored_anywhere(three) >= set(LATER)
+
+
+@pytest.mark.slow
+def test_async_topics_accept_the_loss_and_save_the_records(cluster):
+    fork(cluster, **{"tidemark.flush": "async"})
+    wait_equal(cluster, "t")
+    assert values(cluster, "t") == FIRST + OTHER
+    assert stored_anywhere(cluster[3]) >= set(LATER)
+    assert not conflicts(cluster[1])
+
+
+@pytest.mark.slow
+def test_a_follower_that_missed_an_election_obeys_it(cluster):
+    one, two, three = cluster
+    create_on(one, "t", [1, 2], **{"min.insync.replicas": 1})
+    cluster.wait_in_sync("t")
+    cluster.produce("t", FIRST)
+    cluster.produce("t", LATER)
+    two.stop()
+    cluster.produce("t", OTHER)
+    one.stop()
+    cluster.start(two)
+    three.cli("cluster", "elect", "t", "--partition", 0, "--broker", 2, "--yes")
+    cluster.start(one).wait_in_sync("t")
+    assert values(cluster, "t") == FIRST + LATER
+    assert stored_anywhere(one) >= set(OTHER)
+    assert not conflicts(three)
