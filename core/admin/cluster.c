@@ -249,7 +249,8 @@ static void cluster_elect(struct admin_call *call)
     struct cluster_change *c = cluster_begin(call, COMMAND_ELECT_LEADERS);
     struct command_elect_leaders *out = &c->change.command.elect_leaders;
     bool is_unclean = members_bool(&c->members, "unclean");
-    bool is_forced = members_find(&c->members, "forced") != NULL && members_bool(&c->members, "forced");
+    bool is_forced = members_find(&c->members, "forced") != NULL &&
+                     members_bool(&c->members, "forced");
     size_t count;
     const struct jsontree *at = cluster_read_list(&c->members, &count);
 
@@ -290,7 +291,7 @@ const struct admin_verb admin_cluster_verbs[] = {
     {"cluster.elect",
      "Elects for \"partitions\": [{\"topic_id\",\"partition\",\"leader\"}]; "
      "\"unclean\":true may lose records, and \"forced\":true also replaces a "
- "leader. Lists the refused entries.",
+     "leader. Lists the refused entries.",
      cluster_elect, ADMIN_HERE},
     {"cluster.accept_loss",
      "On the leader of \"topic\" and \"partition\": gives up the lost offsets "

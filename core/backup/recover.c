@@ -2,13 +2,12 @@
  * and changes it in memory. recover_commit.c writes the result. */
 #include "backup/recover_private.h"
 
+#include "backup/tree.h"
 #include "base/must.h"
 #include "meta/db.h"
 #include "quorum/offline.h"
 #include "quorum/quorum.h"
 
-#include <fcntl.h>
-#include <sys/file.h>
 #include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
@@ -21,22 +20,15 @@ static bool recover_has(struct recovery *r, const char *name)
 /* The same lock that a broker takes. */
 static enum err recover_lock(struct recovery *r, struct why *why)
 {
-    const char *path = recover_path(r, ".lock");
+    enum err err = tree_lock(recover_path(r, ".lock"), true, &r->lock_fd, why);
 
-    r->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (r->lock_fd < 0) {
-        return why_set(why, ERR_DENIED,
-                       "could not open \"%s\": %s; run this command as root or "
-                       "as the broker's user",
-                       path, strerror(errno));
-    }
-    if (flock(r->lock_fd, LOCK_EX | LOCK_NB) != 0) {
-        return why_set(why, ERR_IN_USE,
+    if (err == ERR_IN_USE) {
+        return why_set(why, err,
                        "a broker is running in the data folder \"%s\": stop it "
                        "first",
                        r->options.folder);
     }
-    return ERR_NONE;
+    return err;
 }
 
 static void recover_init_state(struct recovery *r)

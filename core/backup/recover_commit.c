@@ -7,6 +7,7 @@
  * 4. recover.unfinished is renamed to before-recover.N. */
 #include "backup/recover_private.h"
 
+#include "backup/tree.h"
 #include "base/mem.h"
 #include "meta/db.h"
 #include "quorum/offline.h"
@@ -19,39 +20,6 @@ static const char *commit_join(struct recovery *r, const char *folder,
                                const char *name)
 {
     return arena_printf(&r->arena, "%s/%s", folder, name).ptr;
-}
-
-struct removal {
-    const char *folder;
-    enum err err;
-    struct why *why;
-};
-
-static enum err commit_remove_tree(const char *folder, struct why *why);
-
-static void commit_remove_entry(void *arg, const char *name, bool is_folder)
-{
-    struct removal *removal = arg;
-    char *path = mem_printf("%s/%s", removal->folder, name);
-
-    if (!removal->err) {
-        removal->err = is_folder ? commit_remove_tree(path, removal->why)
-                                 : disk_remove(disk_real(), path, removal->why);
-    }
-    mem_free(path);
-}
-
-static enum err commit_remove_tree(const char *folder, struct why *why)
-{
-    struct removal removal = {.folder = folder, .why = why};
-    enum err err =
-        disk_list(disk_real(), folder, commit_remove_entry, &removal, why);
-
-    if (err) {
-        return err == ERR_NOT_FOUND ? ERR_NONE : err;
-    }
-    return removal.err ? removal.err
-                       : disk_remove_folder(disk_real(), folder, why);
 }
 
 static enum err commit_copy_bytes(struct file *from, struct file *to,
@@ -98,7 +66,7 @@ static enum err commit_write_draft(struct recovery *r, struct why *why)
     struct disk *disk = disk_real();
     const char *draft = recover_path(r, RECOVER_DRAFT);
     const char *fresh = commit_join(r, draft, "new");
-    enum err err = commit_remove_tree(draft, why);
+    enum err err = tree_remove(draft, why);
 
     err = err ? err : disk_make_folder(disk, fresh, why);
     err = err ? err : commit_copy(r, "meta.db", fresh, why);
@@ -114,7 +82,9 @@ static enum err commit_write_draft(struct recovery *r, struct why *why)
     err = err ? err : disk_sync_folder(disk, fresh, why);
     err = err ? err : disk_sync_folder(disk, draft, why);
     if (err) {
-        (void)commit_remove_tree(draft, NULL);
+        enum err ignored = tree_remove(draft, NULL);
+
+        (void)ignored; /* the next run removes it */
         return why_wrap(why, err, "nothing was changed");
     }
     return ERR_NONE;
@@ -165,14 +135,14 @@ static enum err commit_swap(struct recovery *r, struct why *why)
         return err;
     }
     if (r->options.is_restore) {
-        err = commit_remove_tree(unfinished, why);
+        err = tree_remove(unfinished, why);
         return err ? err : disk_sync_parent(disk_real(), unfinished, why);
     }
     do {
         r->kept = recover_path(
             r, arena_printf(&r->arena, "before-recover.%d", ++number).ptr);
     } while (disk_exists(disk_real(), r->kept));
-    err = commit_remove_tree(commit_join(r, unfinished, "new"), why);
+    err = tree_remove(commit_join(r, unfinished, "new"), why);
     return err ? err : commit_move(unfinished, r->kept, why);
 }
 

@@ -323,16 +323,16 @@ static void rewrite_lead(struct rewrite *r, struct draft *draft,
         draft->replication_factor = (int16_t)MAX(
             draft->replication_factor, topic_partition_target_count(old));
     }
-    rewrite_put(
-        draft, fate->index,
-        (struct topic_partition){.leader = r->input->node_id,
-                                 .leader_epoch = epoch + RECOVER_EPOCH_GAP,
-                                 .forced_epoch = is_noted ? epoch + RECOVER_EPOCH_GAP : 0,
-                                 .min_insync = 1,
-                                 .replicas = &r->input->node_id,
-                                 .replicas_count = 1,
-                                 .isr = &r->input->node_id,
-                                 .isr_count = 1});
+    rewrite_put(draft, fate->index,
+                (struct topic_partition){
+                    .leader = r->input->node_id,
+                    .leader_epoch = epoch + RECOVER_EPOCH_GAP,
+                    .forced_epoch = is_noted ? epoch + RECOVER_EPOCH_GAP : 0,
+                    .min_insync = 1,
+                    .replicas = &r->input->node_id,
+                    .replicas_count = 1,
+                    .isr = &r->input->node_id,
+                    .isr_count = 1});
 }
 
 static void rewrite_take_offline(struct rewrite *r, struct draft *draft,
@@ -559,8 +559,6 @@ enum err recover_core_apply(struct state *state,
     err = rewrite_members(&r);
     err = err ? err : rewrite_offsets(&r);
     err = err ? err : rewrite_producer_ids(&r);
-    rows_add(rows, ROW_DIGEST_PUT);
-    rows_i64(rows, (int64_t)state->index);
-    rows_i64(rows, state_digest(state));
+    state_store_digest(state, rows);
     return err;
 }

@@ -35,7 +35,8 @@ static enum err elect_check(struct cluster_job *job,
         return why_set(&job->why, ERR_INVALID,
                        "broker %d is down: start it first", id);
     }
-    if (p->is->leader >= 0 && !cluster_partition_is_in_sync(p, id) && !elect_has_conflict(job, p)) {
+    if (p->is->leader >= 0 && !cluster_partition_is_in_sync(p, id) &&
+        !elect_has_conflict(job, p)) {
         return why_set(&job->why, ERR_INVALID,
                        "broker %d is not in sync with the leader, broker %d: "
                        "wait until it has caught up",
@@ -76,10 +77,11 @@ static enum err elect_send(struct cluster_job *job,
     struct arena *arena = &job->view.arena;
     struct cluster_batch batch = {
         .job = job,
-        .head = arena_printf(arena, "\"verb\":\"cluster.elect\",\"unclean\":%s%s",
-                             p->is->leader < 0 ? "true" : "false",
- elect_has_conflict(job, p) ? ",\"forced\":true" : "")
-                    .ptr};
+        .head =
+            arena_printf(arena, "\"verb\":\"cluster.elect\",\"unclean\":%s%s",
+                         p->is->leader < 0 ? "true" : "false",
+                         elect_has_conflict(job, p) ? ",\"forced\":true" : "")
+                .ptr};
     enum err err;
 
     cluster_batch_add(&batch, p, arena_printf(arena, "\"leader\":%d", id));
@@ -122,7 +124,9 @@ static enum err elect_run(struct cluster_job *job)
     if (!err && job->is_json) {
         printf("{\"topic\":\"%s\",\"partition\":%d,\"leader\":%d,\"unclean\":%"
                "s}\n",
-               topic, p->index, id, p->is->leader < 0 || elect_has_conflict(job, p) ? "true" : "false");
+               topic, p->index, id,
+               p->is->leader < 0 || elect_has_conflict(job, p) ? "true"
+                                                               : "false");
     } else if (!err) {
         printf("Broker %d leads %s-%d.\n", id, topic, p->index);
     }

@@ -248,7 +248,8 @@ static bool db_read_partition(struct db_loader *loader, sqlite3_stmt *row,
         return true;
     }
     if (loader->state->schema_version >= STATE_SCHEMA_OF_FEATURES &&
-        (!db_numbers(arena, db_text(row, 12), &p->damaged, &p->damaged_count) || !db_read_conflict(arena, row, p))) {
+        (!db_numbers(arena, db_text(row, 12), &p->damaged, &p->damaged_count) ||
+         !db_read_conflict(arena, row, p))) {
         return false;
     }
     p->min_insync = db_i32(row, 7);

@@ -125,11 +125,13 @@ static struct round election_begin(const struct election *e)
                       .adding = IDS(p, adding),
                       .removing = IDS(p, removing),
                       .bytes_per_second = p->move_bytes_per_second,
-                      .own = {IDS(p, isr), IDS(p, elr), IDS(p, damaged), IDS(p, conflicting)}};
+                      .own = {IDS(p, isr), IDS(p, elr), IDS(p, damaged),
+                              IDS(p, conflicting)}};
 
     if (e->journal != NULL) {
         r.journal = (struct claims){IDS(e->journal, isr), IDS(e->journal, elr),
-                                    IDS(e->journal, damaged), IDS(e->journal, conflicting)};
+                                    IDS(e->journal, damaged),
+                                    IDS(e->journal, conflicting)};
     }
     return r;
 }

@@ -86,19 +86,6 @@ uint64_t meta_applied(const struct meta *meta)
     return meta->state->index;
 }
 
-/* Lets the next start see whether the tables were changed. Below level 8, a
- * single node stores no digest. */
-static void meta_store_digest(const struct state *state, struct rows *rows)
-{
-    if (state->schema_version >= STATE_SCHEMA_OF_FEATURES ||
-        (state->schema_version >= STATE_SCHEMA_OF_REPLICATION &&
-         state->brokers != NULL && state->brokers->count > 1)) {
-        rows_add(rows, ROW_DIGEST_PUT);
-        rows_i64(rows, (int64_t)state->index);
-        rows_i64(rows, state_digest(state));
-    }
-}
-
 void meta_apply(struct meta *meta, uint64_t index, int32_t term,
                 struct str command)
 {
@@ -119,7 +106,7 @@ void meta_apply(struct meta *meta, uint64_t index, int32_t term,
         meta_fail(meta, err == ERR_DAMAGED ? META_DIFFERS : META_OTHER, &why);
         return;
     }
-    meta_store_digest(meta->state, db_rows(meta->db));
+    state_store_digest(meta->state, db_rows(meta->db));
     db_applied(meta->db, index, term);
     images_apply(meta->images, meta->state, &meta->result);
     if (meta->options.on_apply != NULL) {

@@ -101,6 +101,17 @@ int64_t state_digest(const struct state *state)
     return (int64_t)sum;
 }
 
+void state_store_digest(const struct state *state, struct rows *rows)
+{
+    if (state->schema_version >= STATE_SCHEMA_OF_FEATURES ||
+        (state->schema_version >= STATE_SCHEMA_OF_REPLICATION &&
+         state->brokers != NULL && state->brokers->count > 1)) {
+        rows_add(rows, ROW_DIGEST_PUT);
+        rows_i64(rows, (int64_t)state->index);
+        rows_i64(rows, state_digest(state));
+    }
+}
+
 int32_t coordinator_slot(struct str group_id)
 {
     return (int32_t)(crc32c(0, group_id.ptr, group_id.len) % COORDINATOR_SLOTS);

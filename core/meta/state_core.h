@@ -124,6 +124,9 @@ void state_result_fini(struct state_result *result);
 /* Equal on all nodes at the same state->index, whether they applied commands or
  * loaded tables. Its cost does not grow with topics, groups or offsets. */
 int64_t state_digest(const struct state *state);
+/* Adds the row that lets the next start see whether the tables were changed.
+ * Below level 8, a single node stores no digest. */
+void state_store_digest(const struct state *state, struct rows *rows);
 
 /* The assignors of all groups; NULL: they were never set. */
 static inline struct lineup *state_assignors(const struct state *state)

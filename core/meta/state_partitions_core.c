@@ -148,7 +148,8 @@ enum err state_elect_leaders(struct state_step *step,
             struct election e = draft_election(draft, p->index);
 
             batch.outcomes[i].err =
-                p->is_forced ? election_force(&e, p->broker_id) : election_elect(&e, p->broker_id, p->is_unclean);
+                p->is_forced ? election_force(&e, p->broker_id)
+                             : election_elect(&e, p->broker_id, p->is_unclean);
         }
     }
     batch_end(&batch);

@@ -13,8 +13,9 @@ static bool conflict_core_is_amnesic(const struct replica_core *core,
 }
 
 /* Up to where the leader can have the follower's committed records. */
-static int64_t conflict_core_shared_end(const struct copy_request_report *report,
-                                        const struct replica_ends *log)
+static int64_t
+conflict_core_shared_end(const struct copy_request_report *report,
+                         const struct replica_ends *log)
 {
     int32_t epoch;
     int64_t end;
@@ -53,16 +54,13 @@ static bool conflict_core_may_yield(const struct replica_core *core,
            (!core->has_journal || conflict_core_has_successor(core));
 }
 
-static struct replica_conflict
-conflict_core_find(const struct replica_core *core,
-                   const struct replica_follower *follower,
-                   const struct copy_request_report *report,
-                   const struct replica_ends *log)
+static struct replica_conflict conflict_core_find(
+    const struct replica_core *core, const struct replica_follower *follower,
+    const struct copy_request_report *report, const struct replica_ends *log)
 {
     int64_t shared = conflict_core_shared_end(report, log);
-    struct replica_conflict conflict = {.kind = CONFLICT_STALE,
-                                        .from = shared,
-                                        .to = report->committed_end};
+    struct replica_conflict conflict = {
+        .kind = CONFLICT_STALE, .from = shared, .to = report->committed_end};
 
     if (conflict_core_is_amnesic(core, report)) {
         conflict.from = MAX(core->high_watermark, core->epoch_start);
@@ -84,10 +82,9 @@ bool conflict_core_is_stale(const struct replica_core *core)
     return false;
 }
 
-enum conflict_verdict
-conflict_core_judge(struct replica_core *core, struct replica_follower *follower,
-                    const struct copy_request_report *report,
-                    const struct replica_ends *log)
+enum conflict_verdict conflict_core_judge(
+    struct replica_core *core, struct replica_follower *follower,
+    const struct copy_request_report *report, const struct replica_ends *log)
 {
     struct replica_conflict *conflict = &follower->conflict;
 

@@ -91,7 +91,7 @@ struct copy {
     struct list due;         /* in a queue of the fetcher, or in `cutting` */
     struct replica_step cut;
     struct follower_keep *keep; /* saves records before it; NULL: not begun */
-    char *producers; /* the state for a STEP_IMPORT; mem_ */
+    char *producers;            /* the state for a STEP_IMPORT; mem_ */
     size_t producers_bytes;
     bool is_repairing; /* that cut is queued, and removes damage */
     bool got_damage; /* from the leader, which is told with the next session */

@@ -147,11 +147,12 @@ void follower_refetch(struct copy *copy,
     copy->is_repairing = true;
     if (damage.from > ends.start) {
         /* At the batch before it: the search must not reach the damage. */
-        follower_queue_cut(
-            copy, (struct replica_step){.kind = STEP_TRUNCATE, .offset = damage.from - 1});
-    } else {
         follower_queue_cut(copy,
-                           (struct replica_step){.kind = STEP_RESTART, .offset = ends.start});
+                           (struct replica_step){.kind = STEP_TRUNCATE,
+                                                 .offset = damage.from - 1});
+    } else {
+        follower_queue_cut(copy, (struct replica_step){.kind = STEP_RESTART,
+                                                       .offset = ends.start});
     }
 }
 

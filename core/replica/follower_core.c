@@ -100,7 +100,8 @@ static struct replica_step
 follower_core_diverge(const struct copy_reply_update *update,
                       const struct replica_ends *log)
 {
-    struct replica_step step = {.kind = STEP_TRUNCATE, .offset = update->offset};
+    struct replica_step step = {.kind = STEP_TRUNCATE,
+                                .offset = update->offset};
     int32_t own_epoch;
     int64_t own_end;
 
@@ -117,9 +118,10 @@ follower_core_diverge(const struct copy_reply_update *update,
 /* Refuses a cut of defended records, and has other committed records saved. A
  * restart above them only deletes what the leader has deleted, unless they were
  * in conflict. */
-static struct replica_step
-follower_core_guard(const struct replica_core *core, struct replica_step step,
-                    const struct replica_ends *log, int64_t defended_end)
+static struct replica_step follower_core_guard(const struct replica_core *core,
+                                               struct replica_step step,
+                                               const struct replica_ends *log,
+                                               int64_t defended_end)
 {
     int64_t from = step.offset;
 
@@ -166,14 +168,20 @@ struct replica_step follower_core_take(struct replica_core *core,
     }
     follower_core_end_session(core);
     if (update->kind == UPDATE_DIVERGED && update->offset >= 0) {
-        return follower_core_guard(core, follower_core_diverge(update, log), log, defended_end);
+        return follower_core_guard(core, follower_core_diverge(update, log),
+                                   log, defended_end);
     }
     if (update->kind == UPDATE_RESTART && update->offset >= 0) {
-        return follower_core_guard(core, (struct replica_step){.kind = STEP_RESTART, .offset = update->offset}, log, defended_end);
+        return follower_core_guard(
+            core,
+            (struct replica_step){.kind = STEP_RESTART,
+                                  .offset = update->offset},
+            log, defended_end);
     }
     if (update->kind == UPDATE_PRODUCERS && log->lacks_producers &&
         update->offset == log->end) {
-        return (struct replica_step){.kind = STEP_IMPORT, .offset = update->offset};
+        return (struct replica_step){.kind = STEP_IMPORT,
+                                     .offset = update->offset};
     }
     return (struct replica_step){.kind = STEP_RETRY};
 }

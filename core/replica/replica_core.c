@@ -10,7 +10,7 @@ void replica_core_init(struct replica_core *core, int32_t node,
                                   .leader = -1,
                                   .leader_epoch = -1,
                                   .partition_epoch = -1,
- .conflict_from = -1,
+                                  .conflict_from = -1,
                                   .high_watermark = high_watermark,
                                   .fault_ms = -1};
 }
@@ -211,7 +211,8 @@ static int64_t replica_core_safe_end(struct replica_core *core,
             safe = MIN(safe, follower->durable);
         }
     }
-    return replica_core_has_enough(core) && !conflict_core_is_stale(core) ? safe : 0;
+    return replica_core_has_enough(core) && !conflict_core_is_stale(core) ? safe
+                                                                          : 0;
 }
 
 /* While the ISR is too small, replicas outside it may be elected too. Later
@@ -321,7 +322,8 @@ bool replica_core_accept(struct replica_core *core, int32_t from,
     follower->keeps_up = false;
     verdict = conflict_core_judge(core, follower, report, log);
     refusal->accepts_loss = verdict == CONFLICT_OVERRULE;
-    follower->has_session = verdict != CONFLICT_REFUSE &&
+    follower->has_session =
+        verdict != CONFLICT_REFUSE &&
         replica_core_matches(follower, report, log, refusal);
     if (follower->has_session && report->lacks_producers) {
         follower->has_session = false;

@@ -90,7 +90,7 @@ struct replica_follower {
     bool is_in_elr; /* it is not in sync, but may be elected (KIP-966) */
     bool is_proposed;
     bool is_conflicting; /* the metadata says so */
-    bool keeps_up; /* it reached its last goal quickly */
+    bool keeps_up;       /* it reached its last goal quickly */
     bool has_session;
     bool awaits_repair;
     bool has_matched;     /* it had a session in this leader epoch */
@@ -222,10 +222,9 @@ enum conflict_verdict {
 };
 
 /* Compares the log with a REPORT_BEGIN, and sets follower->conflict. */
-enum conflict_verdict
-conflict_core_judge(struct replica_core *core, struct replica_follower *follower,
-                    const struct copy_request_report *report,
-                    const struct replica_ends *log);
+enum conflict_verdict conflict_core_judge(
+    struct replica_core *core, struct replica_follower *follower,
+    const struct copy_request_report *report, const struct replica_ends *log);
 /* A stale leader commits nothing, and begins no session. */
 bool conflict_core_is_stale(const struct replica_core *core);
 /* A follower whose conflict the controller must hear of; NULL: none. */

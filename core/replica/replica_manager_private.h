@@ -38,7 +38,7 @@ struct replica_manager {
     bool is_retry_set;
 
     struct env_timer rescue; /* of partitions that nobody serves */
-    bool began_empty; /* this run began without metadata */
+    bool began_empty;        /* this run began without metadata */
     bool is_rescue_set;
     struct controller_change rescue_change; /* in use while done is set */
 

@@ -221,6 +221,26 @@ def test_lanes_and_their_producers_go_on_without_peers(new_cluster):
     assert values(cluster, TOPIC, 1) == [b"b", b"c", b"e"]
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("behind", [f"{TOPIC}-1", f"__lanes.{TOPIC}-0"])
+def test_a_lane_works_with_a_journal_or_a_home_that_is_behind(
+        new_cluster, behind):
+    cluster = start_by_key(new_cluster)
+    one, client = cluster[1], Client(cluster)
+    client.send((b"0", b"a"), (b"1", b"b"))
+    shutil.copytree(one.data / "log" / behind, one.folder / behind)
+    client.send((b"0", b"c"), (b"1", b"d"))
+    kill_all(cluster)
+    shutil.rmtree(one.data / "log" / behind)
+    (one.folder / behind).rename(one.data / "log" / behind)
+    recover(one, "--yes")
+    cluster.start(one)
+    Client(cluster).send((b"0", b"e"), (b"1", b"f"))
+    assert values(cluster, TOPIC, 0) == [b"a", b"c", b"e"]
+    assert values(cluster, TOPIC, 1) == (
+        [b"b", b"f"] if behind.startswith(TOPIC) else [b"b", b"d", b"f"])
+
+
 def test_it_applies_the_entries_that_meta_db_lacks(new_cluster):
     cluster, node = start_single(new_cluster)
     node.stop()

@@ -298,7 +298,8 @@ static void command_take_proposal(const struct message *message)
     expect(conflict == CONFLICT_NONE || w.may_fork ||
                (conflict == CONFLICT_STALE && w.is_rolled_back),
            &w.nodes[message->from], "reports a false conflict");
-    command_end(conflict != CONFLICT_NONE ? "conflict of" : "proposal of", message->from,
+    command_end(conflict != CONFLICT_NONE ? "conflict of" : "proposal of",
+                message->from,
                 election_alter_isr(&election, election.partition, message->from,
                                    &message->proposal));
 }

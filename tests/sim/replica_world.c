@@ -47,9 +47,9 @@ static const char *const bug_names[BUG_COUNT] = {
     [BUG_LEADER_EPOCH] = "leader-epoch", /* nor which epoch it follows */
     [BUG_PROPOSAL] = "proposal",         /* proposed members do not count */
     [BUG_MIN_INSYNC] = "min-insync",     /* too small an ISR commits */
-    [BUG_PRODUCERS] = "producers", /* an empty copy does not ask for them */
-    [BUG_SETTLED] = "settled",     /* a settled leader counts as reconciled */
-    [BUG_ELIGIBLE] = "eligible",   /* so does one that is alone in its ISR */
+    [BUG_PRODUCERS] = "producers",   /* an empty copy does not ask for them */
+    [BUG_SETTLED] = "settled",       /* a settled leader counts as reconciled */
+    [BUG_ELIGIBLE] = "eligible",     /* so does one that is alone in its ISR */
     [BUG_UNDEFENDED] = "undefended", /* followers hide their high watermark */
 };
 
