@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "inspect/extent.h"
+#include "log/small_files.h"
 
 #include <stdlib.h>
 
@@ -32,6 +33,17 @@ static bool listing_parse(const char *name, struct recover_copy *copy)
     return topic_name_check(copy->topic, NULL) == ERR_NONE;
 }
 
+/* The broker accepts a folder whose topic id has a flipped bit. */
+static struct uuid listing_mend_id(const struct listing *listing,
+                                   struct str name, struct uuid id)
+{
+    const struct topic *topic =
+        topics_find(&listing->recovery->state.topics, name);
+
+    return topic != NULL && small_files_is_flipped_id(id, topic->id) ? topic->id
+                                                                     : id;
+}
+
 static void listing_count(void *arg, const char *name, bool is_folder)
 {
     (void)name;
@@ -54,7 +66,7 @@ static void listing_add(void *arg, const char *name, bool is_folder)
     mem_free(path);
     if (!listing->err && extent.end >= 0) {
         copy.topic = arena_str(&listing->recovery->arena, copy.topic);
-        copy.topic_id = extent.topic_id;
+        copy.topic_id = listing_mend_id(listing, copy.topic, extent.topic_id);
         copy.end = extent.end;
         copy.last_epoch = extent.last_epoch;
         copy.is_damaged = extent.is_damaged;
