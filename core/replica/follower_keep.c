@@ -105,18 +105,18 @@ static enum err keep_finish(struct copy *copy)
 {
     struct follower_keep *keep = copy->keep;
     enum err err = disk_sync_parent(copy->copies->env->disk, keep->path, NULL);
-    char name[COPY_NAME_BYTES];
 
     if (err) {
         return err;
     }
-    trace(TRACE_WARN,
-          "partition \"%s\": the leader, broker %d, lacks committed records; "
-          "offsets %lld to %lld of this replica are dropped, and kept in "
-          "\"%s\"",
-          copy_name(copy, name), copy->replica->core.leader,
-          (long long)copy->cut.keep_from, (long long)keep->next_offset - 1,
-          keep->path);
+    trace(
+        TRACE_WARN,
+        "partition \"%s-%d\": its leader, broker %d, lacks committed records; "
+        "offsets %lld to %lld of this replica are dropped, and kept in "
+        "\"%s\"",
+        copy->replica->topic_name, copy->replica->partition,
+        copy->replica->core.leader, (long long)copy->cut.keep_from,
+        (long long)keep->next_offset - 1, keep->path);
     file_close(keep->file);
     mem_free(keep);
     copy->keep = NULL;
