@@ -24,32 +24,31 @@ struct files {
     int64_t flushed;
     int64_t stored;      /* its point */
     uint32_t stored_crc; /* of its epochs; 0: unknown, or being written */
-    bool had_damage;
-    bool
-        had_state; /* it has stored producer-state, and no cut has removed it */
     uint32_t list_version;
     bool was_listing; /* a job was writing the list of segments */
+    bool had_damage;
+    bool had_state; /* it had stored producer-state, and was never cut */
     /* Read: */
     enum err err; /* the files cannot be judged */
+    struct epochs epochs;
+    struct small_files_point point;
+    int64_t stored_start; /* -1: no file */
+    int64_t clean_end;    /* -1: no file, or a bad one */
+    int64_t list_end;
+    int64_t states[FILES_STATES_MAX]; /* bad ones, from the active base on */
+    uint32_t states_count;
+    uint32_t epochs_crc;
     bool lacks_folder;
     bool has_bad_claim;
-    struct epochs epochs;
-    uint32_t epochs_crc;
     bool has_bad_epochs;
-    struct small_files_point point;
     bool has_other_point; /* the open file has lost its name */
-    int64_t stored_start; /* -1: no file */
     bool has_bad_start;
-    int64_t clean_end; /* -1: no file, or a bad one */
     bool has_clean;
     bool has_mark;
-    int64_t list_end;
     bool has_bad_list;
     bool has_damage; /* a file with ranges */
     bool has_state;  /* any file of our producers' state */
     bool has_bad_state;
-    int64_t states[FILES_STATES_MAX]; /* offsets from the active base on */
-    uint32_t states_count;
 };
 
 /* ---- on a disk thread ---- */
