@@ -3,6 +3,7 @@
 #include "admin/live.h"
 
 #include "admin/ask.h"
+#include "repair/repair.h"
 #include "scrub/scrub_request.h"
 #include "verify/verify.h"
 #include <inttypes.h>
@@ -46,15 +47,56 @@ static bool verify_is_assigned(const struct admin_call *call,
 
 /* ---- verify.copies ---- */
 
-static void verify_write_damage(struct admin_call *call, struct log *log)
+struct verify_ranges {
+    struct admin_call *call;
+    uint32_t count;
+};
+
+static void verify_begin_range(struct verify_ranges *ranges,
+                               const struct log_damage *range)
 {
-    struct log_damage ranges[LOG_DAMAGE_MAX];
-    uint32_t count = log_damage_list(log, ranges);
+    fprintf(ranges->call->out, "%s{\"from\":%" PRId64 ",\"to\":%" PRId64,
+            ranges->count++ == 0 ? "" : ",", range->from, range->to);
+}
+
+static void verify_write_finding(void *arg,
+                                 const struct repair_finding *finding)
+{
+    struct verify_ranges *ranges = arg;
+    struct admin_call *call = ranges->call;
+    const struct repair_verdict *verdict = &finding->verdict;
+
+    verify_begin_range(ranges, &finding->damage);
+    if (verdict->state == REPAIR_LOST) {
+        fputs(",\"lost\":true", call->out);
+    } else if (verdict->state != REPAIR_UNDER_WAY) {
+        bool may_pass = verdict->state == REPAIR_WAITING && verdict->err &&
+                        !finding->is_old_level;
+
+        live_text(call,
+                  ",\"state\":", repair_text_progress(finding, &call->arena));
+        fprintf(call->out, ",\"stuck\":%s", may_pass ? "false" : "true");
+    }
+    fputc('}', call->out);
+}
+
+static void verify_write_damage(struct admin_call *call, struct uuid topic_id,
+                                int32_t partition, struct log *log)
+{
+    struct verify_ranges ranges = {call, 0};
+    struct damage_list unseen = {0}; /* by the repair */
 
     fputs(",\"damage\":[", call->out);
-    for (uint32_t i = 0; i < count; i++) {
-        fprintf(call->out, "%s{\"from\":%" PRId64 ",\"to\":%" PRId64 "}",
-                i == 0 ? "" : ",", ranges[i].from, ranges[i].to);
+    if (call->options->repair != NULL) {
+        repair_list_partition(call->options->repair, topic_id, partition,
+                              verify_write_finding, &ranges);
+    }
+    if (ranges.count == 0) {
+        unseen.count = log_damage_list(log, unseen.ranges);
+    }
+    for (uint32_t i = 0; i < unseen.count; i++) {
+        verify_begin_range(&ranges, &unseen.ranges[i]);
+        fputc('}', call->out);
     }
     fputc(']', call->out);
 }
@@ -76,7 +118,7 @@ static void verify_write_copy(struct admin_call *call, struct uuid topic_id,
     live_number(call, ",\"committed\":", log_visible_end(log));
     live_number(call, ",\"end\":", log_end_offset(log));
     live_number(call, ",\"bytes\":", (int64_t)log_bytes(log));
-    verify_write_damage(call, log);
+    verify_write_damage(call, topic_id, partition, log);
     fprintf(call->out, ",\"conflict\":%s}",
             scrub_has_conflict(call->options->scrub, topic_id, partition)
                 ? "true"

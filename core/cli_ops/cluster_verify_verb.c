@@ -252,7 +252,7 @@ static int64_t verify_count_repairable(const struct verify_run *run)
             const struct verify_copy *copy = &run->partitions[i].copies[k];
 
             if (verify_is_readable(copy) && copy->damage != NULL &&
-                str_is_null(copy->damage->obstacle)) {
+                !copy->damage->is_stuck) {
                 count += verify_count_offsets(&copy->damage->left) -
                          verify_count_offsets(&copy->damage->lost);
             }

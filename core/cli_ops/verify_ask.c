@@ -104,11 +104,12 @@ static void verify_take_damage(struct verify_copy *copy,
         copy->damage->left.count = 0;
         copy->damage->lost.count = 0;
         copy->damage->obstacle = STR_NULL;
+        copy->damage->is_stuck = false;
     }
     for (const struct jsontree *at = ranges->first; at != NULL; at = at->next) {
         struct log_damage range = {.from = jsontree_number(at, "from"),
                                    .to = jsontree_number(at, "to")};
-        const struct jsontree *obstacle = jsontree_member(at, "obstacle");
+        const struct jsontree *obstacle = jsontree_member(at, "state");
 
         verify_note_damage(copy, range.from, range.to);
         if (copy->damage != NULL && jsontree_member(at, "lost")->whole != 0) {
@@ -116,6 +117,7 @@ static void verify_take_damage(struct verify_copy *copy,
         } else if (copy->damage != NULL && obstacle->kind == JSONTREE_TEXT) {
             copy->damage->obstacle =
                 arena_str(&copy->broker->arena, obstacle->text);
+            copy->damage->is_stuck = jsontree_member(at, "stuck")->whole != 0;
         }
     }
 }

@@ -26,6 +26,7 @@ struct verify_damage {
     struct damage_list left;  /* when the broker was last asked */
     struct damage_list lost;  /* of that: no copy has it */
     struct str obstacle;      /* to its repair; null: none is known */
+    bool is_stuck;            /* until an operator acts */
 };
 
 struct verify_copy {

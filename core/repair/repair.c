@@ -100,24 +100,39 @@ static struct repair_finding repair_finding(const struct repair_partition *part,
         .is_old_level = repair_is_old_level(part->repair)};
 }
 
+void repair_list_partition(
+    const struct repair *repair, struct uuid topic_id, int32_t partition,
+    void (*each)(void *arg, const struct repair_finding *finding), void *arg)
+{
+    struct repair_key key = {topic_id, partition};
+    const struct repair_partition *part =
+        map_find(&repair->by_key, str_sub(&key, sizeof(key)));
+    struct repair_place place;
+
+    if (part == NULL) {
+        return;
+    }
+    repair_look(repair, key, &place);
+    for (uint32_t i = 0; i < place.damage.count; i++) {
+        struct repair_finding finding =
+            repair_finding(part, place.topic, &place.damage.ranges[i]);
+
+        each(arg, &finding);
+    }
+}
+
 void repair_list(const struct repair *repair,
                  void (*each)(void *arg, const struct repair_finding *finding),
                  void *arg)
 {
-    struct repair_place place;
     struct str key;
     void *found;
 
     for (size_t at = 0; map_next(&repair->by_key, &at, &key, &found);) {
         const struct repair_partition *part = found;
 
-        repair_look(repair, part->key, &place);
-        for (uint32_t i = 0; i < place.damage.count; i++) {
-            struct repair_finding finding =
-                repair_finding(part, place.topic, &place.damage.ranges[i]);
-
-            each(arg, &finding);
-        }
+        repair_list_partition(repair, part->key.topic_id, part->key.index, each,
+                              arg);
     }
 }
 

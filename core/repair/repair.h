@@ -27,6 +27,11 @@ void repair_list(const struct repair *repair,
                  void (*each)(void *arg, const struct repair_finding *finding),
                  void *arg);
 
+/* The same for one partition. Damage that is only just found may be missing. */
+void repair_list_partition(
+    const struct repair *repair, struct uuid topic_id, int32_t partition,
+    void (*each)(void *arg, const struct repair_finding *finding), void *arg);
+
 /* Since the start of this broker. */
 struct repair_counts {
     uint64_t found_ranges;

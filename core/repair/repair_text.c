@@ -15,7 +15,7 @@ struct str repair_text_name(const struct topic *topic, int32_t partition,
                         text_topic(topic), partition);
 }
 
-static struct str text_progress(const struct repair_finding *finding,
+struct str repair_text_progress(const struct repair_finding *finding,
                                 struct arena *arena)
 {
     const struct repair_verdict *verdict = &finding->verdict;
@@ -51,7 +51,7 @@ struct str repair_text_state(const struct repair_finding *finding,
         arena, "broker %d lacks offsets %lld to %lld of %s (%s): %s",
         finding->broker, (long long)damage->from, (long long)damage->to - 1,
         name.ptr, damage_cause_text(damage->cause),
-        text_progress(finding, arena).ptr);
+        repair_text_progress(finding, arena).ptr);
 }
 
 struct str repair_text_remedy(const struct repair_finding *finding,

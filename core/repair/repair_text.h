@@ -19,6 +19,9 @@ struct repair_finding {
 /* "orders-3", or "the journal of orders-3". */
 struct str repair_text_name(const struct topic *topic, int32_t partition,
                             struct arena *arena);
+/* "being repaired", "waiting for broker 2". Not for a loss. */
+struct str repair_text_progress(const struct repair_finding *finding,
+                                struct arena *arena);
 /* A sentence without a full stop, which names partition, offsets and state. */
 struct str repair_text_state(const struct repair_finding *finding,
                              struct arena *arena);

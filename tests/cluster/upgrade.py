@@ -16,6 +16,7 @@ from test_lanes_clients import Producing
 from test_levels import LIMIT, level, stored_levels, wait_holds
 from test_membership import commit_until_the_log_is_cut
 from test_partitioners import producing, write_plugin
+from test_verify import brief, fill, verify
 from workload import Workload
 
 from cluster import SECRET, until
@@ -201,6 +202,20 @@ def test_a_broker_that_is_too_old_is_refused_and_harms_nobody(new_cluster):
     back.program = late.program = PROGRAM
     cluster.start().wait_in_sync()
     assert cluster.read("t") == [(0, b"a")]
+
+
+def test_verify_accepts_old_files_and_names_old_brokers(new_cluster):
+    cluster = released(new_cluster(config=CONFIG)).start()
+    fill(cluster, "t")
+    cluster.produce(lanes.TOPIC, [b"x-%d-" % number for number in range(16)])
+    for node in cluster:
+        node.stop() if node.id % 2 else node.kill()
+        node.program = PROGRAM
+        cluster.start().wait_in_sync()
+        old = [other.id for other in cluster if other.program == RELEASED]
+        found, _ = verify(node, status=3 if old else 0)
+        assert brief(found) == [("not_checked", [i], None, None) for i in old]
+        assert all("older version" in f["text"] for f in found)
 
 
 def test_a_data_folder_of_the_released_program_opens(new_cluster):
