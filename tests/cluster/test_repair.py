@@ -9,6 +9,7 @@ import pytest
 import records
 from cluster import RETRIABLE, until
 from placing import create_on, moves, reassign
+from test_commands import get
 from test_fresh_copies import BY_KEY, BY_NUMBER
 
 COUNT = 350  # records of 10 KB: four segments
@@ -112,16 +113,24 @@ def consume(cluster, topic, count):
     return found
 
 
-def test_a_flipped_bit_on_the_leader_stops_no_consumer(cluster):
-    fill(cluster, "t")
+def test_a_flipped_bit_on_the_leader_stops_no_consumer(new_cluster):
+    cluster = new_cluster()
+    cluster[1].settings |= {"listeners.2.bind": cluster.network.address(),
+                            "listeners.2.http": "true"}
+    fill(cluster.start(), "t")
     restart(cluster, lambda: flip(cluster[1], "t", 125))
     until("broker 1 leads", lambda: cluster.leader("t") is cluster[1])
     assert consume(cluster, "t", COUNT) == ALL
     wait_whole(cluster, "t")
     assert cluster[1].log.read_text().count(
         "repaired 10 of the offsets 120 to 129 of t-0") == 1
+    page = get(cluster[1], "/metrics")[1]
+    for line in ("damaged_ranges_total 1", "repaired_ranges_total 1",
+                 'problems{kind="damaged"} 0'):
+        assert f"\ntidemark_{line}\n" in page
 
 
+@pytest.mark.slow
 def test_a_missing_segment_is_fetched_and_no_other_copy_loses_it(cluster):
     places = {"oldest": 0, "middle": 1, "newest": -1}
     for topic in places:
@@ -227,6 +236,7 @@ def test_the_only_replica_says_which_offsets_are_lost(new_cluster):
     assert "No offsets" in node.cli("cluster", "accept-loss", "gone").stdout
 
 
+@pytest.mark.slow
 def test_a_new_disk_and_a_move_wait_for_the_only_good_copy(cluster):
     fill(cluster, "t", **{"min.insync.replicas": 1})
     wait_whole(cluster, "t")
@@ -305,6 +315,7 @@ def test_a_lane_waits_for_the_repair_of_its_journal(new_cluster):
         stored(n, journal) == stored(three, journal) for n in cluster))
 
 
+@pytest.mark.slow
 def test_the_last_eligible_copy_does_not_lead_without_its_journal(new_cluster):
     cluster = new_cluster(3, BY_KEY.replace(
         "partitions = 2",
@@ -355,3 +366,72 @@ def test_at_level_7_a_damaged_copy_is_cut_and_fetched_again(new_cluster):
         def is_equal(topic=topic):
             return stored(cluster[1], topic) == stored(cluster[2], topic)
         until("broker 1 has fetched the records again", is_equal)
+
+
+@pytest.mark.slow
+def test_force_gives_up_offsets_while_a_replica_is_down(cluster):
+    fill(cluster, "t")
+    for node in reversed(cluster.nodes):
+        node.stop()
+        flip(node, "t", 125)
+    one = cluster[1]
+    cluster.start(one, cluster[2])
+    until("both copies have noticed", lambda: fetch_error(
+        cluster, "t", 120) and len(problems(one, "damaged")) == 2)
+    one.cli("cluster", "accept-loss", "t", "--force", "--yes")
+    assert consume(cluster, "t", 340) == ALL[:120] + ALL[130:]
+    cluster.start()
+    one.cli("cluster", "verify", status=None)
+    wait_whole(cluster, "t")
+
+
+@pytest.mark.slow
+def test_a_log_that_was_compacted_is_repaired(new_cluster):
+    cluster = new_cluster(**{"storage.retention_check": "50ms"}).start()
+    create_on(cluster[1], "t", [1, 2, 3], **{
+        "segment.bytes": MIB, "cleanup.policy": "compact",
+        "min.cleanable.dirty.ratio": 0.01})
+    for first in range(0, COUNT, 10):
+        numbers = range(first, first + 10)
+        cluster.produce("t", [value(n) for n in numbers],
+                        key=[b"%d" % (n % 2 * n) for n in numbers])
+    until("all copies are compacted", lambda: all(
+        value(298) in (data := b"".join(
+            p.read_bytes() for p in segments(n, "t")))
+        and value(198) not in data for n in cluster))
+    before = cluster.read("t")
+
+    def damage():
+        segments(cluster[1], "t")[0].unlink()
+        flip(cluster[2], "t", 255)
+    restart(cluster, damage)
+    cluster[1].cli("cluster", "verify", status=None)
+    wait_whole(cluster, "t")
+    assert cluster.read("t") == before
+
+
+@pytest.mark.slow
+def test_100_partitions_are_repaired_although_the_broker_is_killed(cluster):
+    cluster.create("t", 100, 3, **{"tidemark.flush": "async"})
+    for index in range(100):
+        cluster.produce("t", [value(index)], index)
+    cluster.wait_in_sync()
+    for node in cluster:
+        node.stop()
+    for index in range(100):
+        for node in cluster:
+            if node.id != index % 3 + 1:
+                path = node.data / f"log/t-{index}/{0:020}.log"
+                overwrite(path, 1000, 1)
+                path.with_suffix(".index").unlink()
+    cluster.start()
+    until("broker 1 repairs", lambda: "repaired" in cluster[1].log.read_text())
+    cluster[1].kill()
+    cluster.start()
+    cluster[1].cli("cluster", "verify", status=None)
+    until("all copies are whole", lambda: all(
+        [b.intact for b in records.on_disk(n.data / "log", "t", i)] == [True]
+        for n in cluster for i in range(100)))
+    wait_whole(cluster, "t")
+    assert [cluster.read("t", index) for index in range(100)] == [
+        [(0, value(index))] for index in range(100)]
