@@ -113,24 +113,28 @@ static enum err copy_peek(struct backup *b, const struct backup_job *job,
 }
 
 /* Checks the offsets that the backup has already. Damage there counts, unless
- * another replica has the records. And a leader that was rolled back to a
- * snapshot can have other records in the same epoch, so the last batch must be
- * the same. */
+ * another replica has the records.
+ *
+ * The leader must also have the backup's last batch, unless compaction has
+ * changed it. Epochs do not show a rollback to a snapshot, nor the empty batch
+ * that stands for an accepted loss. */
 static enum err copy_compare(struct backup *b, const struct backup_job *job,
                              bool *is_cut, struct why *why)
 {
     const struct backup_leader *leader = &job->origin.leader;
     const struct manifest_partition *p = job->files;
+    bool may_differ = job->is_compacted || leader->compacted >= 0;
     struct backup_walk walk;
     enum err err = ERR_NONE;
 
     if (leader->damaged >= 0 && leader->damaged < p->end) {
         err = copy_peek(b, job, leader->damaged, &walk, why);
     }
-    if (!err && p->count > 0 && p->end < leader->written &&
-        !job->is_compacted && leader->compacted < 0) {
+    if (!err && p->count > 0 && p->end < leader->written) {
         err = copy_peek(b, job, p->end - 1, &walk, why);
-        *is_cut = !err && walk.bytes > 0 && walk.last_crc != p->last_crc;
+        *is_cut = !err && walk.bytes > 0 &&
+                  (walk.end != p->end ||
+                   (!may_differ && walk.last_crc != p->last_crc));
     }
     return err;
 }

@@ -47,10 +47,16 @@ def cli(node, *args):
     return run(*args, "--server", node.bootstrap).stdout
 
 
+def assert_is_healthy(node):
+    run("log", "check", node.data)
+    run("cluster", "verify", "--data", node.data)
+    run("cluster", "status", "--data", node.data)
+
+
 def assert_restores(node, folder):
     with restored(folder) as copy:
         assert contents(copy) == contents(node)
-        run("log", "check", copy.data)
+        assert_is_healthy(copy)
 
 
 def flip(path, position):
@@ -131,7 +137,7 @@ def test_a_key_that_compaction_deleted_does_not_come_back(node, folder):
         found = read(copy, "t")
         assert [r for r in found if r[1] != KIB * 600] == [(1, b"stays")]
         assert found[-1] == read(node, "t")[-1]
-        run("log", "check", copy.data)
+        assert_is_healthy(copy)
 
 
 def test_plugins_come_back_and_every_producer_goes_on(folder):
