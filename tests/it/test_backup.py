@@ -310,6 +310,12 @@ def test_lost_offsets_fail_the_run_and_stay_in_the_backup(node, folder):
     with restored(folder) as copy:
         assert [len(read(copy, topic)) for topic in "tu"] == [2, 3]
 
+    until(lambda: not run("cluster", "accept-loss", "t", "--partition", 0,
+                          "--yes", "--data", node.data, status=None).returncode)
+    assert "cut/3" in backup(node, folder)["notes"][0]["text"]
+    assert len(records.on_disk(folder / "cut" / "3", "t")) == 2
+    assert_restores(node, folder)
+
 
 def test_level_7_stays_level_7(folder):
     with Node(**{"cluster.max_feature_level": 7}) as node:
