@@ -279,9 +279,9 @@ static void journal_read_more(struct env_task *task)
         journal_not_open(journal);
     }
     if (!journal->err && replica_is_damaged(replica)) {
-        journal->err = why_set(&journal->why, ERR_BUSY,
-                               "the journal of its partitioner waits for a "
-                               "repair; see `tidemark cluster status`");
+        journal->err = why_set(
+            &journal->why, ERR_DAMAGED,
+            "it waits for a repair, which `tidemark cluster status` shows");
     }
     if (!journal->err) {
         journal->next_offset =
