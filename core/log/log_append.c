@@ -472,6 +472,8 @@ static void log_check_active(struct log *log)
         lazy_file_reset(&active->log); /* the write creates it again */
         flush_renamed(&log->flush);
     } else if (info.is_unlinked) {
+        err = segment_hold(active, NULL); /* a scan copies it from there */
+        (void)err;
         log_damage_report(log,
                           &(struct log_damage){.from = active->base,
                                                .to = log->end_offset,

@@ -270,6 +270,19 @@ static void rebuild_tell(struct verify_job *job, const char *suffix,
     verify_note_rebuilt(job, name, reason);
 }
 
+/* An append has listed the deleted segment as missing, and now it is back. */
+static void rebuild_clear_missing(const struct rebuild *r, int64_t base)
+{
+    struct log *log = r->job->log;
+    struct log_damage damage;
+
+    if (r->damage.count == 0 && r->low == r->job->end_offset &&
+        log_damage_in(log, base, r->low, &damage) && damage.base == base &&
+        damage.position == 0 && damage.cause == LOG_DAMAGE_MISSING) {
+        (void)!log_damage_clear(log, base, r->low, NULL); /* it is retried */
+    }
+}
+
 /* The damage is stored first: the new files no longer show it. */
 static enum err rebuild_install(struct rebuild *r)
 {
@@ -277,6 +290,7 @@ static enum err rebuild_install(struct rebuild *r)
     const char *reason =
         job->fault == VERIFY_INDEX ? job->what.text : "its .log had changed";
     struct why *why = &job->verify->why;
+    int64_t base = r->fresh->base;
     enum err err = ERR_NONE;
 
     if (r->damage.count > 0 && job->verify->only_reports) {
@@ -301,6 +315,7 @@ static enum err rebuild_install(struct rebuild *r)
         rebuild_clear_damage(r);
         rebuild_tell(job, NAMES_LOG,
                      "it was deleted or replaced, but was still open");
+        rebuild_clear_missing(r, base);
     }
     rebuild_tell(job, NAMES_INDEX, reason);
     rebuild_tell(job, NAMES_TIMES, reason);
