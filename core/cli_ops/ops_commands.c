@@ -158,7 +158,8 @@ static const struct args_command ops_table[] = {
      .about = "Checks the files of partitions. Compares each batch, record, "
               "index and\nstate file with the others, and each entry in the "
               "journals of partitioners;\na broker may be running. Exits "
-              "with 1 when it finds a problem.",
+              "with 1 when it finds a problem, and names\nthe offsets that are "
+              "lost.",
      .example = "tidemark log check data",
      OPTIONS(log_check_options),
      .run = log_verb_check},

@@ -185,6 +185,16 @@ static void verify_files_checked(struct verify_job *job, enum err err)
     verify_submit(job);
 }
 
+/* Whether the range is a deleted segment that the log still holds open. */
+static bool verify_can_restore(struct log *log, const struct log_damage *known)
+{
+    const struct segment *segment =
+        log->segments[verify_find_segment(log, known->from)];
+
+    return known->cause == LOG_DAMAGE_MISSING && log->repair == NULL &&
+           !log_compact_is_busy(log) && segment->held[0] != NULL;
+}
+
 /* Chooses the segment to read, or gives the result at once. */
 static void verify_choose(struct verify_job *job)
 {
@@ -200,6 +210,9 @@ static void verify_choose(struct verify_job *job)
     verify->begin = verify->damaged = verify->next = from;
     if (from >= verify->to) {
         return;
+    }
+    if (has_damage && verify_can_restore(log, &known)) {
+        known.from = verify->to;
     }
     if (has_damage && known.from <= from) {
         verify_take_segment(job, verify_find_segment(log, from));
