@@ -155,3 +155,21 @@ def test_flipped_small_files_lose_nothing(node: Node) -> None:
     node.stop()
     assert losses(node) == {}
     assert [path.name for path in folder.parent.iterdir()] == ["t-0"]
+
+
+def test_verify_restores_a_deleted_active_segment(node: Node) -> None:
+    node.start()
+    fill(node, "newest")
+    injure(node, "newest")
+    folder = segment(node, "newest", 0).parent
+    (mark,) = folder.glob("*.start.tmp")
+    mark.unlink()
+    with node.connect() as connection:
+        append(connection, "newest", batch([b"later"]))
+    subprocess.run(
+        [PROGRAM, "cluster", "verify", "--data", node.data], check=True
+    )
+    assert unreadable(node, "newest") == []
+    assert mark.exists()
+    node.stop()
+    assert losses(node) == {}
