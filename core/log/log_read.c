@@ -167,28 +167,39 @@ static bool log_is_trusted(const struct log_place *place, uint64_t from,
                        MIN(to, place->fresh_from));
 }
 
-/* Lets the scan stand at a good batch whose offsets are certain, on the way to
- * offset, or at the segment's first byte. *low: what may come there. */
+/* scan_next_in() that reads only the header of a trusted batch. */
+static enum err log_check_next(const struct log_place *place, struct scan *scan,
+                               int64_t low, struct scan_batch *out,
+                               struct why *why)
+{
+    enum err err;
+
+    scan->headers_only =
+        log_is_trusted(place, scan->position, scan->position + 1);
+    err = scan_next_in(scan, low, place->high, out, why);
+    scan->headers_only = false;
+    return err;
+}
+
+/* Lets the scan stand at a batch whose offsets agree with the index, on the way
+ * to offset, or at the segment's first byte. *low: what may come there. */
 static enum err log_verify_from(struct segment *segment, struct scan *scan,
                                 int64_t offset, int64_t *low)
 {
-    for (;;) {
-        struct index_entry entry = {0};
-        struct scan_batch batch;
-        enum err err = segment_floor(segment, offset, scan->end, &entry);
+    struct index_entry entry = {0};
+    struct scan_batch batch;
+    enum err err = segment_floor(segment, offset, scan->end, &entry);
 
+    *low = segment->base;
+    if (!err && entry.value > 0) {
         scan->position = (uint64_t)entry.value;
-        *low = segment->base;
-        if (err || entry.value == 0) {
-            return err;
-        }
-        if (scan_next(scan, &batch, NULL) == ERR_NONE) {
-            scan->position = (uint64_t)entry.value;
-            *low = batch.header.base_offset;
-            return ERR_NONE;
-        }
-        offset = entry.key - 1;
+        scan->headers_only = true;
+        err = scan_next(scan, &batch, NULL);
+        scan->headers_only = false;
+        *low = batch.header.base_offset;
     }
+    scan->position = (uint64_t)entry.value;
+    return err;
 }
 
 /* Verifies all batches that the search has passed on the way to offset: their
@@ -217,7 +228,7 @@ static bool log_verify(struct log *log, const struct log_place *place,
         if (log_scan_skips(log, segment, &scan, &low)) {
             continue;
         }
-        err = scan_next_in(&scan, low, place->high, &batch, &why);
+        err = log_check_next(place, &scan, low, &batch, &why);
         if (err == ERR_DISK || err == ERR_NOT_FOUND) {
             break;
         }
@@ -400,7 +411,7 @@ static enum err log_check_range(struct log *log, const struct log_place *place,
     while (!err && good < end) {
         struct scan_batch batch;
 
-        err = scan_next_in(&scan, offset, place->high, &batch, &why);
+        err = log_check_next(place, &scan, offset, &batch, &why);
         if (!err && batch_last_offset(&batch.header) >= known.from) {
             err = ERR_DAMAGED;
         } else if (!err) {
