@@ -119,6 +119,15 @@ static void dump_loss(struct dump *d, int64_t base, uint64_t position,
                                .text = text});
 }
 
+/* The retention of a running broker may have renamed the mark meanwhile. */
+static bool dump_has_mark(const struct dump *d)
+{
+    char path[NAMES_PATH_BYTES];
+
+    names_path(path, d->folder, MAX(d->mark, 0), NAMES_MARK);
+    return d->mark >= 0 && disk_exists(d->disk, path);
+}
+
 /* A running broker may have created the segment since the folder was listed. */
 static bool dump_has_segment(const struct dump *d, int64_t base)
 {
@@ -477,7 +486,7 @@ static enum err dump_segment(struct dump *d, size_t at, struct why *why)
         dump_problem(d, name, 0, base, "the segment before it ends at %" PRId64,
                      d->expected);
     }
-    if (at == 0 && d->mark >= 0) {
+    if (at == 0 && dump_has_mark(d)) {
         dump_gap(d, -1, 0, MIN(base, d->point.base));
     }
     d->expected = base;
@@ -549,15 +558,12 @@ static void dump_states(struct dump *d)
 static void dump_start(struct dump *d)
 {
     enum err err = small_files_load_start(d->disk, d->folder, &d->start, NULL);
-    char path[NAMES_PATH_BYTES];
 
-    names_path(path, d->folder, MAX(d->mark, 0), NAMES_MARK);
     if (err) {
         d->start = -1;
         dump_problem(d, NAMES_START, 0, -1, "cannot be read: %s",
                      err_text(err));
-    } else if (d->mark >= 0 && d->start > d->mark &&
-               disk_exists(d->disk, path)) {
+    } else if (d->start > d->mark && dump_has_mark(d)) {
         dump_problem(d, NAMES_START, 0, -1,
                      "has the start %" PRId64 " instead of %" PRId64, d->start,
                      d->mark);

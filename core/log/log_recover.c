@@ -433,7 +433,9 @@ static bool log_recover_same_list(const struct recover_list *a,
 
 /* Records the segments and the start, unless the folder has them already. A
  * full disk is no error: the next start looks at the segments again. */
-static enum err log_recover_list(struct log_recover *r, struct why *why)
+static enum err log_recover_list(struct log_recover *r,
+                                 const struct log_options *options,
+                                 struct why *why)
 {
     struct log *log = r->b.log;
     struct recover_list list = log_segments_list(log, log->loaded.base);
@@ -446,7 +448,7 @@ static enum err log_recover_list(struct log_recover *r, struct why *why)
         err = log_segments_store(log, log->loaded.base, false, why);
     }
     mem_free(list.entries);
-    if (!err && (log->segment_count > 1 || r->folder.start > 0 || start > 1)) {
+    if (!err && (log->segment_count > 1 || start > options->start_offset)) {
         err = log_mark_start(log, start, why);
     }
     return err == ERR_FULL ? ERR_NONE : err;
@@ -554,7 +556,7 @@ enum err log_recover(struct log *log, const struct log_options *options,
         log_recover_damage(&r);
         err = log_recover_store(&r, why);
     }
-    err = err ? err : log_recover_list(&r, why);
+    err = err ? err : log_recover_list(&r, options, why);
     /* An old point does not say that its segment had to be read: the next start
      * would take the indexes for sealed, because the stop was clean. */
     log->unchanged = !r.b.last_read || log->loaded.offset < 0 ||
