@@ -145,7 +145,8 @@ def test_flipped_small_files_lose_nothing(node: Node) -> None:
     fill(node, "t")
     node.stop()
     folder = segment(node, "t", 0).parent
-    for name, at in [("partition.metadata", -9), ("leader-epoch-checkpoint", -4)]:
+    flips = {"partition.metadata": -9, "leader-epoch-checkpoint": -4}
+    for name, at in flips.items():
         data = bytearray((folder / name).read_bytes())
         data[at] ^= 1
         (folder / name).write_bytes(data)

@@ -276,7 +276,7 @@ static void restart(struct one_log *one)
 /* Returns false if the log has no such file. */
 static bool check_row(const struct row *row)
 {
-    struct world w;
+    struct world w = {0};
     struct one_log *one = &w.one;
     struct copy *file = &w.last.files[row->file];
     struct log_damage lost = {0};
