@@ -59,5 +59,7 @@ void problems_find_damage(struct problems *problems);
 void problems_find_forks(struct problems *problems);
 void problems_find_held_wal(struct problems *problems);
 void problems_find_old_secret(struct problems *problems);
+void problems_find_awaited_disks(struct problems *problems);
+void problems_find_diverged_peer(struct problems *problems);
 
 #endif

@@ -282,6 +282,7 @@ static void broker_metadata_ready(void *arg,
         repair_open(&(struct repair_options){.controller = server->controller,
                                              .manager = server->replica_manager,
                                              .replicas = server->replicas});
+    broker_tell_old_partitions(server);
     server->coordinator = coordinator_open(&options);
     server->plugin_errors = plugin_errors_open(server->controller);
     server->plugins = plugin_manager_open(&(struct plugin_manager_options){
@@ -381,6 +382,7 @@ static void broker_start(void *arg)
         .peers = &settings->cluster.mesh,
         .waiting = broker_waiting,
         .left = broker_left,
+        .restart = broker_restart,
         .make_room = broker_make_room,
         .failed = broker_failed,
         .arg = server};

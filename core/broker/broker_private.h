@@ -74,6 +74,11 @@ struct server {
 /* Prints why the broker cannot go on, and ends the process at once. */
 void broker_failed(void *arg, const struct why *why);
 
+/* Replaces the process by a new start with the same arguments. */
+void broker_restart(void *arg);
+/* Logs which records may be missing if the data folder was an old copy. */
+void broker_tell_old_partitions(const struct server *server);
+
 /* Raises the limit of open files, and divides it between connections and logs.
  */
 void broker_listen_share_descriptors(struct server *server);

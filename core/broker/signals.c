@@ -36,6 +36,14 @@ void signals_prepare(struct signals *signals)
     (void)signal(SIGXFSZ, SIG_IGN);
 }
 
+void signals_restore(const struct signals *signals)
+{
+    /* exec() keeps an ignored signal, and resets a handled one. */
+    if (signals->has_nohup) {
+        (void)signal(SIGHUP, SIG_IGN);
+    }
+}
+
 bool signals_lost_terminal(const struct signals *signals)
 {
     return signals->has_terminal && !signals->has_nohup &&

@@ -28,4 +28,7 @@ bool signals_lost_terminal(const struct signals *signals);
 /* When no loop takes signals any more: SIGHUP and SIGUSR1 end nothing. */
 void signals_block(void);
 
+/* Before an exec(): the next start sees whether nohup started this process. */
+void signals_restore(const struct signals *signals);
+
 #endif

@@ -116,17 +116,37 @@ static void health_check_brokers(struct health *h)
     }
 }
 
+static struct str health_offline_cause(struct health *h,
+                                       const struct cluster_partition *p)
+{
+    const char *name = p->topic->name.ptr;
+
+    if (p->is->awaited.kind == TOPIC_AWAITS_DISK) {
+        return arena_printf(h->arena,
+                            "start broker %d with its former data folder, "
+                            "which has all records of %s-%d",
+                            p->is->awaited.broker_id, name, p->index);
+    }
+    if (p->is->awaited.kind == TOPIC_AWAITS_COPIES) {
+        return arena_printf(h->arena,
+                            "start all brokers with a replica of %s-%d, so "
+                            "that the newest copy can lead",
+                            name, p->index);
+    }
+    if (p->is->elr_count == 0) {
+        return arena_printf(h->arena,
+                            "no replica of %s-%d is known to be complete", name,
+                            p->index);
+    }
+    return arena_printf(h->arena,
+                        "start broker %d, which has all records of %s-%d",
+                        p->is->elr[0], name, p->index);
+}
+
 static struct str health_offline_remedy(struct health *h,
                                         const struct cluster_partition *p)
 {
-    struct str remedy =
-        p->is->elr_count == 0
-            ? arena_printf(h->arena,
-                           "no replica of %s-%d is known to be complete",
-                           p->topic->name.ptr, p->index)
-            : arena_printf(h->arena,
-                           "start broker %d, which has all records of %s-%d",
-                           p->is->elr[0], p->topic->name.ptr, p->index);
+    struct str remedy = health_offline_cause(h, p);
 
     /* Names the largest copy: another one may have lost its files. */
     if (h->view->controller >= 0) {

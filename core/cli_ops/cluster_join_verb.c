@@ -150,7 +150,7 @@ static enum err join_prepare(struct cluster_job *job)
         party->ids[0] == view->self) {
         return why_set(&job->why, ERR_INVALID,
                        "broker %d is a cluster of its own, and joining another "
-                       "would lose its data: start it with an empty data "
+                       "would lose its data: start it with another, empty data "
                        "folder, or let empty brokers join it",
                        view->self);
     }

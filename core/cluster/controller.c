@@ -41,6 +41,7 @@ static void controller_on_command(void *arg, const struct state_result *result)
         liveness_review(controller->liveness);
         controller_peers_review(controller);
     }
+    controller_disk_note_command(controller, result);
     controller_watch_standing(controller);
     controller->replicas->follow(controller->replicas, result);
     controller_watch_applied(controller, result);
@@ -150,6 +151,24 @@ static void controller_on_left(void *arg, const struct why *why)
 
     controller->has_left = true;
     controller->options.left(controller->options.arg, why);
+}
+
+static void controller_on_replaced(void *arg, const struct why *why)
+{
+    struct controller *controller = arg;
+    const struct controller_options *options = &controller->options;
+    struct why failure;
+
+    trace(TRACE_WARN, "restarting: %s", why->text);
+    if (!controller->disk.facts.has_record) { /* meta.db has the disk's id */
+        controller_disk_mark_old(controller);
+    }
+    if (metadata_files_discard(controller->env, options->data_folder,
+                               &failure) != ERR_NONE) {
+        options->failed(options->arg, &failure);
+    } else if (!controller->is_stopping) {
+        options->restart(options->arg);
+    }
 }
 
 static void controller_lacks_room(void *arg)
@@ -286,6 +305,8 @@ static enum err controller_open_quorum(struct controller *controller,
         .data_folder = controller->options.data_folder,
         .mesh = controller->mesh,
         .meta = controller->meta,
+        .disk = &controller->disk.facts,
+        .replaced = controller_on_replaced,
         .quorum = controller_quorum_options(controller),
         .installed = controller_on_installed,
         .joined = controller_on_joined,
@@ -297,7 +318,8 @@ static enum err controller_open_quorum(struct controller *controller,
     if (peers != NULL && peers->peer_count > 0) {
         options.peers = controller_list_peers(peers, &arena);
         options.peers_count = (uint32_t)peers->peer_count;
-        err = mesh_configure(controller->mesh, peers, why);
+        err = controller_disk_load(controller, why);
+        err = err ? err : mesh_configure(controller->mesh, peers, why);
     }
     if (err == ERR_NONE) {
         err = membership_open(controller->env, &options,
@@ -311,6 +333,7 @@ static enum err controller_open_quorum(struct controller *controller,
         return err;
     }
     controller->quorum = membership_quorum(controller->membership);
+    controller_disk_note_quorum(controller);
     if (options.peers_count > 0) {
         controller_peers_start(controller);
     }

@@ -61,6 +61,8 @@ struct controller_options {
     void (*waiting)(void *arg, const char *reason);
     /* With peers only. The cluster has removed this node, which should stop. */
     void (*left)(void *arg, const struct why *why);
+    /* With peers only. The process must start again, to join as a new voter. */
+    void (*restart)(void *arg);
     void *arg; /* of all functions */
 };
 
@@ -269,6 +271,8 @@ uint64_t controller_starts(const struct controller *controller);
 int32_t controller_node_id(const struct controller *controller);
 /* Whether the last run ended with an orderly stop. Any loop, once started. */
 bool controller_was_clean(const struct controller *controller);
+/* Whether this run began with an old copy of the data folder. Control loop. */
+bool controller_had_old_folder(const struct controller *controller);
 /* The folder that holds the partitions' folders. Any loop. */
 const char *controller_log_folder(const struct controller *controller);
 

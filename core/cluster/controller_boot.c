@@ -165,11 +165,21 @@ controller_boot_registration(struct controller *controller, struct arena *arena)
             .at_ms = env_wall_ms(controller->env),
             .listeners = listeners,
             .listeners_count = options->listeners_count,
-            .disk_id = (int64_t)(quorum_self(controller->quorum) >> 32),
+            .disk_id = controller_disk_id(controller),
             .was_clean =
                 controller->opened || quorum_was_clean(controller->quorum),
             .min_insync = (int32_t)options->topic_defaults.min_insync_replicas,
             .is_async = options->topic_defaults.flush == TOPIC_FLUSH_ASYNC}};
+}
+
+/* Compares the data folder with the cluster's newest state. */
+static enum err controller_boot_prepare(struct controller_change *change,
+                                        const struct state *state,
+                                        struct why *why)
+{
+    controller_disk_register(change->controller,
+                             &change->command.register_broker);
+    return controller_missing_list(change, state, why);
 }
 
 static void controller_boot_register(struct controller *controller)
@@ -188,7 +198,7 @@ static void controller_boot_register(struct controller *controller)
                                          .done = controller_boot_done};
     change->command = controller_boot_registration(controller, &change->arena);
     if (controller->is_clustered && !controller->opened) {
-        change->prepare = controller_missing_list;
+        change->prepare = controller_boot_prepare;
     }
     controller_change(change);
 }
@@ -239,6 +249,7 @@ static void controller_boot_finish(struct controller *controller)
 
     if (ready != NULL && controller->boot.has_logs &&
         controller_boot_has_gathered(controller)) {
+        controller_disk_review(controller);
         controller->ready = NULL;
         ready(controller->options.arg, &controller->report);
     }
@@ -262,6 +273,7 @@ void controller_boot_next(struct controller *controller)
         controller_boot_has_duties(controller)) {
         controller_boot_do_duty(controller);
     } else if (controller->opened) {
+        controller_disk_review(controller);
         if (controller_boot_has_other_host(controller)) {
             controller_boot_register(controller);
         }

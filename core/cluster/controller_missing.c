@@ -18,12 +18,15 @@ static bool missing_is_gone(const struct controller *controller,
 {
     const struct topic_partition *p = &topic->partitions[index];
     int32_t self = controller->options.node_id;
+    bool is_awaited =
+        p->awaited.kind == TOPIC_AWAITS_DISK && p->awaited.broker_id == self &&
+        p->awaited.disk_id == controller->disk.facts.record.disk_id;
     char *folder;
     bool is_lost;
 
-    if (p->replicas_count < 2 ||
-        (!broker_ids_have(p->isr, p->isr_count, self) &&
-         !broker_ids_have(p->elr, p->elr_count, self))) {
+    if (!is_awaited && (p->replicas_count < 2 ||
+                        (!broker_ids_have(p->isr, p->isr_count, self) &&
+                         !broker_ids_have(p->elr, p->elr_count, self)))) {
         return false;
     }
     folder = mem_printf("%s/%s-%d", controller->log_folder, topic->name.ptr,

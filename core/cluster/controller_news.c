@@ -48,7 +48,7 @@ static const char *controller_news_event(const struct broker *was,
     }
     if (!uuid_eq(was->incarnation, is->incarnation)) {
         return was->disk_id == is->disk_id ? "has started again"
-                                           : "has started with an empty disk";
+                                           : "has started with another disk";
     }
     if (was->state == is->state) {
         return NULL;

@@ -20,6 +20,14 @@ struct controller_boot {
     int64_t has_logs_ms; /* since when */
 };
 
+struct controller_disk {
+    struct disk_facts facts;
+    bool is_stored; /* this run has written log/.disk */
+    bool was_old;
+    bool is_in_doubt; /* the controller counts on entries that the log lacks */
+    int64_t doubt_ms; /* since when */
+};
+
 struct controller_stop {
     int64_t begun_ms;
     struct controller_change change;
@@ -78,6 +86,7 @@ struct controller {
     void (*ready)(void *arg, const struct controller_report *report);
     struct uuid incarnation; /* of this start */
     struct controller_boot boot;
+    struct controller_disk disk;
     struct controller_stop stop;
     struct controller_news news;
 
@@ -141,6 +150,31 @@ void controller_boot_next(struct controller *controller);
 /* This broker's registration, for the entry that its term begins with; null
  * when it is to come later, or is there. */
 struct str controller_boot_opening(struct controller *controller);
+
+/* controller_disk.c */
+
+/* Reads log/.disk. Errors: ERR_INVALID (the folder is another node's). */
+MUST_USE enum err controller_disk_load(struct controller *controller,
+                                       struct why *why);
+/* The quorum has just opened. */
+void controller_disk_note_quorum(struct controller *controller);
+/* The disk id of a registration that checks nothing. */
+int64_t controller_disk_id(const struct controller *controller);
+/* In the prepare() of a run's first registration: judges the folder, and stores
+ * this run in log/.disk. */
+void controller_disk_register(struct controller *controller,
+                              struct command_register_broker *command);
+/* After the registration: writes log/.disk once the level and peers call for
+ * it. */
+void controller_disk_review(struct controller *controller);
+/* Makes the next registration say that the folder is old. */
+void controller_disk_mark_old(struct controller *controller);
+/* These two notice a snapshot that was taken during the last run: that run had
+ * applied, or the controller has seen it store, entries that the log lacks.
+ * end: of this node's log, as the controller has it. */
+void controller_disk_note_command(struct controller *controller,
+                                  const struct state_result *result);
+void controller_disk_note_end(struct controller *controller, int64_t end);
 
 /* controller_missing.c */
 

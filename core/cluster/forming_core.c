@@ -22,6 +22,7 @@ struct forming_survey {
     const struct forming_peer *in_other_cluster;
     const struct forming_peer *with_other_list;
     const struct forming_peer *led_by_twin; /* by another disk of this node */
+    const struct forming_peer *diverged;    /* and has a leader */
     const struct forming_peer *founder;     /* NULL: this node */
     char silent[160];                       /* all that do not answer */
 };
@@ -43,6 +44,10 @@ static void forming_note_answer(struct forming_survey *s,
     uint64_t leader = (uint64_t)a->leader;
     int32_t self = quorum_node_id(view->id);
 
+    if (peer->is_diverged) {
+        s->diverged = leader != 0 ? peer : s->diverged;
+        return;
+    }
     if (a->leader == a->id &&
         (s->leader == NULL || a->term > s->leader->answer.term)) {
         s->leader = peer;
@@ -76,15 +81,26 @@ static enum forming_action forming_follow(const struct forming_view *view,
     switch (verdict) {
     case FORMING_REMOVED:
         why_set(why, ERR_INVALID,
-                "node %d has left the cluster, or a new disk has replaced this "
-                "one. To join again, start it with an empty data folder",
+                "node %d has left the cluster. To join again, give it another, "
+                "empty data folder; keep this one if it may have the only copy "
+                "of any records",
                 self);
         return FORMING_LEFT;
+    case FORMING_REPLACED:
+        why_set(why, ERR_INVALID,
+                "the metadata of node %d is outdated, because its data folder "
+                "is old or was replaced for a while: it keeps its records, and "
+                "joins as a new voter",
+                self);
+        return FORMING_REJOIN;
     case FORMING_ID_IN_USE:
         why_set(why, ERR_IN_USE,
-                "another running broker of this cluster has node.id=%d: give "
-                "this broker its own node.id and an empty data folder",
-                self);
+                "another running broker of this cluster has node.id=%d: %s",
+                self,
+                view->has_data || view->has_partitions
+                    ? "if this data folder is the right one, stop that broker, "
+                      "and start this one again"
+                    : "give this broker its own node.id");
         return FORMING_REFUSED;
     case FORMING_ADDRESS_IN_USE:
         why_set(why, ERR_IN_USE,
@@ -114,7 +130,13 @@ static enum forming_action forming_wait(const struct forming_view *view,
 {
     bool has_data = view->has_data || s->with_data != NULL;
 
-    if (s->silent[0] != '\0') {
+    if (view->is_outdated && !view->is_excused) {
+        why_set(why, ERR_BUSY,
+                "waiting for %s: the data folder of this broker is older than "
+                "its last run, so it votes only when all other voters run. If "
+                "they are lost, see `tidemark help cluster recover`",
+                s->silent[0] != '\0' ? s->silent : "a controller");
+    } else if (s->silent[0] != '\0') {
         why_set(why, ERR_BUSY, "waiting for %s: %s", s->silent,
                 has_data ? "the cluster needs a majority of its "
                            "brokers. " FORMING_RECOVER
@@ -131,6 +153,10 @@ static enum forming_action forming_wait(const struct forming_view *view,
                 "waiting for node %d, which has other nodes in cluster.peers: "
                 "a new cluster needs the same list on every node",
                 s->with_other_list->node_id);
+    } else if (view->has_partitions) {
+        why_set(why, ERR_INVALID,
+                "waiting, because this broker has partitions, but no broker "
+                "has their metadata: see `tidemark help cluster recover`");
     } else if (s->founder != NULL) {
         why_set(why, ERR_BUSY, "waiting for node %d to form the cluster",
                 s->founder->node_id);
@@ -140,9 +166,8 @@ static enum forming_action forming_wait(const struct forming_view *view,
     return FORMING_WAIT;
 }
 
-struct forming_plan forming_decide(const struct forming_view *view)
+static struct forming_survey forming_survey(const struct forming_view *view)
 {
-    struct forming_plan plan = {.action = FORMING_WAIT};
     struct forming_survey s = {0};
 
     for (uint32_t i = 0; i < view->peers_count; i++) {
@@ -152,11 +177,28 @@ struct forming_plan forming_decide(const struct forming_view *view)
             forming_note_silent(&s, &view->peers[i]);
         }
     }
+    return s;
+}
+
+struct forming_plan forming_decide(const struct forming_view *view)
+{
+    struct forming_plan plan = {.action = FORMING_WAIT};
+    struct forming_survey s = forming_survey(view);
+
     if (s.in_other_cluster != NULL) {
         why_set(&plan.why, ERR_INVALID,
                 "waiting, because nodes %d and %d belong to different "
                 "clusters: list only one cluster in cluster.peers",
                 s.in_cluster->node_id, s.in_other_cluster->node_id);
+    } else if (s.diverged != NULL) {
+        plan.action = FORMING_DIVERGED;
+        why_set(&plan.why, ERR_INVALID,
+                "this broker has changes that node %d and its controller lack, "
+                "because they went on from an old data folder. It stays out, "
+                "and keeps all its data. To go on with that data, stop all "
+                "brokers and run `tidemark cluster recover` here; see \"A "
+                "restored snapshot\" in the page Operating",
+                s.diverged->node_id);
     } else if (s.leader != NULL) {
         plan.leader = (uint64_t)s.leader->answer.id;
         plan.action =
@@ -168,6 +210,42 @@ struct forming_plan forming_decide(const struct forming_view *view)
         plan.action = forming_wait(view, &s, &plan.why);
     }
     return plan;
+}
+
+/* The highest index that any node of this node's history has applied. */
+static int64_t forming_newest(const struct forming_view *view)
+{
+    int64_t newest = view->applied;
+
+    for (uint32_t i = 0; i < view->peers_count; i++) {
+        if (view->peers[i].has_answered && !view->peers[i].is_diverged) {
+            newest = MAX(newest, view->peers[i].answer.applied);
+        }
+    }
+    return newest;
+}
+
+bool forming_trusts(const struct forming_view *view, int32_t node_id)
+{
+    int64_t newest = forming_newest(view);
+
+    if ((view->is_outdated && !view->is_excused) ||
+        forming_survey(view).diverged != NULL) {
+        return false;
+    }
+    for (uint32_t i = 0; i < view->peers_count; i++) {
+        const struct forming_peer *peer = &view->peers[i];
+        const struct member_answer *a = &peer->answer;
+
+        /* Two nodes that both lack applied entries must not elect each other.
+         * They are a majority only if a folder was rolled back. */
+        if (peer->node_id == node_id) {
+            return peer->has_answered && !peer->is_diverged &&
+                   (a->leader == a->id || a->last < 0 || a->last >= newest ||
+                    view->last >= newest);
+        }
+    }
+    return true; /* it joined while this node was down */
 }
 
 static struct forming_admission forming_say(enum forming_verdict verdict)
@@ -189,6 +267,9 @@ forming_admit_known(const struct quorum_member *member,
     bool is_same_disk = member->id == (uint64_t)hello->id;
 
     if (is_same_disk && str_eq(str_of(member->address), hello->address)) {
+        if (hello->is_outdated) {
+            return forming_try(QUORUM_REMOVE, member->id);
+        }
         return forming_try(QUORUM_PROMOTE, member->votes ? 0 : member->id);
     }
     /* The member's answers may come from another process than the asker. */
@@ -196,6 +277,10 @@ forming_admit_known(const struct quorum_member *member,
         member->silent_ms < FORMING_SILENT_MS) {
         return forming_say(member->stored > 0 ? FORMING_ID_IN_USE
                                               : FORMING_ASK_AGAIN);
+    }
+    /* A new disk that the leader cannot reach could not take the place. */
+    if (!is_same_disk && hello->is_unreached) {
+        return forming_say(FORMING_ASK_AGAIN);
     }
     return forming_try(is_same_disk ? QUORUM_ADD : QUORUM_REMOVE, member->id);
 }
@@ -230,4 +315,12 @@ struct forming_admission forming_admit(const struct quorum_member *members,
     }
     return count < QUORUM_MEMBERS_MAX ? forming_try(QUORUM_ADD, id)
                                       : forming_say(FORMING_NO_ROOM);
+}
+
+enum forming_verdict forming_readmit(const struct quorum_member *member)
+{
+    if (member->id == 0 || member->silent_ms >= FORMING_SILENT_MS) {
+        return FORMING_REPLACED;
+    }
+    return member->stored > 0 ? FORMING_ID_IN_USE : FORMING_ASK_AGAIN;
 }

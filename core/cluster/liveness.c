@@ -155,6 +155,9 @@ static void liveness_hear_controller(struct liveness *liveness,
                                        .is_voter = beat->members[i].is_voter,
                                        .end = beat->members[i].end,
                                        .silent_ms = beat->members[i].silent_ms};
+        if (beat->members[i].node_id == controller->options.node_id) {
+            controller_disk_note_end(controller, beat->members[i].end);
+        }
     }
     liveness->wanted = (uint64_t)beat->applied;
     liveness_core_touch(&liveness->core, beat->echo_ms,

@@ -39,8 +39,12 @@ static void membership_receive(void *arg, int32_t node, uint8_t kind,
     from = (uint64_t)reader_i64(&r);
     to = (uint64_t)reader_i64(&r);
     bytes = reader_left(&r);
-    if (kind == 0 && quorum_node_id(from) == node &&
-        to == quorum_self(m->quorum)) {
+    if (kind != 0 || quorum_node_id(from) != node) {
+        return;
+    }
+    if (to != quorum_self(m->quorum)) {
+        m->reached_by = from;
+    } else if (!m->is_wary || membership_ask_trusts(m, node)) {
         quorum_receive(m->quorum, from, str_sub(reader_take(&r, bytes), bytes));
     }
 }
@@ -115,6 +119,9 @@ static void membership_changed(void *network)
 
     if (m->is_over || m->address == NULL) {
         return;
+    }
+    if (quorum_leader(m->quorum) != 0 && (!m->is_outdated || m->is_excused)) {
+        m->is_wary = m->is_outdated = m->is_excused = false;
     }
     membership_share_addresses(m);
     membership_ask_start(m);
@@ -214,6 +221,7 @@ static enum err membership_open_quorum(struct membership *m, struct why *why)
         return err;
     }
     m->is_voter = is_alone || membership_votes(m);
+    m->is_wary = !is_alone && m->is_voter;
     return is_alone ? membership_check_alone(m, why) : ERR_NONE;
 }
 
@@ -285,4 +293,18 @@ struct quorum *membership_quorum(const struct membership *m)
 bool membership_is_voter(const struct membership *m)
 {
     return m->is_voter;
+}
+
+void membership_abstain(struct membership *m)
+{
+    if (!m->is_outdated && !m->is_over) {
+        m->is_wary = m->is_outdated = true;
+        m->incomplete_ms = env_now_ms(m->env);
+        membership_ask_start(m);
+    }
+}
+
+int32_t membership_diverged_peer(const struct membership *m)
+{
+    return env_now_ms(m->env) < m->diverged_until_ms ? m->diverged_node : -1;
 }

@@ -4,7 +4,8 @@
  * node a voter:
  *
  *   no peers      the node is the only voter. No timer runs.
- *   data          it continues with the members that its log names.
+ *   data          it continues with the members that its log names, once they
+ *                 confirm that its folder is not an old copy.
  *   empty folder  it asks all peers. If one has data, it joins that cluster: as
  *                 a standby first, then as a voter. If EVERY peer is empty, the
  *                 lowest node.id founds the cluster. Otherwise it waits, and
@@ -14,6 +15,7 @@
 #ifndef CLUSTER_MEMBERSHIP_H
 #define CLUSTER_MEMBERSHIP_H
 
+#include "cluster/disk_record_core.h"
 #include "meta/meta.h"
 #include "quorum/quorum.h"
 
@@ -28,9 +30,10 @@ struct membership_peer {
 
 struct membership_options {
     int32_t node_id;
-    const char *data_folder; /* for images in transit; copied */
-    struct mesh *mesh;       /* borrowed until the close is done */
-    struct meta *meta;       /* the same */
+    const char *data_folder;       /* for images in transit; copied */
+    struct mesh *mesh;             /* borrowed until the close is done */
+    struct meta *meta;             /* the same */
+    const struct disk_facts *disk; /* the same; read from the next turn on */
     /* With this node; copied. None: a single node. */
     const struct membership_peer *peers;
     uint32_t peers_count;
@@ -44,6 +47,9 @@ struct membership_options {
     /* The cluster has removed this node, now or before this start. The node
      * should stop; why says so, and how to join again. */
     void (*left)(void *arg, const struct why *why);
+    /* The cluster has removed this node's vote, but wants its broker. The node
+     * should start again without its metadata. */
+    void (*replaced)(void *arg, const struct why *why);
 };
 
 /* Blocks. Errors: those of quorum_open(); ERR_INVALID (the folder belongs to a
@@ -63,6 +69,11 @@ bool membership_is_voter(const struct membership *membership);
  * Known only while this node has no leader. */
 bool membership_has_lost_disk(const struct membership *membership,
                               int32_t node_id);
+/* This node has lost entries that it had acknowledged. It stops voting, and
+ * asks the leader to replace it. */
+void membership_abstain(struct membership *membership);
+/* A node that stays out because it has applied other commands; -1: none. */
+int32_t membership_diverged_peer(const struct membership *membership);
 /* Takes a new cluster.peers; the mesh is configured already. It removes no
  * member. */
 void membership_set_peers(struct membership *membership,

@@ -4,6 +4,8 @@
 
 #include "base/trace.h"
 
+enum { ADMIT_DIVERGED_MS = 5000 }; /* such a node asks ten times a second */
+
 static void admit_changed(struct quorum_proposal *proposal, enum err err,
                           uint64_t index)
 {
@@ -19,6 +21,9 @@ static void admit_changed(struct quorum_proposal *proposal, enum err err,
     if (m->change.kind == QUORUM_ADD) {
         trace(TRACE_INFO, "cluster: node %d joins at %s", node,
               m->change_address);
+    } else if (m->change.kind == QUORUM_REMOVE && m->removal_reason != NULL) {
+        trace(TRACE_WARN, "cluster: node %d is no longer a voter, because %s",
+              node, m->removal_reason);
     } else {
         trace(TRACE_INFO, "cluster: node %d is %s a voter", node,
               m->change.kind == QUORUM_PROMOTE ? "now" : "no longer");
@@ -33,6 +38,7 @@ void membership_admit_change(struct membership *m, enum quorum_change_kind kind,
         return;
     }
     m->is_changing = true;
+    m->removal_reason = NULL;
     m->change = (struct quorum_change){.kind = kind,
                                        .id = id,
                                        .address = m->change_address,
@@ -54,6 +60,18 @@ bool membership_remove(struct membership *m, int32_t node_id)
     return id == 0 && quorum_members_are_agreed(m->quorum);
 }
 
+/* Whether a broker that is not a member should join again. */
+static bool admit_is_wanted(const struct membership *m,
+                            const struct member_hello *hello)
+{
+    const struct broker *broker =
+        brokers_find(meta_state(m->options.meta)->brokers,
+                     quorum_node_id((uint64_t)hello->id));
+
+    return broker != NULL && (!broker->is_leaving || hello->is_outdated) &&
+           hello->supported_level >= STATE_SCHEMA_OF_FEATURES;
+}
+
 static enum forming_verdict admit_step(struct membership *m,
                                        const struct member_hello *hello)
 {
@@ -70,8 +88,19 @@ static enum forming_verdict admit_step(struct membership *m,
         return FORMING_ASK_AGAIN;
     }
     step = forming_admit(members, count, quorum_term(m->quorum), hello);
-    if (step.id != 0) {
+    if (step.verdict == FORMING_REMOVED && admit_is_wanted(m, hello)) {
+        struct quorum_member twin =
+            membership_find(m, quorum_node_id((uint64_t)hello->id));
+
+        return forming_readmit(&twin);
+    }
+    if (step.id != 0 && !m->is_changing) {
         membership_admit_change(m, step.kind, step.id, hello->address);
+        m->removal_reason =
+            hello->is_outdated
+                ? "its data folder is older than its last run"
+                : "a broker with its node.id and without its metadata replaces "
+                  "it. If that is a mistake, start it with its former folder";
     }
     return step.verdict;
 }
@@ -93,6 +122,26 @@ static struct member_answer admit_describe(const struct membership *m)
     };
 }
 
+/* Adds the facts by which the asker recognises an old or a diverged folder. */
+static void admit_describe_history(const struct membership *m,
+                                   const struct member_hello *hello,
+                                   struct member_answer *answer)
+{
+    const struct state *state = meta_state(m->options.meta);
+    const struct broker *asker =
+        brokers_find(state->brokers, quorum_node_id((uint64_t)hello->id));
+
+    answer->applied = (int64_t)state->index;
+    answer->last = (int64_t)quorum_last(m->quorum);
+    answer->checked_index = MIN(answer->applied, hello->applied);
+    answer->checksum =
+        (int64_t)quorum_checksum(m->quorum, (uint64_t)answer->checked_index);
+    if (asker != NULL && state->schema_version >= STATE_SCHEMA_OF_FEATURES) {
+        answer->asker_epoch = asker->epoch;
+        answer->asker_run = asker->incarnation;
+    }
+}
+
 void membership_admit_request(void *arg, struct mesh_request *request)
 {
     struct membership *m = arg;
@@ -107,6 +156,11 @@ void membership_admit_request(void *arg, struct mesh_request *request)
         mesh_refuse(request, ERR_MALFORMED);
         return;
     }
+    if (hello.is_diverged) {
+        m->diverged_node = request->from;
+        m->diverged_until_ms = env_now_ms(m->env) + ADMIT_DIVERGED_MS;
+    }
+    admit_describe_history(m, &hello, &answer);
     answer.verdict = (int8_t)admit_step(m, &hello);
     member_answer_encode(mesh_reply_begin(request), 0, &answer);
     mesh_reply(request);

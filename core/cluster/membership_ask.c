@@ -14,6 +14,8 @@ enum {
     ASK_TELL_AGAIN_MS = 60000, /* for the same reason */
     /* The cluster needs a moment to notice that an earlier process is dead. */
     ASK_REFUSALS_MAX = 3 * FORMING_SILENT_MS / ASK_ROUND_MS,
+    /* Voters that can elect a leader without this node have done so by then. */
+    ASK_EXCUSE_MS = 4000,
     ASK_CONTACTS_MAX = 2 * QUORUM_MEMBERS_MAX,
 };
 
@@ -88,6 +90,21 @@ static bool ask_read_answer(struct contact *c)
            quorum_node_id((uint64_t)answer->id) == c->peer.node_id;
 }
 
+/* Compares this node's history with that of the peer. */
+static void ask_compare(struct membership *m, struct forming_peer *peer)
+{
+    const struct member_answer *a = &peer->answer;
+    uint64_t own = a->checksum == 0
+                       ? 0
+                       : quorum_checksum(m->quorum, (uint64_t)a->checked_index);
+
+    peer->is_diverged = own != 0 && own != (uint64_t)a->checksum;
+    if (m->is_wary && !peer->is_diverged &&
+        disk_misses_run(m->options.disk, a->asker_epoch, a->asker_run)) {
+        membership_abstain(m);
+    }
+}
+
 static void ask_answered(struct mesh_call *call)
 {
     struct contact *c = container_of(call, struct contact, call);
@@ -101,6 +118,7 @@ static void ask_answered(struct mesh_call *call)
     if (!c->peer.has_answered) {
         return;
     }
+    ask_compare(m, &c->peer);
     /* The leader may be missing in this node's cluster.peers. */
     leader = ask_add_contact(m, quorum_node_id((uint64_t)answer->leader),
                              answer->leader_address, false);
@@ -109,7 +127,7 @@ static void ask_answered(struct mesh_call *call)
     }
 }
 
-static void ask_call_all(struct membership *m, uint64_t leader)
+static void ask_call_all(struct membership *m, const struct forming_plan *plan)
 {
     struct member_hello hello = {
         .id = (int64_t)quorum_self(m->quorum),
@@ -117,7 +135,11 @@ static void ask_call_all(struct membership *m, uint64_t leader)
         .term = quorum_term(m->quorum),
         .has_data = quorum_last(m->quorum) > 0,
         .is_following = quorum_leader(m->quorum) != 0,
-        .leader = (int64_t)leader,
+        .leader = (int64_t)plan->leader,
+        .applied = (int64_t)meta_applied(m->options.meta),
+        .is_outdated = m->is_outdated && !m->is_excused,
+        .is_unreached = m->reached_by != plan->leader,
+        .is_diverged = plan->action == FORMING_DIVERGED,
         .supported_level = STATE_SCHEMA_VERSION,
     };
 
@@ -137,22 +159,63 @@ static void ask_call_all(struct membership *m, uint64_t leader)
     }
 }
 
-static struct forming_plan ask_decide(struct membership *m)
+static struct forming_view ask_view(struct membership *m,
+                                    struct forming_peer peers[ASK_CONTACTS_MAX])
 {
-    struct forming_peer peers[ASK_CONTACTS_MAX];
-    struct forming_view view = {.id = quorum_self(m->quorum),
-                                .has_data = quorum_last(m->quorum) > 0,
-                                .peers_digest = m->peers_digest,
-                                .peers = peers};
+    struct forming_view view = {
+        .id = quorum_self(m->quorum),
+        .has_data = quorum_last(m->quorum) > 0,
+        .has_partitions = m->options.disk->has_partitions,
+        .is_outdated = m->is_outdated,
+        .is_excused = m->is_excused,
+        .applied = (int64_t)meta_applied(m->options.meta),
+        .last = (int64_t)quorum_last(m->quorum),
+        .peers_digest = m->peers_digest,
+        .peers = peers};
 
     list_each(node, &m->contacts)
     {
         peers[view.peers_count++] = ask_contact(node)->peer;
     }
+    return view;
+}
+
+static struct forming_plan ask_decide(struct membership *m)
+{
+    struct forming_peer peers[ASK_CONTACTS_MAX];
+    struct forming_view view = ask_view(m, peers);
+
     return forming_decide(&view);
 }
 
-/* tell: options.left or options.quorum.failed. */
+bool membership_ask_trusts(struct membership *m, int32_t node_id)
+{
+    struct forming_peer peers[ASK_CONTACTS_MAX];
+    struct forming_view view = ask_view(m, peers);
+
+    return view.peers_count > 0 && forming_trusts(&view, node_id);
+}
+
+/* An old folder may vote when all voters answer and still elect nobody, as when
+ * all folders were restored. The newest entries that exist are then known. */
+static void ask_review_excuse(struct membership *m)
+{
+    int64_t now_ms = env_now_ms(m->env);
+
+    list_each(node, &m->contacts)
+    {
+        const struct forming_peer *peer = &ask_contact(node)->peer;
+        struct quorum_member member = membership_find(m, peer->node_id);
+
+        if (member.votes && !(peer->has_answered && peer->answer.has_data)) {
+            m->incomplete_ms = now_ms;
+        }
+    }
+    m->is_excused =
+        m->is_outdated && now_ms - m->incomplete_ms >= ASK_EXCUSE_MS;
+}
+
+/* tell: options.left, options.replaced or options.quorum.failed. */
 static void ask_give_up(struct membership *m,
                         void (*tell)(void *arg, const struct why *why),
                         const struct why *why)
@@ -208,19 +271,21 @@ static void ask_perform(struct membership *m, const struct forming_plan *plan)
         ask_found(m);
     } else if (plan->action == FORMING_LEFT) {
         ask_give_up(m, m->options.left, &plan->why);
+    } else if (plan->action == FORMING_REJOIN) {
+        ask_give_up(m, m->options.replaced, &plan->why);
     } else if (m->refusals > ASK_REFUSALS_MAX) {
         ask_give_up(m, m->options.quorum.failed, &plan->why);
     } else {
         if (plan->action != FORMING_REFUSED) {
             ask_tell_reason(m, &plan->why);
         }
-        ask_call_all(m, plan->leader);
+        ask_call_all(m, plan);
     }
 }
 
 static bool ask_has_reason(const struct membership *m)
 {
-    return !m->is_voter || quorum_leader(m->quorum) == 0 ||
+    return !m->is_voter || m->is_outdated || quorum_leader(m->quorum) == 0 ||
            strcmp(membership_find(m, m->options.node_id).address, m->address) !=
                0;
 }
@@ -241,6 +306,7 @@ static void ask_round(struct env_timer *timer)
         return;
     }
     ask_add_contacts(m);
+    ask_review_excuse(m);
     plan = ask_decide(m);
     ask_perform(m, &plan);
 }

@@ -21,7 +21,9 @@ struct membership {
     int32_t known[QUORUM_MEMBERS_MAX]; /* node ids given to mesh_set_peer() */
     uint32_t known_count;
     bool is_voter;
-    bool is_over; /* it closes, has left or was refused */
+    bool is_wary;        /* it takes frames only by forming_trusts() */
+    uint64_t reached_by; /* the sender of the last frame for another disk */
+    bool is_over;        /* it closes, has left or was refused */
     void (*closed)(void *arg);
     void *closed_arg;
 
@@ -33,11 +35,17 @@ struct membership {
     int32_t refusals; /* rounds in a row */
     struct why told;  /* why this node waits */
     int64_t told_ms;
+    bool is_outdated; /* see struct forming_view */
+    bool is_excused;
+    int64_t incomplete_ms; /* when a voter last did not answer */
 
     /* membership_admit.c */
     struct quorum_change change;
     char change_address[MESH_ADDRESS_BYTES];
     bool is_changing;
+    const char *removal_reason; /* of that change; NULL: the broker leaves */
+    int32_t diverged_node;
+    int64_t diverged_until_ms;
 };
 
 /* The member with a node id; its id is 0 if there is none. */
@@ -46,6 +54,8 @@ struct quorum_member membership_find(const struct membership *membership,
 
 /* Starts to ask the peers, if there is a reason; stops automatically. */
 void membership_ask_start(struct membership *membership);
+/* forming_trusts() with the newest answers. */
+bool membership_ask_trusts(struct membership *membership, int32_t node_id);
 /* Cancels the calls and forgets all answers. */
 void membership_ask_stop(struct membership *membership);
 

@@ -230,6 +230,20 @@ static bool db_read_conflict(struct arena *arena, sqlite3_stmt *row,
                       &p->conflicting_count);
 }
 
+static struct topic_awaited db_read_awaited(sqlite3_stmt *row)
+{
+    struct str kind = db_text(row, 17);
+
+    if (str_is_null(kind)) {
+        return (struct topic_awaited){0};
+    }
+    return (struct topic_awaited){.kind = str_eq(kind, STR_LIT("disk"))
+                                              ? TOPIC_AWAITS_DISK
+                                              : TOPIC_AWAITS_COPIES,
+                                  .broker_id = db_i32(row, 18),
+                                  .disk_id = sqlite3_column_int64(row, 19)};
+}
+
 static bool db_read_partition(struct db_loader *loader, sqlite3_stmt *row,
                               struct topic_partition *p)
 {
@@ -251,6 +265,9 @@ static bool db_read_partition(struct db_loader *loader, sqlite3_stmt *row,
         (!db_numbers(arena, db_text(row, 12), &p->damaged, &p->damaged_count) ||
          !db_read_conflict(arena, row, p))) {
         return false;
+    }
+    if (loader->state->schema_version >= STATE_SCHEMA_OF_FEATURES) {
+        p->awaited = db_read_awaited(row);
     }
     p->min_insync = db_i32(row, 7);
     p->move_bytes_per_second = sqlite3_column_int64(row, 11);
@@ -649,6 +666,9 @@ static const struct db_table db_tables[] = {
                  "conflict_to = ?, forced_epoch = ? "
                  "where topic = ? and partition = ?",
                  ROW_PARTITION_CONFLICT},
+                {"update partitions set awaits = ?, awaited_broker = ?, "
+                 "awaited_disk = ? where topic = ? and partition = ?",
+                 ROW_PARTITION_AWAIT},
                 {"delete from partitions where topic = ?",
                  ROW_PARTITIONS_DELETE}}},
 

@@ -57,6 +57,16 @@ static void draft_write_row(struct str topic, int32_t index,
     rows_numbers(rows, p->adding, p->adding_count);
     rows_numbers(rows, p->removing, p->removing_count);
     rows_i64(rows, p->move_bytes_per_second);
+    if (p->awaited.kind != TOPIC_AWAITS_NOTHING) {
+        rows_add(rows, ROW_PARTITION_AWAIT);
+        rows_text(
+            rows,
+            str_of(p->awaited.kind == TOPIC_AWAITS_DISK ? "disk" : "copies"));
+        rows_i64(rows, p->awaited.broker_id);
+        rows_i64(rows, p->awaited.disk_id);
+        rows_text(rows, topic);
+        rows_i64(rows, index);
+    }
     if (p->damaged_count > 0) { /* the row above has reset the column */
         rows_add(rows, ROW_PARTITION_DAMAGE);
         rows_numbers(rows, p->damaged, p->damaged_count);

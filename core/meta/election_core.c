@@ -34,6 +34,7 @@ struct round {
     int64_t bytes_per_second;
     struct claims own;
     struct claims journal; /* unused if there is no journal */
+    struct topic_awaited awaited;
     bool needs_epoch;      /* even if the leader stays */
     bool is_forced;
 };
@@ -125,6 +126,7 @@ static struct round election_begin(const struct election *e)
                       .adding = IDS(p, adding),
                       .removing = IDS(p, removing),
                       .bytes_per_second = p->move_bytes_per_second,
+                      .awaited = p->awaited,
                       .own = {IDS(p, isr), IDS(p, elr), IDS(p, damaged),
                               IDS(p, conflicting)}};
 
@@ -367,6 +369,9 @@ static void election_finish(struct round *r)
         election_store(r, &r->journal, needed, r->e->journal);
     }
     election_store(r, &r->own, min_insync, r->e->partition);
+    /* It changes only together with the leader or the ELR. */
+    r->e->partition->awaited =
+        r->leader < 0 ? r->awaited : (struct topic_awaited){0};
 }
 
 void election_settle(const struct election *e)
@@ -404,6 +409,36 @@ void election_restart(const struct election *e, int32_t broker_id,
         }
     }
     election_finish(&r);
+}
+
+void election_lose_disk(const struct election *e, struct topic_awaited lost)
+{
+    struct round r = election_begin(e);
+    struct ids broker = IDS_ONE(lost.broker_id);
+
+    if (!ids_eq(claims_all(&r, &r.own), broker) ||
+        (lost.kind == TOPIC_AWAITS_COPIES && r.replicas.count == 1)) {
+        election_restart(e, lost.broker_id, ELECTION_LOST_ALL);
+        return;
+    }
+    r.awaited = lost;
+    election_disqualify(&r, broker);
+    election_finish(&r);
+}
+
+bool election_return_disk(const struct election *e, int32_t broker_id,
+                          int64_t disk_id)
+{
+    struct round r = election_begin(e);
+
+    if (r.awaited.kind != TOPIC_AWAITS_DISK ||
+        r.awaited.broker_id != broker_id || r.awaited.disk_id != disk_id ||
+        !ids_have(r.replicas, broker_id)) {
+        return false;
+    }
+    election_appoint(&r, broker_id);
+    election_finish(&r);
+    return true;
 }
 
 static bool election_may_join(const struct round *r,

@@ -67,6 +67,15 @@ enum election_loss {
 void election_restart(const struct election *e, int32_t broker_id,
                       enum election_loss loss);
 
+/* The broker has registered with another disk, or with an old copy of its disk:
+ * ELECTION_LOST_ALL. If it was the last eligible replica, the partition has no
+ * leader and awaits `lost`. The only replica still leads from an old copy. */
+void election_lose_disk(const struct election *e, struct topic_awaited lost);
+/* The broker has registered with this disk. If the partition awaits the disk,
+ * makes the broker its leader and returns true. */
+bool election_return_disk(const struct election *e, int32_t broker_id,
+                          int64_t disk_id);
+
 /* The broker leader_id asks for another ISR; this may complete a move. An ISR
  * without the leader makes it resign. An accepted request always raises the
  * partition epoch, which voids older requests. A request with a conflict takes

@@ -70,6 +70,7 @@
     KIND(PARTITION_CHANGE, "partitions change", 12)                            \
     KIND(PARTITION_DAMAGE, "partitions damage", 3)                             \
     KIND(PARTITION_CONFLICT, "partitions conflict", 6)                         \
+    KIND(PARTITION_AWAIT, "partitions await", 5)                               \
     KIND(DIGEST_PUT, "digest put", 2)
 
 enum row_kind {

@@ -76,7 +76,9 @@ static struct topic **state_topics_on(struct state *state, int32_t broker_id)
 struct state_restart {
     bool lost_disk;
     bool was_clean;
-    bool was_async;     /* by default */
+    bool was_async; /* by default */
+    int64_t disk_id;
+    struct topic_awaited lost; /* for election_lose_disk(), if it has a kind */
     struct map missing; /* by topic id: command_register_broker_missing */
 };
 
@@ -117,6 +119,13 @@ static void state_restart_partitions(struct draft *draft,
 
         next += is_missing;
         next_lost += is_lost;
+        if (!is_lost && election_return_disk(&e, broker_id, restart->disk_id)) {
+            continue;
+        }
+        if (restart->lost.kind != TOPIC_AWAITS_NOTHING) {
+            election_lose_disk(&e, restart->lost);
+            continue;
+        }
         election_restart(&e, broker_id,
                          is_lost || restart->lost_disk ? ELECTION_LOST_ALL
                          : is_missing                  ? ELECTION_LOST_TAIL
@@ -177,15 +186,31 @@ static struct broker state_read_broker(struct state_step *step,
     };
 }
 
+static struct state_restart
+state_read_restart(const struct broker *old,
+                   const struct command_register_broker *c)
+{
+    struct state_restart restart = {.lost_disk = old == NULL ||
+                                                 old->disk_id != c->disk_id,
+                                    .was_clean = c->was_clean,
+                                    .was_async = old != NULL && old->is_async,
+                                    .disk_id = c->disk_id};
+
+    if (old != NULL && c->is_checked && (restart.lost_disk || c->is_old)) {
+        restart.lost = (struct topic_awaited){
+            .kind = restart.lost_disk ? TOPIC_AWAITS_DISK : TOPIC_AWAITS_COPIES,
+            .broker_id = old->id,
+            .disk_id = old->disk_id};
+    }
+    return restart;
+}
+
 enum err state_register_broker(struct state_step *step,
                                const struct command_register_broker *c)
 {
     const struct broker *old = brokers_find(step->state->brokers, c->broker_id);
     struct broker broker = state_read_broker(step, c);
-    struct state_restart restart = {.lost_disk = old == NULL ||
-                                                 old->disk_id != c->disk_id,
-                                    .was_clean = c->was_clean,
-                                    .was_async = old != NULL && old->is_async};
+    struct state_restart restart = state_read_restart(old, c);
 
     if (c->broker_id < 0) {
         return why_set(&step->result->why, ERR_INVALID_REQUEST,

@@ -419,6 +419,7 @@ static enum err state_open_envelope(struct state_step *step, struct command *c,
                        (int)against);
     }
     step->result->origin = envelope.origin;
+    step->result->origin_index = (uint64_t)envelope.index;
     step->result->ticket = envelope.ticket;
     err = command_decode(envelope.command, &state->arena, c, why);
     if (err == ERR_NONE && c->type == COMMAND_ENVELOPE) {

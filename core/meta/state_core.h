@@ -75,6 +75,7 @@ struct state_result {
     uint64_t index;
     enum command_type type; /* never COMMAND_ENVELOPE: the command inside */
     struct uuid origin;     /* of its envelope; zero: it had none */
+    uint64_t origin_index;  /* that the origin had applied by then */
     int64_t ticket;         /* of its envelope */
     enum err err;           /* refused: why, and nothing has changed */
     struct why why;

@@ -276,6 +276,11 @@ static uint64_t topic_partition_fingerprint(uint64_t h,
     fingerprint_ids(&h, p->adding, p->adding_count);
     fingerprint_ids(&h, p->removing, p->removing_count);
     fingerprint_int(&h, p->move_bytes_per_second);
+    if (p->awaited.kind != TOPIC_AWAITS_NOTHING) {
+        fingerprint_int(&h, p->awaited.kind);
+        fingerprint_int(&h, p->awaited.broker_id);
+        fingerprint_int(&h, p->awaited.disk_id);
+    }
     if (p->damaged_count > 0) {
         fingerprint_ids(&h, p->damaged, p->damaged_count);
     }

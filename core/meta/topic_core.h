@@ -13,6 +13,21 @@
 #include "meta/topic_config_core.h"
 #include <stdatomic.h>
 
+enum topic_awaits {
+    TOPIC_AWAITS_NOTHING,
+    TOPIC_AWAITS_DISK,   /* it was replaced, and leads again when it returns */
+    TOPIC_AWAITS_COPIES, /* it was rolled back; the newest of all copies leads
+                          */
+};
+
+/* The disk that had the last eligible replica of a partition without a leader.
+ */
+struct topic_awaited {
+    enum topic_awaits kind;
+    int32_t broker_id;
+    int64_t disk_id;
+};
+
 /* election_core.h has the rules by which it changes. */
 struct topic_partition {
     int32_t leader; /* -1: none, and the ISR is empty */
@@ -47,6 +62,7 @@ struct topic_partition {
     /* Limits the traffic of a broker to all its `adding` replicas that are not
      * in sync yet. 0: no limit. */
     int64_t move_bytes_per_second;
+    struct topic_awaited awaited;
 };
 
 static inline bool topic_partition_is_moving(const struct topic_partition *p)

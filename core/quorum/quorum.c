@@ -14,6 +14,7 @@
  * has it, never from inside the call that proposed it. */
 #include "quorum/quorum.h"
 
+#include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
@@ -596,6 +597,25 @@ uint64_t quorum_applied(const struct quorum *q)
 uint64_t quorum_last(const struct quorum *q)
 {
     return storage_tail(q->storage)->last;
+}
+
+uint64_t quorum_checksum(struct quorum *q, uint64_t index)
+{
+    struct storage_want want = {.first = index, .count = 1, .bytes_max = 1};
+    struct arena arena = {0};
+    struct entry entry;
+    uint32_t got = 0;
+    uint64_t sum = 0;
+
+    if (step_is_running(q) && index <= q->applied &&
+        storage_read(q->storage, want, &arena, &entry, &got, NULL) ==
+            ERR_NONE &&
+        got == 1) {
+        sum = (uint64_t)entry.term << 32 |
+              crc32c(0, entry.payload.ptr, entry.payload.len);
+    }
+    arena_reset(&arena);
+    return sum;
 }
 
 int32_t quorum_applied_term(const struct quorum *q)

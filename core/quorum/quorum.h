@@ -224,6 +224,9 @@ bool quorum_is_damaged(const struct quorum *quorum);
 /* The last index that was applied, and the log's last. */
 uint64_t quorum_applied(const struct quorum *quorum);
 uint64_t quorum_last(const struct quorum *quorum);
+/* A checksum of an applied entry, equal on all nodes that share a history. 0:
+ * the log does not have the entry. It may read from the disk. */
+uint64_t quorum_checksum(struct quorum *quorum, uint64_t index);
 /* The term of the last entry that was applied; 0: none. */
 int32_t quorum_applied_term(const struct quorum *quorum);
 

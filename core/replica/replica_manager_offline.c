@@ -6,7 +6,9 @@
  * empty, any of them can lead without harm. That is the case when the brokers
  * crash before they open a new topic. To find out, a list of the orphans goes
  * from each live broker to the one with the next higher id, and each counts its
- * empty copies. The last broker elects. Other orphans wait for an operator.
+ * empty copies. The last broker elects. If the last eligible replica was rolled
+ * back, the list finds the newest of all copies in the same way. Other orphans
+ * wait for a replaced disk or for an operator.
  *
  * A timer repeats both for as long as there is such a partition. */
 #include "replica/replica_manager_private.h"
@@ -27,7 +29,7 @@ static bool rescue_is_orphan(const struct local_topic *local, int32_t index)
 
     /* A recovery leaves such a move behind: the records are on a lost disk. */
     return p->leader < 0 && p->elr_count == 0 && !local->topic->is_lanes &&
-           !topic_partition_is_moving(p);
+           !topic_partition_is_moving(p) && p->awaited.kind != TOPIC_AWAITS_DISK;
 }
 
 static bool rescue_must_resign(const struct local_topic *local, int32_t index)
@@ -133,8 +135,8 @@ static int32_t rescue_next_broker(const struct replica_manager *manager,
     return next;
 }
 
-/* Whether this node has the log open, and it has never had a record. */
-static bool rescue_is_empty(const struct replica_manager *manager,
+/* NULL: this node does not have the log open. */
+static struct log *rescue_find_log(const struct replica_manager *manager,
                             const struct topic *topic, int32_t index)
 {
     const struct local_topic *local = map_find(&manager->topics, topic->name);
@@ -142,12 +144,42 @@ static bool rescue_is_empty(const struct replica_manager *manager,
     return local != NULL && local->topic == topic &&
            index < topic->partitions_count &&
            replica_manager_is_assigned(manager, topic, index) &&
-           local->replicas[index] != NULL &&
-           log_end_offset(replica_log(local->replicas[index])) == 0;
+           local->replicas[index] != NULL ?
+           replica_log(local->replicas[index]) : NULL;
 }
 
-/* Counts the copy on this node. Gives the broker to elect if all copies are
- * empty, or else -1. */
+/* Whether this node has the log open, and it has never had a record. */
+static bool rescue_is_empty(const struct replica_manager *manager,
+                            const struct topic *topic, int32_t index)
+{
+    struct log *log = rescue_find_log(manager, topic, index);
+
+    return log != NULL && log_end_offset(log) == 0;
+}
+
+/* Compares the copy on this node with the newest one so far. */
+static void rescue_compare(const struct replica_manager *manager,
+                           const struct topic *topic,
+                           struct control_orphans_partition *orphan)
+{
+    struct log *log = rescue_find_log(manager, topic, orphan->index);
+    int64_t end;
+    int32_t epoch;
+
+    if (log == NULL) {
+        return;
+    }
+    end = log_end_offset(log);
+    epoch = log_epoch_of(log, end - 1);
+    if (orphan->seen_copies++ == 0 || epoch > orphan->best_epoch ||
+        (epoch == orphan->best_epoch && end > orphan->best_end)) {
+        orphan->best_broker = manager->node_id;
+        orphan->best_epoch = epoch;
+        orphan->best_end = end;
+    }
+}
+
+/* Counts the copy on this node. Gives the broker to elect, or -1. */
 static int32_t rescue_count(const struct replica_manager *manager,
                             struct control_orphans_partition *orphan)
 {
@@ -164,6 +196,19 @@ static int32_t rescue_count(const struct replica_manager *manager,
     p = &topic->partitions[orphan->index];
     if (p->partition_epoch != orphan->partition_epoch) {
         return -1;
+    }
+    if (p->awaited.kind == TOPIC_AWAITS_COPIES) {
+        rescue_compare(manager, topic, orphan);
+        if (orphan->seen_copies != p->replicas_count) {
+            return -1;
+        }
+        trace(TRACE_WARN,
+              "%s-%d had its last eligible replica in an old data folder: "
+              "broker %d leads with the newest copy. Any records from offset "
+              "%lld on are missing",
+              topic->name.ptr, orphan->index, orphan->best_broker,
+              (long long)orphan->best_end);
+        return orphan->best_broker;
     }
     lanes = topics_find_lanes(topics, topic);
     if (orphan->empty_copies < p->replicas_count &&
@@ -208,7 +253,7 @@ static void rescue_relay(struct replica_manager *manager,
     } else if (c->partitions_count > 0) {
         trace(TRACE_WARN,
               "electing leaders for offline partitions whose replicas are all "
-              "empty (%d)",
+              "empty, or were all compared (%d)",
               (int)c->partitions_count);
         rescue_propose(manager, &command, &arena);
     }

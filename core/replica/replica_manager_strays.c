@@ -139,8 +139,8 @@ static void strays_look_at(void *arg, const char *name, bool is_folder)
     strays->err = disk_rename(manager->env->disk, from, to, strays->why);
     if (strays->err == ERR_NONE && fate == STRAY_SET_ASIDE) {
         trace(TRACE_WARN,
-              "%s belongs to no topic of this cluster: set aside as %s; remove "
-              "it if you do not need it",
+              "%s belongs to no topic of this cluster: set aside as %s; it "
+              "may have the only copy of its records",
               from, to);
         manager->report.strays++;
     } else if (strays->err == ERR_NONE && fate == STRAY_UNIQUE) {

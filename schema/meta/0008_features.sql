@@ -26,3 +26,8 @@ create table broker_configs (
     value     integer not null,
     primary key (broker_id, name)
 ) without rowid;
+
+-- What a partition waits for after it lost its last eligible replica.
+alter table partitions add column awaits text;
+alter table partitions add column awaited_broker integer;
+alter table partitions add column awaited_disk integer;

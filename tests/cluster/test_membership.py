@@ -162,7 +162,7 @@ def test_a_broker_returns_after_a_long_absence(new_cluster):
         assert late.ended(60) == -signal.SIGKILL
     assert (late.data / "quorum/install").exists()
     cluster.start()
-    # A new disk is filled from a snapshot too, and the old disk stays out.
+    # A new disk is filled from a snapshot too, and the old disk may return.
     other = next(n for n in cluster.others(cluster.controller())
                  if n is not late)
     other.kill()
@@ -177,6 +177,4 @@ def test_a_broker_returns_after_a_long_absence(new_cluster):
         assert not list(node.data.glob("meta.db-image-in"))
     other.lose_disk()
     old.rename(other.data)
-    other.spawn()
-    other.ended(60)
-    assert "a new disk has replaced this one" in other.told()
+    cluster.start().wait_in_sync("new", copies=3)
