@@ -162,7 +162,8 @@ void controller_disk_register(struct controller *controller,
         return;
     }
     verdict = disk_judge(facts, registered, disk_new_id(controller));
-    if (!controller->disk.is_stored) {
+    if (!controller->disk.is_judged) {
+        controller->disk.is_judged = true;
         disk_tell(controller, registered, verdict);
     }
     record =

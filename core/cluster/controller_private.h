@@ -23,6 +23,7 @@ struct controller_boot {
 struct controller_disk {
     struct disk_facts facts;
     bool is_stored; /* this run has written log/.disk */
+    bool is_judged;
     bool was_old;
     bool is_in_doubt; /* the controller counts on entries that the log lacks */
     int64_t doubt_ms; /* since when */

@@ -29,7 +29,8 @@ static bool rescue_is_orphan(const struct local_topic *local, int32_t index)
 
     /* A recovery leaves such a move behind: the records are on a lost disk. */
     return p->leader < 0 && p->elr_count == 0 && !local->topic->is_lanes &&
-           !topic_partition_is_moving(p) && p->awaited.kind != TOPIC_AWAITS_DISK;
+           !topic_partition_is_moving(p) &&
+           p->awaited.kind != TOPIC_AWAITS_DISK;
 }
 
 static bool rescue_must_resign(const struct local_topic *local, int32_t index)
@@ -137,15 +138,16 @@ static int32_t rescue_next_broker(const struct replica_manager *manager,
 
 /* NULL: this node does not have the log open. */
 static struct log *rescue_find_log(const struct replica_manager *manager,
-                            const struct topic *topic, int32_t index)
+                                   const struct topic *topic, int32_t index)
 {
     const struct local_topic *local = map_find(&manager->topics, topic->name);
 
     return local != NULL && local->topic == topic &&
-           index < topic->partitions_count &&
-           replica_manager_is_assigned(manager, topic, index) &&
-           local->replicas[index] != NULL ?
-           replica_log(local->replicas[index]) : NULL;
+                   index < topic->partitions_count &&
+                   replica_manager_is_assigned(manager, topic, index) &&
+                   local->replicas[index] != NULL
+               ? replica_log(local->replicas[index])
+               : NULL;
 }
 
 /* Whether this node has the log open, and it has never had a record. */

@@ -169,9 +169,9 @@ def test_copies_of_all_folders_start_together(cluster, taken):
     for node, copy in zip(cluster, copies, strict=True):
         put_back(node, copy)
     cluster.start()
+    wait_equal(cluster, "t")
     if taken == "running":  # a crash of all brokers, at different times
         assert values(cluster, "t")[:1] == written[:1]
         return
-    wait_equal(cluster, "t")
     assert values(cluster, "t") == written
     assert (OLD in "".join(map(said, cluster))) == (taken == "in turn")
