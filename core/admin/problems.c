@@ -4,14 +4,10 @@
 #include "admin/live.h"
 
 static void (*const problems_sources[])(struct problems *problems) = {
-    problems_find_conflicts,
-    problems_find_damaged_metadata,
-    problems_find_damage,
-    problems_find_held_wal,
-    problems_find_forks,
-    problems_find_old_secret,
-    problems_find_awaited_disks,
-    problems_find_diverged_peer,
+    problems_find_conflicts,     problems_find_damaged_metadata,
+    problems_find_damage,        problems_find_held_wal,
+    problems_find_forks,         problems_find_old_secret,
+    problems_find_awaited_disks, problems_find_diverged_peer,
 };
 
 static const struct {

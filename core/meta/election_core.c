@@ -35,7 +35,7 @@ struct round {
     struct claims own;
     struct claims journal; /* unused if there is no journal */
     struct topic_awaited awaited;
-    bool needs_epoch;      /* even if the leader stays */
+    bool needs_epoch; /* even if the leader stays */
     bool is_forced;
 };
 

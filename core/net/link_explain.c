@@ -37,8 +37,8 @@ void link_explain(const struct link *link, struct why *why)
                 is_dialled ? peer->node : self->node);
     } else if (link->fault == LINK_WRONG_CLUSTER) {
         why_set(why, ERR_CLOSED,
-                "node %d belongs to cluster %s, this node to cluster %s; only "
-                "a node with an empty data folder can join another cluster",
+                "node %d belongs to cluster %s, this node to cluster %s; to "
+                "join another cluster, a node needs a new data folder",
                 peer->node, peer->cluster_id, self->cluster_id);
     } else if (link->fault == LINK_WRONG_VERSION && self->level > 0) {
         why_set(why, ERR_CLOSED,

@@ -161,6 +161,56 @@ static void a_node_with_data_that_is_not_a_member_stays_out(void **state)
     expect_step(other, hello, SAYS(FORMING_ASK_AGAIN));
 }
 
+static void an_unreached_disk_replaces_nobody(void **state)
+{
+    struct quorum_member old = {
+        .id = quorum_id(2), .address = "two", .silent_ms = FORMING_SILENT_MS};
+    struct member_hello hello = {.id = (int64_t)NEW_DISK(2),
+                                 .address = STR_LIT("two"),
+                                 .is_unreached = true};
+
+    expect_step(old, hello, SAYS(FORMING_ASK_AGAIN));
+}
+
+static void an_old_folder_is_removed_and_joins_again(void **state)
+{
+    struct quorum_member own = {
+        .id = quorum_id(2), .address = "two", .votes = true, .stored = 9};
+    struct member_hello hello = {.id = (int64_t)own.id,
+                                 .address = STR_LIT("two"),
+                                 .has_data = true,
+                                 .is_outdated = true};
+    struct forming_peer peers[] = {leader(1, 4), empty(3)};
+
+    expect_step(own, hello, TRIES(QUORUM_REMOVE, own.id));
+    assert_int_equal(forming_readmit(&own), FORMING_ID_IN_USE);
+    assert_int_equal(forming_readmit(&(struct quorum_member){0}),
+                     FORMING_REPLACED);
+    peers[0].answer.verdict = FORMING_REPLACED;
+    expect(2, peers, FORMING_REJOIN, "keeps its records");
+    peers[0].is_diverged = true;
+    expect(2, peers, FORMING_DIVERGED, "stays out");
+}
+
+static void a_starting_voter_trusts_only_possible_leaders(void **state)
+{
+    struct forming_peer peers[] = {empty(2), empty(3)};
+    struct forming_view view = {
+        .id = quorum_id(1), .last = 5, .peers = peers, .peers_count = 2};
+
+    peers[0].answer.last = 7;
+    peers[1].answer.last = peers[1].answer.applied = 9;
+    assert_false(forming_trusts(&view, 2)); /* both lack applied entries */
+    assert_true(forming_trusts(&view, 3));
+    view.is_outdated = true;
+    assert_false(forming_trusts(&view, 3));
+    view.is_excused = true;
+    assert_true(forming_trusts(&view, 3));
+    peers[1].has_answered = false;
+    assert_false(forming_trusts(&view, 3));
+    assert_true(forming_trusts(&view, 2));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -170,6 +220,9 @@ int main(void)
         cmocka_unit_test(a_node_follows_the_verdict_of_the_newest_leader),
         cmocka_unit_test(a_node_between_two_clusters_joins_neither),
         cmocka_unit_test(a_node_with_the_id_of_the_leader_is_refused),
+        cmocka_unit_test(an_unreached_disk_replaces_nobody),
+        cmocka_unit_test(an_old_folder_is_removed_and_joins_again),
+        cmocka_unit_test(a_starting_voter_trusts_only_possible_leaders),
         cmocka_unit_test(a_new_disk_replaces_only_a_silent_member),
         cmocka_unit_test(a_new_node_is_added_then_promoted_and_may_move),
         cmocka_unit_test(a_node_with_data_that_is_not_a_member_stays_out),
