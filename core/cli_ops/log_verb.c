@@ -104,7 +104,7 @@ static void log_verb_trouble(const struct dump_event *event, const char *what)
     fputs(": ", stdout);
     print_text(stdout, str_of(event->text));
     if (event->end_offset > 0) {
-        printf("; this copy lacks offsets %" PRId64 " to %" PRId64,
+        printf("\n  this copy lacks offsets %" PRId64 " to %" PRId64,
                MAX(event->offset, event->start_offset), event->end_offset - 1);
     }
     fputc('\n', stdout);
