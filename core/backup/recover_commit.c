@@ -125,7 +125,9 @@ static enum err commit_swap(struct recovery *r, struct why *why)
 {
     static const char *const db[] = {"meta.db", "meta.db-wal", "meta.db-shm",
                                      NULL};
-    static const char *const quorum[] = {"quorum", ".clean", NULL};
+    /* The last one would make a start set the new metadata aside. */
+    static const char *const quorum[] = {"quorum", ".clean", "old-metadata.tmp",
+                                         NULL};
     const char *unfinished = recover_path(r, RECOVER_UNFINISHED);
     enum err err = commit_replace(r, db, why);
     int number = 0;

@@ -3,6 +3,7 @@ import json
 import shutil
 
 import pytest
+import records
 from cluster import until
 from lanes import TOPIC
 from placing import create_on, moves, reassign
@@ -156,16 +157,22 @@ def test_async_topics_accept_the_loss_and_save_the_records(cluster):
 @pytest.mark.slow
 def test_a_follower_that_missed_an_election_obeys_it(cluster):
     one, two, three = cluster
-    create_on(one, "t", [1, 2], **{"min.insync.replicas": 1})
+    create_on(one, "t", [1, 2], **{"min.insync.replicas": 1,
+                                   "segment.bytes": 6 << 20})
     cluster.wait_in_sync("t")
     cluster.produce("t", FIRST)
     cluster.produce("t", LATER)
     two.stop()
-    cluster.produce("t", OTHER)
+    for i in range(12):  # several pieces of several segments
+        cluster.produce("t", [bytes([i]) * 900_000])
     one.stop()
+    lost = one.on_disk("t")[2:]
     cluster.start(two)
     three.cli("cluster", "elect", "t", "--partition", 0, "--broker", 2, "--yes")
     cluster.start(one).wait_in_sync("t")
     assert values(cluster, "t") == FIRST + LATER
-    assert stored_anywhere(one) >= set(OTHER)
+    cut, = (one.data / "log" / "t-0").glob("*.cut")
+    assert cut.name == f"{5:020}.cut"
+    assert [(b.base, b.epoch, b.crc)
+            for b in records.batches(cut.read_bytes())] == lost
     assert not conflicts(three)
