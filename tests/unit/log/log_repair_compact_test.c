@@ -344,7 +344,7 @@ static void a_widened_repair_survives_a_crash_at_each_call(void **state)
 static void random_histories_keep_their_values(void **state)
 {
     for (uint64_t seed = 1; seed <= 40; seed++) {
-        struct pair pair;
+        struct pair pair = {0};
         struct simclock *dice = &pair.logs[0].clock;
 
         pair_open(&pair, seed);

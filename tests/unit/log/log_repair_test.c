@@ -99,14 +99,13 @@ static void a_piece_says_what_the_copy_has(void **state)
 /* Every field of a header, and the records. */
 static void a_flipped_bit_is_repaired(void **state)
 {
-    static const int bytes[] = {0, 7, 9, 11, 15, 16, 18, 26, 60, 141};
+    static const uint64_t bytes[] = {0, 7, 9, 11, 15, 16, 18, 26, 60, 141};
     struct pair pair;
 
     pair_open(&pair, 1);
     for (size_t i = 0; i < ARRAY_COUNT(bytes); i++) {
         for (int batch = 0; batch < 7; batch += 3) {
-            copy_rot(&pair.target, 2,
-                     (uint64_t)(batch * BATCH_BYTES + bytes[i]));
+            copy_rot(&pair.target, 2, (uint64_t)batch * BATCH_BYTES + bytes[i]);
             copy_scan(&pair.target);
             assert_damage(&pair.target, 0, 42 + 3 * batch, 45 + 3 * batch);
             copy_heal(&pair.target, &pair.source);
@@ -304,7 +303,7 @@ static void an_accepted_loss_becomes_a_gap(void **state)
     it = copy_repair_of(&pair.target, 0);
     it.repair.from -= 6; /* its good batches stay */
     it.repair.accepts_loss = true;
-    assert_int_equal(copy_run(&it, NULL), ERR_NONE);
+    assert_int_equal(copy_run(&it, &pair.source), ERR_NONE);
     copy_restart(&pair.target);
     copy_scan(&pair.target);
     assert_false(log_is_damaged(pair.target.log));
