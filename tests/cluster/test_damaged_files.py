@@ -42,6 +42,8 @@ RECORD_FILES = {
     "topic-id": ("log/plain-0/partition.metadata", FIRST),
     "flushed-point": ("log/plain-0/flushed-point", FIRST),
     "log-start": ("log/plain-0/log-start", FIRST),
+    "start-mark": ("log/plain-0/*.start.tmp", FIRST),
+    "segment-list": ("log/plain-0/segments", FIRST),
     "compacted-segment": ("log/table-0/*.log", FIRST),
     "dirty-segment": ("log/table-0/*.log", LAST),
     "compacted-mark": ("log/table-0/compacted", FIRST),
@@ -77,7 +79,8 @@ ROWS = [(kind, injury, role, state) for kind in KINDS
         for injury in injuries.INJURIES for role in ("leader", "follower")
         for state in ("stopped", "running")
         if ONLY_WHEN.get(kind, state) == state and
-        (injury in ("delete", "older") or not kind.endswith("-folder"))]
+        (injury in ("delete", "older") or
+         not kind.endswith(("-folder", "start-mark")))]
 if "ALL_ROWS" not in os.environ:  # `make damage-test` sets it
     ROWS = ROWS[::5]
 
@@ -257,35 +260,37 @@ def check_health(cluster, victim, sent):
         node.cli("log", "check", node.data)
 
 
-def restore(cluster, past):
-    for node in cluster:
-        shutil.copytree(past.newer / str(node.id), node.data)
+@pytest.fixture
+def cluster(past):
+    """Stopped brokers with the newer folders."""
+    with new_brokers() as one:
+        for node in one:
+            shutil.copytree(past.newer / str(node.id), node.data)
+        yield one
 
 
 @pytest.mark.slow(cover="kind")
 @pytest.mark.parametrize("kind, injury, role, state", ROWS)
-def test_damage_is_harmless(past, kind, injury, role, state):
+def test_damage_is_harmless(cluster, past, kind, injury, role, state):
     sent = past.sent.copy()
-    with new_brokers() as cluster:
-        restore(cluster, past)
-        victim = cluster[1 if role == "leader" else 2]
-        if state == "running":
-            cluster.start().wait_in_sync()
-            lead(cluster, cluster[1])
-            if kind in METADATA_FILES:
-                victim = cluster.controller()
-                if role == "follower":
-                    victim = cluster.others(victim)[0]
-            sent.write(cluster, 1)
-        injure(victim, kind, injury, past)
-        if state == "running" and kind in RECORD_FILES:
-            sent.check(cluster)
-            check_health(cluster, victim, sent)
-        if state == "running":
-            victim.kill()
-        start(cluster, victim, kind in METADATA_FILES)
+    victim = cluster[1 if role == "leader" else 2]
+    if state == "running":
+        cluster.start().wait_in_sync()
+        lead(cluster, cluster[1])
+        if kind in METADATA_FILES:
+            victim = cluster.controller()
+            if role == "follower":
+                victim = cluster.others(victim)[0]
+        sent.write(cluster, 1)
+    injure(victim, kind, injury, past)
+    if state == "running" and kind in RECORD_FILES:
         sent.check(cluster)
         check_health(cluster, victim, sent)
+    if state == "running":
+        victim.kill()
+    start(cluster, victim, kind in METADATA_FILES)
+    sent.check(cluster)
+    check_health(cluster, victim, sent)
 
 
 def test_every_file_has_a_kind(past):
