@@ -23,6 +23,7 @@ struct log_place {
     struct segment_spot spot;
     struct lazy_handle *handle; /* of the segment; NULL: not open */
     uint64_t fresh_from;        /* once it is open */
+    bool is_closed;             /* a later segment is visible */
     bool is_trusted;            /* from the spot to the limit */
 };
 
@@ -105,6 +106,51 @@ enum err log_scan_next(struct log *log, struct segment *segment,
     }
 }
 
+/* Whether the place's segment has only good batches, in order. */
+static bool log_is_sound(struct log *log, const struct log_place *place)
+{
+    int64_t low = place->segment->base;
+    struct scan_batch batch;
+    struct scan scan;
+    enum err err;
+
+    log_scan_init(log, &scan, place->handle, 0, place->limit);
+    while ((err = scan_next_in(&scan, low, place->high, &batch, NULL)) ==
+           ERR_NONE) {
+        low = batch_last_offset(&batch.header) + 1;
+    }
+    scan_fini(&scan);
+    return err == ERR_NOT_FOUND;
+}
+
+/* An older version of a compacted segment can have the same size and only good
+ * batches, but it ends earlier. None of its batches is trusted then. */
+static enum err log_check_end(struct log *log, const struct log_place *place,
+                              const struct file_info *info)
+{
+    struct segment *segment = place->segment;
+    int64_t wanted = MIN(atomic_load(&segment->end_offset), place->high);
+    int64_t end = wanted;
+
+    if (!place->is_closed || info->bytes != place->limit ||
+        atomic_load(&segment->end_checked_ns) == info->modified_ns ||
+        log_damage_in(log, segment->base, place->high, NULL)) {
+        return ERR_NONE;
+    }
+    if (segment_end_before(segment, place->limit, &end, NULL) ||
+        end >= wanted || !log_is_sound(log, place)) {
+        atomic_store(&segment->end_checked_ns, info->modified_ns);
+        return ERR_NONE;
+    }
+    (void)log_damage_found(log, segment,
+                           &(struct log_damage){.from = segment->base,
+                                                .to = wanted,
+                                                .base = segment->base,
+                                                .cause = LOG_DAMAGE_SHORT},
+                           "the segment file is an older version");
+    return ERR_DAMAGED;
+}
+
 /* Opens the segment of the place, and finds out which bytes can be trusted.
  * Errors: as log_take_segment(). */
 static enum err log_place_open(struct log *log, struct log_place *place,
@@ -135,7 +181,7 @@ static enum err log_place_open(struct log *log, struct log_place *place,
                             : segment_fresh_from(segment, &info, wall_ms);
     checked_expire(&segment->checked, wall_ms,
                    (uint64_t)info.modified_ns + info.bytes);
-    return ERR_NONE;
+    return log_check_end(log, place, &info);
 }
 
 static void log_place_close(struct log_place *place)
@@ -273,6 +319,7 @@ static void log_place_in(const struct view_list *list, uint32_t at,
     *place = (struct log_place){.at = at, .segment = list->segments[at]};
     place->limit = log_limit(place->segment, visible);
     place->high = log_high(list, at, visible);
+    place->is_closed = place->segment->base < visible.base;
 }
 
 typedef enum err (*log_search)(struct segment *segment, int64_t offset,

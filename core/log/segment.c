@@ -230,7 +230,8 @@ static enum err segment_note_time(struct segment *segment, struct why *why)
 static void segment_count_batch(struct segment *segment,
                                 const struct batch_header *batch)
 {
-    segment->end_offset = batch_last_offset(batch) + 1;
+    atomic_store_explicit(&segment->end_offset, batch_last_offset(batch) + 1,
+                          memory_order_relaxed);
     if (segment_bytes(segment) == 0) {
         segment->first_timestamp = batch->max_timestamp;
     }

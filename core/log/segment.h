@@ -44,8 +44,9 @@ struct segment {
     /* Set before the log renames or cuts its files: readers that still have it
      * report no damage. */
     _Atomic bool is_retired;
+    _Atomic int64_t end_offset; /* of the last batch; base if there is none */
+    _Atomic int64_t end_checked_ns; /* the file's time when that was checked */
     /* The owner's: */
-    int64_t end_offset;       /* of the last batch; base if there is none */
     uint64_t next_fresh_from; /* and since when: */
     int64_t next_fresh_ms;
     int64_t first_timestamp;  /* of the first batch; -1: none */

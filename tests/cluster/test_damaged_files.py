@@ -49,6 +49,7 @@ RECORD_FILES = {
     "compacted-mark": ("log/table-0/compacted", FIRST),
     "purged-mark": ("log/table-0/purged", FIRST),
     "lane-segment": ("log/moved-0/*.log", FIRST),
+    "journal-mark": ("log/moved-0/has-journal", FIRST),
     "journal-segment": ("log/__lanes.moved-0/*.log", FIRST),
     "journal-folder": ("log/__lanes.moved-0", FIRST),
     "partition-folder": ("log/plain-0", FIRST),
@@ -67,6 +68,7 @@ METADATA_FILES = {
     "clean": (".clean", FIRST),
     "declared": (".declared", FIRST),
     "lock": (".lock", FIRST),
+    "disk-mark": ("log/.disk", FIRST),
     "wall-clock": ("wall-clock", FIRST),
     "reserve": (".reserve", FIRST),
     "data-folder": (".", FIRST),
@@ -80,7 +82,7 @@ ROWS = [(kind, injury, role, state) for kind in KINDS
         for state in ("stopped", "running")
         if ONLY_WHEN.get(kind, state) == state and
         (injury in ("delete", "older") or
-         not kind.endswith(("-folder", "start-mark")))]
+         not kind.endswith(("-folder", "start-mark", "journal-mark")))]
 if "ALL_ROWS" not in os.environ:  # `make damage-test` sets it
     ROWS = ROWS[::5]
 
