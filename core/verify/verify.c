@@ -71,6 +71,10 @@ static void verify_take_segment(struct verify_job *job, uint32_t at)
     job->is_closed = segment != log_active(log);
     job->bytes = segment_bytes(segment);
     job->end_offset = log_segment_end(log, at);
+    if (job->is_closed &&
+        !log_damage_in(log, segment->base, job->end_offset, NULL)) {
+        job->batches_end = segment->end_offset;
+    }
     job->limit = segment->base < flushed.base    ? job->bytes
                  : segment->base == flushed.base ? flushed.position
                                                  : 0;

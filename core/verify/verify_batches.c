@@ -194,7 +194,11 @@ static enum err verify_walk(struct verify_job *job, struct scan *scan)
             err = low > verify->begin && low <= job->to
                       ? verify_take(job, scan, &batch)
                       : ERR_NONE;
-        } else if (err != ERR_NOT_FOUND) {
+        } else if (err == ERR_NOT_FOUND) {
+            if (low < job->batches_end && job->limit == job->bytes) {
+                job->fault = VERIFY_RESIZED;
+            }
+        } else {
             job->cause =
                 err == ERR_DISK ? LOG_DAMAGE_UNREADABLE : LOG_DAMAGE_BATCH;
             damage = verify_skip_damage(scan, low, job->high);

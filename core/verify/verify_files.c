@@ -35,6 +35,7 @@ struct files {
     int64_t stored_start; /* -1: no file */
     int64_t clean_end;    /* -1: no file, or a bad one */
     int64_t list_end;
+    int64_t mark;                     /* the lowest one; -1: none */
     int64_t states[FILES_STATES_MAX]; /* bad ones, from the active base on */
     uint32_t states_count;
     uint32_t epochs_crc;
@@ -44,7 +45,6 @@ struct files {
     bool has_other_point; /* the open file has lost its name */
     bool has_bad_start;
     bool has_clean;
-    bool has_mark;
     bool has_bad_list;
     bool has_damage; /* a file with ranges */
     bool has_state;  /* any file of our producers' state */
@@ -113,10 +113,13 @@ static void files_see_name(void *arg, const char *name, bool is_folder)
 {
     struct files *f = arg;
     int64_t offset = 0;
+    int64_t mark = 0;
     bool is_ours = names_parse(name, NAMES_DEEP, &offset);
 
     f->has_clean = f->has_clean || strcmp(name, NAMES_CLEAN) == 0;
-    f->has_mark = f->has_mark || names_ends_with(name, NAMES_MARK);
+    if (names_parse(name, NAMES_MARK, &mark)) {
+        f->mark = f->mark < 0 ? mark : MIN(f->mark, mark);
+    }
     f->has_state = f->has_state || is_ours;
     if (!is_folder && (is_ours || names_parse(name, NAMES_SNAPSHOT, &offset)) &&
         offset >= f->active_base && f->states_count < FILES_STATES_MAX &&
@@ -316,19 +319,27 @@ static enum err files_rewrite_clean(struct files *f, struct why *why)
                                   MAX(log->listed.clean_end, 0), why);
 }
 
+static bool files_has_mark(const struct log *log, int64_t offset)
+{
+    char path[NAMES_PATH_BYTES];
+
+    names_path(path, log->folder, offset, NAMES_MARK);
+    return disk_exists(log->env->disk, path);
+}
+
 /* Looks again under the lock: a disk thread may have been renaming it. */
 static bool files_mark_is_wrong(const struct files *f)
 {
     struct log *log = f->job->log;
-    char path[NAMES_PATH_BYTES];
-    bool is_wrong = false;
+    int64_t start;
+    bool is_wrong;
 
-    if (!f->has_mark) {
-        must(pthread_mutex_lock(&log->listed.start_lock) == 0);
-        names_path(path, log->folder, MAX(log->listed.start, 0), NAMES_MARK);
-        is_wrong = log->listed.start >= 0 && !disk_exists(log->env->disk, path);
-        must(pthread_mutex_unlock(&log->listed.start_lock) == 0);
-    }
+    must(pthread_mutex_lock(&log->listed.start_lock) == 0);
+    start = log->listed.start;
+    is_wrong = start >= 0 && f->mark != start &&
+               (!files_has_mark(log, start) ||
+                (f->mark >= 0 && files_has_mark(log, f->mark)));
+    must(pthread_mutex_unlock(&log->listed.start_lock) == 0);
     return is_wrong;
 }
 
@@ -338,7 +349,7 @@ static enum err files_rewrite_mark(struct files *f, struct why *why)
     enum err err;
 
     must(pthread_mutex_lock(&log->listed.start_lock) == 0);
-    err = small_files_move_mark(log->env->disk, log->folder, -1,
+    err = small_files_move_mark(log->env->disk, log->folder, f->mark,
                                 log->listed.start, why);
     must(pthread_mutex_unlock(&log->listed.start_lock) == 0);
     return err;
@@ -464,6 +475,7 @@ void verify_files(struct verify_job *job,
 
     f->job = job;
     f->next = next;
+    f->mark = -1;
     f->start = log_start_offset(log);
     f->first_base = log->segments[0]->base;
     f->active_base = log_active(log)->base;

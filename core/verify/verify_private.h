@@ -13,7 +13,7 @@
 enum verify_fault {
     VERIFY_SOUND,
     VERIFY_INDEX,    /* an index is missing or wrong */
-    VERIFY_RESIZED,  /* the .log has another size */
+    VERIFY_RESIZED,  /* the .log has another size, or ends at another offset */
     VERIFY_REPLACED, /* its name belongs to another file than the open one */
     VERIFY_MISSING,
 };
@@ -37,6 +37,7 @@ struct verify_job {
     bool is_closed;
     uint64_t bytes;      /* written */
     int64_t end_offset;  /* of those */
+    int64_t batches_end; /* where they must reach; 0: unknown */
     uint64_t limit;      /* the flushed bytes */
     int64_t high;        /* and their end */
     int64_t to;          /* of this slice */

@@ -169,8 +169,13 @@ static enum err rebuild_index(struct rebuild *r, struct why *why)
 static enum err rebuild_seal(struct rebuild *r, struct why *why)
 {
     enum err err = segment_seal(r->fresh, why);
+    bool ends_early = r->low < r->job->batches_end;
 
-    if (rebuild_has_changed(r)) {
+    if (ends_early && r->has_gaps && r->bytes >= r->job->bytes) {
+        /* It is from before a compaction, and may have deleted keys. */
+        r->low = r->fresh->base;
+    }
+    if (ends_early || rebuild_has_changed(r)) {
         rebuild_lacks(r, r->job->end_offset,
                       r->bytes == 0 ? LOG_DAMAGE_MISSING : LOG_DAMAGE_SHORT);
     }
