@@ -22,8 +22,8 @@ struct membership {
     uint32_t known_count;
     bool is_voter;
     bool is_wary;        /* it takes frames only by forming_trusts() */
-    uint64_t reached_by; /* the sender of the last frame for another disk */
     bool is_over;        /* it closes, has left or was refused */
+    uint64_t reached_by; /* the sender of the last frame for another disk */
     void (*closed)(void *arg);
     void *closed_arg;
 
@@ -41,9 +41,9 @@ struct membership {
 
     /* membership_admit.c */
     struct quorum_change change;
+    const char *removal_reason; /* of that change; NULL: the broker leaves */
     char change_address[MESH_ADDRESS_BYTES];
     bool is_changing;
-    const char *removal_reason; /* of that change; NULL: the broker leaves */
     int32_t diverged_node;
     int64_t diverged_until_ms;
 };

@@ -145,6 +145,25 @@ def test_a_snapshot_of_a_running_broker_is_restored(cluster, others):
     assert_healed(cluster.start(), node)
 
 
+@pytest.mark.slow
+def test_a_running_leader_is_rolled_back_and_all_crash(cluster):
+    """The metadata has not changed, so only the followers' records tell."""
+    node = cluster.leader(cluster.create("t"))
+    cluster.produce("t", [b"old"])
+    wait_equal(cluster, "t")
+    copy = copy_folder(node)
+    # A follower stores the high watermark with its next flush.
+    for value in b"new", b"x", b"y":
+        cluster.produce("t", [value])
+    for other in cluster:
+        other.pause()
+    for other in cluster:
+        other.kill()
+    put_back(node, copy)
+    wait_equal(cluster.start(), "t")
+    assert values(cluster, "t")[:2] == BOTH
+
+
 @pytest.mark.parametrize("taken", (
     "stopped", *(pytest.param(how, marks=pytest.mark.slow)
                  for how in ("running", "in turn"))))
