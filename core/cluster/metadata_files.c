@@ -72,13 +72,16 @@ static const char *metadata_commands(struct env *env, const char *folder,
     return arena_printf(arena, "%s %s", text.ptr, aside).ptr;
 }
 
+/* A log whose start was raised may still have its first segment. */
 static bool metadata_log_is_whole(struct env *env, const char *folder,
                                   struct arena *arena)
 {
+    const char *log = metadata_path(arena, folder, "quorum/log");
     char first[NAMES_PATH_BYTES];
 
-    names_path(first, metadata_path(arena, folder, "quorum/log"), 1, NAMES_LOG);
-    return disk_exists(env->disk, first);
+    names_path(first, log, 1, NAMES_LOG);
+    return disk_exists(env->disk, first) &&
+           !disk_exists(env->disk, metadata_path(arena, log, NAMES_START));
 }
 
 struct str metadata_files_remedy(struct env *env, const char *data_folder,

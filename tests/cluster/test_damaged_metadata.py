@@ -7,6 +7,7 @@ import pytest
 from cluster import Cluster
 from folders import (copy_folder, create_on, follow_remedy, remedy, said,
                      values, wait_equal)
+from test_membership import commit_until_the_log_is_cut
 
 FILES = ("meta.db", "meta.db-wal", "quorum/term", "quorum/checkpoint",
          "quorum/log/*.log", "quorum/log/*.index", "quorum/log/flushed-point",
@@ -109,3 +110,16 @@ def test_a_single_broker_without_its_quorum_points_to_recover(single, lost):
         assert node.ended(60) == 1
         assert remedy(node)[0].startswith("tidemark cluster recover --data '")
     assert node.on_disk("t")
+
+
+@pytest.mark.slow
+def test_tables_are_not_rebuilt_from_a_log_that_was_cut(single):
+    node = single[1]
+    (node.data / "quorum/checkpoint").unlink()  # of the stop, which cut nothing
+    node.start(FULL_FOLDER=node.disk, FULL_BYTES=200 << 20)
+    commit_until_the_log_is_cut(single, single.create("many", 12))
+    node.stop()
+    damage(node.data / "meta.db", "shorten", None)
+    node.spawn()
+    assert node.ended(60) == 1
+    assert remedy(node)[0].startswith("tidemark cluster recover")
