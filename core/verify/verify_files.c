@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/must.h"
+#include "log/log_rebuild.h"
 #include "log/names.h"
 #include "log/producer_files_core.h"
 
@@ -35,6 +36,8 @@ struct files {
     int64_t stored_start; /* -1: no file */
     int64_t clean_end;    /* -1: no file, or a bad one */
     int64_t list_end;
+    int64_t *bases; /* of all .log files; mem_ */
+    size_t bases_count;
     int64_t mark;                     /* the lowest one; -1: none */
     int64_t states[FILES_STATES_MAX]; /* bad ones, from the active base on */
     uint32_t states_count;
@@ -114,9 +117,17 @@ static void files_see_name(void *arg, const char *name, bool is_folder)
     struct files *f = arg;
     int64_t offset = 0;
     int64_t mark = 0;
+    int64_t base = 0;
     bool is_ours = names_parse(name, NAMES_DEEP, &offset);
 
     f->has_clean = f->has_clean || strcmp(name, NAMES_CLEAN) == 0;
+    if (!is_folder && names_parse(name, NAMES_LOG, &base)) {
+        if ((f->bases_count & (f->bases_count - 1)) == 0) {
+            f->bases = mem_realloc(f->bases, MAX(2 * f->bases_count, 1U) *
+                                                 sizeof(*f->bases));
+        }
+        f->bases[f->bases_count++] = base;
+    }
     if (names_parse(name, NAMES_MARK, &mark)) {
         f->mark = f->mark < 0 ? mark : MIN(f->mark, mark);
     }
@@ -420,6 +431,34 @@ static const struct {
     {NAMES_STATE, files_state_is_wrong, files_rewrite_state},
 };
 
+/* The next start would take a .log that is not the log's for a segment. */
+static void files_set_strays_aside(const struct files *f)
+{
+    struct log *log = f->job->log;
+    const struct view_list *list = view_list(&log->view);
+
+    if (log_compact_is_busy(log) || log->repair != NULL) {
+        return;
+    }
+    for (size_t i = 0; i < f->bases_count; i++) {
+        int64_t base = f->bases[i];
+        char from[NAMES_PATH_BYTES];
+        char to[NAMES_PATH_BYTES];
+
+        if (list->segments[view_list_floor(list, base)]->base == base) {
+            continue;
+        }
+        names_path(from, log->folder, base, NAMES_LOG);
+        log_cut_path(log, base, to);
+        if (disk_rename(log->env->disk, from, to, NULL) == ERR_NONE) {
+            flush_renamed(&log->flush);
+            log_flush(log);
+            verify_note_rebuilt(f->job, strrchr(to, '/') + 1,
+                                "it was a .log that is not of this log");
+        }
+    }
+}
+
 static enum err files_mend(struct files *f, struct why *why)
 {
     struct verify_job *job = f->job;
@@ -440,6 +479,7 @@ static enum err files_mend(struct files *f, struct why *why)
                                 "it was missing or wrong");
         }
     }
+    files_set_strays_aside(f);
     for (uint32_t i = 0; !err && i < f->states_count; i++) {
         verify_replace_state(job, f->states[i]);
     }
@@ -464,6 +504,7 @@ static void files_done(struct work *work)
     job->verify->is_compacted = job->log->config.compact || f->has_clean;
     f->next(job, err);
     epochs_fini(&f->epochs);
+    mem_free(f->bases);
     mem_free(f);
 }
 

@@ -409,6 +409,18 @@ static void damaged_producers_of_a_segment_are_replaced(void **state)
     stop(&one);
 }
 
+static void a_stray_segment_is_set_aside(void **state)
+{
+    struct one_log one;
+
+    start(&one);
+    shorten(&one, path_of(&one, SECOND + 2, NAMES_LOG), 100);
+    assert_int_equal(verify_all(&one).rebuilt, 1);
+    assert_true(disk_exists(one.disk, path_of(&one, SECOND + 2, NAMES_CUT)));
+    expect_only_damage(&one, 0, 0);
+    stop(&one);
+}
+
 static void a_rebuild_waits_for_space(void **state)
 {
     struct one_log one;
@@ -577,6 +589,7 @@ int main(void)
         cmocka_unit_test(a_deleted_folder_comes_back),
         cmocka_unit_test(a_wrong_small_file_is_written_again),
         cmocka_unit_test(damaged_producers_of_a_segment_are_replaced),
+        cmocka_unit_test(a_stray_segment_is_set_aside),
         cmocka_unit_test(a_rebuild_waits_for_space),
         cmocka_unit_test(one_failed_read_is_not_damage),
         cmocka_unit_test(a_power_cut_during_a_rebuild_loses_nothing),
