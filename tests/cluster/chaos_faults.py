@@ -11,6 +11,7 @@ import subprocess
 import threading
 import time
 
+import folders
 import injuries
 from chaos_topics import ALL_PARTITIONS, LINEUPS, by_topic, config, topic_of
 from node import Closed
@@ -197,10 +198,9 @@ class Faults:
         """Starts the broker again if it has refused its damaged metadata."""
         node = self.bad_disk
         if self.may_refuse and node in self.unharmed() and not node.alive():
-            commands = injuries.remedy_of(node.told())
-            assert node.process.returncode > 0 and commands, node.told()
-            self.note(f"remedy for {node.id}: {commands}")
-            injuries.follow(node, commands)
+            assert node.process.returncode > 0, node.told()
+            self.note(f"remedy for {node.id}: {folders.remedy(node)}")
+            folders.follow_remedy(node)
             node.spawn()
 
     def lose_disk(self, node):

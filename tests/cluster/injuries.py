@@ -1,11 +1,6 @@
-"""Ways to damage a file or folder of a broker, and to follow a remedy."""
+"""Ways to damage a file or folder of a broker."""
 import os
-import pathlib
-import re
 import shutil
-import subprocess
-
-from cluster import SECRET
 
 
 def flip(path, chance, _older=None):
@@ -42,19 +37,3 @@ def replace(path, _chance, older):
 
 INJURIES = {"flip": flip, "shorten": shorten, "delete": delete,
             "older": replace}
-
-
-def remedy_of(said):
-    """The commands that a refusal prints: its indented lines."""
-    return re.findall(r"^ {2,}((?:tidemark|mv|rm|mkdir|\S+/tidemark) .*)$",
-                      said, re.MULTILINE)
-
-
-def follow(node, commands):
-    """Runs the commands as an operator would, who agrees to each question."""
-    path = f"{pathlib.Path(node.program).parent}:{os.environ['PATH']}"
-    for command in commands:
-        subprocess.run(
-            command, shell=True, cwd=node.folder, check=True, input="yes\n",
-            text=True, timeout=120,
-            env={**os.environ, "PATH": path, "CLUSTER_SECRET": SECRET})

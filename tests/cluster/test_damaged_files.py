@@ -12,6 +12,7 @@ import calls
 import injuries
 import records
 from cluster import Cluster, until
+from folders import follow_remedy
 from placing import moves, reassign
 
 CONFIG = """
@@ -69,6 +70,7 @@ METADATA_FILES = {
     "declared": (".declared", FIRST),
     "lock": (".lock", FIRST),
     "disk-mark": ("log/.disk", FIRST),
+    "scan-position": ("scan-position", FIRST),
     "wall-clock": ("wall-clock", FIRST),
     "reserve": (".reserve", FIRST),
     "data-folder": (".", FIRST),
@@ -87,8 +89,8 @@ if "ALL_ROWS" not in os.environ:  # `make damage-test` sets it
     ROWS = ROWS[::5]
 
 
-def new_brokers():
-    cluster = Cluster(3, CONFIG)
+def new_brokers(**settings):
+    cluster = Cluster(3, CONFIG, **settings)
     (cluster.plugins / "by-key.lua").write_text(
         "return function(key) return tonumber(key) end\n")
     return cluster
@@ -189,7 +191,7 @@ def save(cluster, folder):
 @pytest.fixture(scope="module")
 def past(tmp_path_factory):
     """The folders of a stopped cluster at two times, and its records."""
-    with new_brokers() as cluster:
+    with new_brokers(**{"storage.scan_pause": "1s"}) as cluster:
         cluster.start()
         until("the topics", lambda: all(
             cluster.partition(*p).get("IsrNodes") for p in PARTITIONS))
@@ -205,6 +207,8 @@ def past(tmp_path_factory):
         trim(cluster, START)
         until("compaction", lambda: all(
             len(node.on_disk("table")) <= 12 for node in cluster))
+        until("a background scan", lambda: all(
+            (node.data / "scan-position").exists() for node in cluster))
         newer = save(cluster, tmp_path_factory.mktemp("newer"))
     return types.SimpleNamespace(older=older, newer=newer, sent=sent)
 
@@ -223,14 +227,10 @@ def start(cluster, victim, may_refuse):
     """Starts all brokers that are down; follows the victim's remedy."""
     for node in cluster:
         if not node.alive():
-            node.log.write_text(node.log.read_text() + "--- a new start\n")
             node.spawn()
     if not victim.serves(60):
-        said = victim.log.read_text().rsplit("--- a new start\n")[-1]
-        assert may_refuse, said
-        assert victim.process.returncode > 0, said
-        assert injuries.remedy_of(said), said
-        injuries.follow(victim, injuries.remedy_of(said))
+        assert may_refuse and victim.process.returncode > 0, victim.told()
+        follow_remedy(victim)
         victim.start(60)
     cluster.wait_brokers()
 
