@@ -1,8 +1,11 @@
-/* problems_folder.c - reports replaced disks that partitions wait for, and
- * brokers whose metadata contradicts this broker's. */
+/* problems_folder.c - reports replaced disks that partitions wait for, the
+ * copies of partitions that no replica may lead, and brokers whose metadata
+ * contradicts this broker's. */
 #include "admin/problems.h"
 
 #include "cluster/membership.h"
+#include "log/log.h"
+#include "replica/replicas.h"
 
 static void problems_add_awaited(struct problems *problems,
                                  const struct topic *topic, int32_t index)
@@ -28,6 +31,38 @@ static void problems_add_awaited(struct problems *problems,
                 broker)});
 }
 
+/* An operator needs the ends of all copies to choose a leader. */
+static void problems_add_candidate(struct problems *problems,
+                                   const struct topic *topic, int32_t index)
+{
+    struct replica *replica =
+        replicas_find(problems->options->replicas, topic->id, index);
+    struct problem problem = {
+        .kind = PROBLEM_FOLDER,
+        .topic = topic->name,
+        .partition = index,
+        .remedy = STR_LIT("start all its brokers, and elect the copy with the "
+                          "highest leader epoch, then the highest offset")};
+    struct str copy;
+    int64_t last;
+
+    if (replica == NULL) {
+        return;
+    }
+    last = log_end_offset(replica_log(replica)) - 1;
+    copy = arena_printf(problems->arena,
+                        "%s-%d is offline, and its copy on broker %d",
+                        topic->name.ptr, index,
+                        controller_node_id(problems->options->controller));
+    problem.text =
+        last < 0 ? arena_printf(problems->arena, "%s is empty", copy.ptr)
+                 : arena_printf(problems->arena,
+                                "%s ends with offset %lld, of leader epoch %d",
+                                copy.ptr, (long long)last,
+                                log_epoch_of(replica_log(replica), last));
+    problems_add(problems, &problem);
+}
+
 void problems_find_awaited_disks(struct problems *problems)
 {
     const struct controller *controller = problems->options->controller;
@@ -36,11 +71,15 @@ void problems_find_awaited_disks(struct problems *problems)
 
     for (size_t at = 0; topics_next(&state->topics, &at, &topic);) {
         for (int32_t i = 0; i < topic->partitions_count; i++) {
-            const struct topic_awaited *awaited = &topic->partitions[i].awaited;
+            const struct topic_partition *p = &topic->partitions[i];
+            const struct topic_awaited *awaited = &p->awaited;
 
             if (awaited->kind == TOPIC_AWAITS_DISK &&
                 awaited->broker_id == controller_node_id(controller)) {
                 problems_add_awaited(problems, topic, i);
+            } else if (awaited->kind == TOPIC_AWAITS_NOTHING && p->leader < 0 &&
+                       p->elr_count == 0 && !topic->is_lanes) {
+                problems_add_candidate(problems, topic, i);
             }
         }
     }

@@ -4,13 +4,17 @@
  * copies would be cut to match it. So the registration names these partitions,
  * before any log is opened, and the broker loses its right to lead them. A
  * partition that was never opened here looks the same;
- * replica_manager_offline.c finds a leader if that is so on all brokers. */
+ * replica_manager_offline.c finds a leader if that is so on all brokers.
+ *
+ * A log that still has its flushed point opens with the missing offsets as
+ * damage. So the last eligible copy may lead, and is repaired in place. */
 #include "cluster/controller_private.h"
 
 #include "base/mem.h"
 #include "base/trace.h"
 #include "inspect/peek.h"
 #include "log/names.h"
+#include "log/small_files.h"
 
 /* Whether the cluster counts on a copy here that has lost records. */
 static bool missing_is_gone(const struct controller *controller,
@@ -50,14 +54,46 @@ static bool missing_has_file(const struct controller *controller,
     return err != ERR_NOT_FOUND;
 }
 
+/* Whether the flushed point tells where the acknowledged records ended. After a
+ * crash with flush = "async", other copies may have records above it. */
+static bool missing_knows_end(const struct controller_change *change,
+                              const struct state *state,
+                              const struct topic *topic, int32_t index)
+{
+    const struct controller *controller = change->controller;
+    const struct broker *last_run =
+        brokers_find(state->brokers, controller->options.node_id);
+    struct topic_settings then = {
+        .flush = last_run != NULL && last_run->is_async ? TOPIC_FLUSH_ASYNC
+                                                        : TOPIC_FLUSH_COMMIT};
+    struct small_files_point point;
+    char *folder;
+    bool is_known;
+
+    topic_override_settings(topic, &then);
+    if (state->schema_version < STATE_SCHEMA_OF_FEATURES ||
+        (then.flush == TOPIC_FLUSH_ASYNC &&
+         !change->command.register_broker.was_clean)) {
+        return false;
+    }
+    folder = mem_printf("%s/%s-%d", controller->log_folder, topic->name.ptr,
+                        (int)index);
+    is_known =
+        !small_files_load_point(controller->env->disk, folder, &point, NULL) &&
+        point.offset > 0;
+    mem_free(folder);
+    return is_known;
+}
+
 /* A journal that had records and has lost even its flushed point would open as
  * a whole, empty log. Otherwise the last eligible copy may lead without the
  * journal's segments: its lane waits for their repair, or the brokers crashed
  * just after a partitioner was attached. */
 static struct command_register_broker_missing
-missing_of_topic(struct controller_change *change, const struct topic *topic,
-                 const struct topic *lanes)
+missing_of_topic(struct controller_change *change, const struct state *state,
+                 const struct topic *topic)
 {
+    const struct topic *lanes = topics_find_lanes(&state->topics, topic);
     struct command_register_broker_missing found = {
         .topic_id = topic->id,
         .lost = arena_array(&change->arena, (size_t)topic->partitions_count,
@@ -66,16 +102,18 @@ missing_of_topic(struct controller_change *change, const struct topic *topic,
                                sizeof(int32_t))};
 
     for (int32_t i = 0; i < topic->partitions_count; i++) {
-        if (missing_is_gone(change->controller, topic, i)) {
+        const struct controller *controller = change->controller;
+        bool lacks_log = missing_is_gone(controller, topic, i);
+        bool lacks_journal =
+            lanes != NULL && missing_is_gone(controller, lanes, i);
+
+        if ((lacks_log && !missing_knows_end(change, state, topic, i)) ||
+            (lacks_journal &&
+             missing_has_file(controller, topic, i, NAMES_JOURNAL) &&
+             !missing_has_file(controller, lanes, i, NAMES_POINT))) {
             found.lost[found.lost_count++] = i;
-        } else if (lanes != NULL &&
-                   missing_is_gone(change->controller, lanes, i)) {
-            if (missing_has_file(change->controller, topic, i, NAMES_JOURNAL) &&
-                !missing_has_file(change->controller, lanes, i, NAMES_POINT)) {
-                found.lost[found.lost_count++] = i;
-            } else {
-                found.indexes[found.indexes_count++] = i;
-            }
+        } else if (lacks_log || lacks_journal) {
+            found.indexes[found.indexes_count++] = i;
         }
     }
     return found;
@@ -96,8 +134,7 @@ enum err controller_missing_list(struct controller_change *change,
             &c->missing[c->missing_count];
 
         if (!topic->is_lanes) {
-            *next = missing_of_topic(change, topic,
-                                     topics_find_lanes(&state->topics, topic));
+            *next = missing_of_topic(change, state, topic);
             count += next->indexes_count + next->lost_count;
             c->missing_count += next->indexes_count + next->lost_count > 0;
         }

@@ -54,11 +54,11 @@ enum election_loss {
     ELECTION_LOST_NOTHING, /* a clean stop */
     /* A crash with flush = "commit": it leaves the ISR, as if it was fenced. */
     ELECTION_LOST_UNFLUSHED,
-    /* A crash with flush = "async", or a journal without segments: it leaves
-     * the ELR too, unless no other replica could ever lead. */
+    /* A crash with flush = "async", or lost segments whose offsets are known:
+     * it leaves the ELR too, unless no other replica could ever lead. */
     ELECTION_LOST_TAIL,
-    /* A new disk, or a log without segments: it leaves ISR and ELR, unless it
-     * is the only replica. */
+    /* A new disk, or a log whose end is unknown: it leaves ISR and ELR, unless
+     * it is the only replica. */
     ELECTION_LOST_ALL,
 };
 

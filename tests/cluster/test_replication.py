@@ -305,7 +305,7 @@ def test_the_last_eligible_copy_does_not_lead_without_its_files(cluster):
     cluster.start(cluster[1], cluster[2]).start()
     assert "tidemark cluster elect" in cluster[3].log.read_text()
     cluster.produce("empty", [b"needs no operator"])
-    for topic in topics:
+    for topic in "async", "one":  # "tail" knows its end, and is repaired
         assert cluster.partition(topic)["LeaderId"] == -1
         elect = re.search(f"`tidemark (cluster elect {topic} .* [12])`",
                           cluster[3].cli("cluster", "status", status=1).stdout)

@@ -1,0 +1,97 @@
+"""The last eligible copy of a partition, or its only copy, loses files while
+its broker is stopped."""
+import os
+import shutil
+
+import pytest
+from cluster import until
+from test_repair import (
+    ALL,
+    COUNT,
+    consume,
+    fill,
+    problems,
+    restart,
+    segments,
+    value,
+)
+
+ALONE = {"min.insync.replicas": 1}
+ASYNC = {**ALONE, "tidemark.flush": "async"}
+
+
+def cut_short(node, topic):
+    os.truncate(segments(node, topic)[-1], 150_000)
+
+
+def delete_segments(node, topic):
+    for path in segments(node, topic):
+        path.unlink()
+
+
+def delete_folder(node, topic):
+    shutil.rmtree(node.data / f"log/{topic}-0")
+
+
+def status(node, code):
+    return node.cli("cluster", "status", status=code).stdout
+
+
+def test_the_last_eligible_copy_leads_and_is_repaired(cluster):
+    one, two, three = cluster
+    for topic in "short", "bare", "ahead", "folder":
+        fill(cluster, topic, (1, 2), **ALONE)
+    fill(cluster, "async", (1, 2), **ASYNC)
+    two.stop()
+    cluster.produce("ahead", [value(COUNT)])
+
+    def damage():
+        for topic in "short", "async", "ahead":
+            cut_short(one, topic)
+        delete_segments(one, "bare")
+        delete_folder(one, "folder")
+    restart(cluster, damage, one, three)
+    for topic in "short", "bare", "async":
+        wait_whole_copies(cluster, topic)
+    until("only the last record is lost",
+          lambda: problems(one, "lost") == [(1, "ahead", COUNT, COUNT)])
+    one.cli("cluster", "accept-loss", "ahead", "--yes")
+    assert cluster.produce("ahead", [b"next"]) == COUNT + 1
+    assert consume(cluster, "ahead", COUNT + 1) == [*ALL, (COUNT + 1, b"next")]
+
+    assert cluster.partition("folder")["LeaderId"] == -1
+    said = status(one, 1)
+    assert "folder-0 is offline, and its copy on broker 1 is empty" in said
+    assert "its copy on broker 2 ends with offset 349, of leader epoch" in said
+
+
+def wait_whole_copies(cluster, topic):
+    until(f"{topic} is repaired", lambda: cluster[1].on_disk(topic) ==
+          cluster[2].on_disk(topic))
+    cluster.wait_in_sync(topic)
+    assert cluster.read(topic) == ALL
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("level", [7, 8])
+def test_a_copy_that_cannot_be_repaired_in_place_does_not_lead(
+        new_cluster, level):
+    """At level 8, only the crash with flush = "async" hides the copy's end."""
+    cluster = new_cluster(**{"cluster.max_feature_level": level}).start()
+    one, two, _ = cluster
+    fill(cluster, "commit", (1, 2), **ALONE)
+    fill(cluster, "async", (1, 2), **ASYNC)
+    two.stop()
+    for topic in "commit", "async":
+        cluster.produce(topic, [value(COUNT)])
+    one.kill()
+    for topic in "commit", "async":
+        delete_segments(one, topic)
+    cluster.start()
+    assert cluster.partition("async", node=one)["LeaderId"] == -1
+    assert len(two.on_disk("async")) == len(two.on_disk("commit")) == 35
+    if level == 7:
+        assert cluster.partition("commit", node=one)["LeaderId"] == -1
+    else:
+        until("only the last record is lost",
+              lambda: problems(one, "lost") == [(1, "commit", COUNT, COUNT)])
