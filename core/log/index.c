@@ -91,8 +91,7 @@ static enum err index_measure(struct index *index, uint64_t *bytes,
     return err ? err : file_size((*handle)->file, bytes, why);
 }
 
-/* Forgets a handle that was opened for reading, so that the next writer opens
- * it for writing. Before the index is published. */
+/* Before the index is published. */
 static void index_close(struct index *index)
 {
     lazy_file_reset(&index->file);

@@ -52,14 +52,20 @@ void lazy_file_init(struct lazy_file *lazy, struct disk *disk,
     must(pthread_mutex_init(&lazy->lock, NULL) == 0);
 }
 
-void lazy_file_reset(struct lazy_file *lazy)
+/* Under the lock. */
+static void lazy_file_drop(struct lazy_file *lazy)
 {
-    lazy_file_lock(lazy);
     if (lazy->handle != NULL) {
         open_files_remove(&lazy->open);
         lazy_handle_unref(lazy->handle);
         lazy->handle = NULL;
     }
+}
+
+void lazy_file_reset(struct lazy_file *lazy)
+{
+    lazy_file_lock(lazy);
+    lazy_file_drop(lazy);
     lazy_file_unlock(lazy);
 }
 
@@ -78,7 +84,7 @@ void lazy_handle_unref(struct lazy_handle *handle)
     }
 }
 
-/* Under the lock. */
+/* Under the lock. Replaces the present handle, if there is one. */
 static enum err lazy_file_open(struct lazy_file *lazy, enum file_mode mode,
                                struct why *why)
 {
@@ -95,8 +101,10 @@ static enum err lazy_file_open(struct lazy_file *lazy, enum file_mode mode,
     if (err) {
         return err;
     }
+    lazy_file_drop(lazy);
     lazy->handle = MEM_NEW(struct lazy_handle);
     lazy->handle->file = file;
+    lazy->is_read_only = mode == FILE_READ;
     atomic_init(&lazy->handle->refs, 1);
     open_files_add(&lazy->open);
     return ERR_NONE;
@@ -109,7 +117,7 @@ enum err lazy_file_take(struct lazy_file *lazy, enum file_mode mode,
 
     *out = NULL;
     lazy_file_lock(lazy);
-    if (lazy->handle == NULL) {
+    if (lazy->handle == NULL || (lazy->is_read_only && mode != FILE_READ)) {
         err = lazy_file_open(lazy, mode, why);
     }
     if (!err) {

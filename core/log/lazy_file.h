@@ -35,6 +35,7 @@ struct lazy_file {
     struct lazy_handle *handle; /* NULL: not open */
     struct open_file open;      /* while there is a handle */
     bool touched;               /* taken since somebody wanted to close it */
+    bool is_read_only;          /* the handle */
     bool writable; /* set by the owner before readers know the file */
 };
 
@@ -45,9 +46,8 @@ void lazy_file_init(struct lazy_file *lazy, struct disk *disk,
 void lazy_file_fini(struct lazy_file *lazy);
 
 /* Gives a handle: lazy_handle_unref() it.
- * mode: how to open it when it is not open; FILE_WRITE makes it. A file that is
- *       writable is opened for that by readers too, so that the owner finds a
- *       handle that it can use. */
+ * mode: FILE_WRITE creates the file, and opens it again if it is open only for
+ *       reading. Readers of a writable file open it for writing too. */
 MUST_USE enum err lazy_file_take(struct lazy_file *lazy, enum file_mode mode,
                                  struct lazy_handle **out, struct why *why);
 /* Owner, before readers (and disk threads) know the file or once none is left:

@@ -66,6 +66,7 @@ struct simfile {
     struct file file;
     struct siminode *inode;
     uint64_t life;
+    bool is_read_only;
 };
 
 struct simdisk {
@@ -399,6 +400,7 @@ static enum err sim_open(struct disk *disk, const char *path,
         file->file = (struct file){disk, -1, mem_dupz(path), false};
         file->inode = inode;
         file->life = sim->life;
+        file->is_read_only = mode == FILE_READ;
         inode->refs++;
         inode->handles++;
         *out = &file->file;
@@ -435,6 +437,17 @@ static struct siminode *sim_enter(struct file *file, const char *verb,
     pthread_mutex_unlock(&sim->lock);
     simdisk_fail(ERR_DISK, verb, file->path, "the power was cut", why);
     return NULL;
+}
+
+/* As sim_enter(); also NULL if the file was opened only for reading. */
+static struct siminode *sim_enter_to_change(struct file *file, const char *verb,
+                                            struct why *why)
+{
+    if (container_of(file, struct simfile, file)->is_read_only) {
+        simdisk_fail(ERR_DISK, verb, file->path, "it is read-only", why);
+        return NULL;
+    }
+    return sim_enter(file, verb, why);
 }
 
 static enum err sim_leave(struct file *file, enum err err)
@@ -479,7 +492,7 @@ static enum err sim_write(struct file *file, uint64_t position,
                           const struct iovec *parts, int count, struct why *why)
 {
     struct simdisk *sim = simdisk_of(file->disk);
-    struct siminode *inode = sim_enter(file, "write", why);
+    struct siminode *inode = sim_enter_to_change(file, "write", why);
 
     if (inode == NULL) {
         return ERR_DISK;
@@ -520,7 +533,7 @@ static enum err sim_sync(struct file *file, struct why *why)
 
 static enum err sim_truncate(struct file *file, uint64_t bytes, struct why *why)
 {
-    struct siminode *inode = sim_enter(file, "truncate", why);
+    struct siminode *inode = sim_enter_to_change(file, "truncate", why);
 
     if (inode == NULL) {
         return ERR_DISK;
