@@ -127,8 +127,8 @@ static enum err log_cut_files(struct log *log, uint32_t at,
                                 why);
     }
     if (!err) {
-        err = log_rebuild_cut_segment(log, mark.base, mark.position, &segment,
-                                      why);
+        err = log_rebuild_cut_segment(log, log->segments[at], mark.position,
+                                      &segment, why);
     }
     if (err) {
         return err;

@@ -91,8 +91,8 @@ struct log_listed {
     int64_t clean_end;            /* of the last compaction; -1: none */
     bool is_stale;
     _Atomic int64_t asked_start; /* of the last log_store_start() */
-    pthread_mutex_t start_lock; /* guards start */
-    int64_t start;              /* in the name of the mark; -1: no mark */
+    pthread_mutex_t start_lock;  /* guards start */
+    int64_t start;               /* in the name of the mark; -1: no mark */
 };
 
 struct log {
@@ -234,7 +234,7 @@ MUST_USE enum err log_recover(struct log *log,
                               const struct log_options *options,
                               struct log_recovery *report, struct why *why);
 /* The segment of this base anew, cut at position, synced. */
-MUST_USE enum err log_rebuild_cut_segment(struct log *log, int64_t base,
+MUST_USE enum err log_rebuild_cut_segment(struct log *log, struct segment *old,
                                           uint64_t position,
                                           struct segment **out,
                                           struct why *why);

@@ -76,21 +76,18 @@ void log_cut_path(const struct log *log, int64_t base,
     }
 }
 
-/* Copies the bytes from position on to a *.cut file, synced, then cuts them off
- * the segment. */
-static enum err log_rebuild_cut_tail(struct log_rebuild *r,
-                                     struct segment *segment, uint64_t position,
-                                     uint64_t end, struct why *why)
+/* Copies the bytes [position, end) of the segment to a synced file. */
+static enum err log_rebuild_copy(struct segment *segment, uint64_t position,
+                                 uint64_t end, const char *path,
+                                 struct why *why)
 {
-    char path[NAMES_PATH_BYTES];
     uint8_t *chunk = mem_alloc(LOG_REBUILD_CHUNK_BYTES);
     struct file *file = NULL;
     struct lazy_handle *handle = NULL;
     enum err err = segment_take(segment, &handle, why);
 
-    log_cut_path(r->log, segment->base, path);
     if (!err) {
-        err = file_open(r->log->env->disk, path, FILE_WRITE, &file, why);
+        err = file_open(segment->disk, path, FILE_WRITE, &file, why);
     }
     for (uint64_t at = position; !err && at < end;) {
         struct iovec part = {chunk, LOG_REBUILD_CHUNK_BYTES};
@@ -108,6 +105,20 @@ static enum err log_rebuild_cut_tail(struct log_rebuild *r,
     file_close(file);
     lazy_handle_unref(handle);
     mem_free(chunk);
+    return err;
+}
+
+/* Copies the bytes from position on to a *.cut file, synced, then cuts them off
+ * the segment. */
+static enum err log_rebuild_cut_tail(struct log_rebuild *r,
+                                     struct segment *segment, uint64_t position,
+                                     uint64_t end, struct why *why)
+{
+    char path[NAMES_PATH_BYTES];
+    enum err err;
+
+    log_cut_path(r->log, segment->base, path);
+    err = log_rebuild_copy(segment, position, end, path, why);
     if (err == ERR_FULL) {
         /* What was never acknowledged goes without a copy. */
         err = log_rebuild_full(r, err, why);
@@ -177,8 +188,6 @@ static enum err log_rebuild_times(struct segment *segment, struct why *why)
         }
         keep--;
     }
-    /* It was opened to be read; what is made anew is written to it. */
-    lazy_file_reset(&segment->times.file);
     return keep == count ? ERR_NONE
                          : index_truncate(&segment->times, keep, why);
 }
@@ -577,27 +586,49 @@ enum err log_rebuild_scan(struct log_rebuild *r, struct segment *segment,
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
-enum err log_rebuild_cut_segment(struct log *log, int64_t base,
+/* Opens the segment's file by its name. If the file was deleted or replaced but
+ * is still open, its first bytes are copied back, and a foreign file is kept as
+ * *.cut. Bytes that cannot be copied become damage. */
+static enum err log_rebuild_reopen(struct log *log, struct segment *old,
+                                   uint64_t bytes, struct segment **out,
+                                   struct why *why)
+{
+    struct lazy_handle *handle = lazy_file_peek(&old->log);
+    char path[NAMES_PATH_BYTES];
+    char aside[NAMES_PATH_BYTES];
+    struct file *file = NULL;
+    struct file_info info;
+    enum err err;
+
+    names_path(path, log->folder, old->base, NAMES_LOG);
+    if (handle != NULL && !file_stat(handle->file, &info, NULL) &&
+        info.is_unlinked) {
+        log_cut_path(log, old->base, aside);
+        err = disk_rename(old->disk, path, aside, NULL);
+        if (!err || err == ERR_NOT_FOUND) {
+            (void)log_rebuild_copy(old, 0, bytes, path, NULL);
+        }
+    }
+    lazy_handle_unref(handle);
+    err = file_open(old->disk, path, FILE_WRITE, &file, why);
+    file_close(file);
+    return err ? err
+               : segment_open(old->disk, log->folder, old->base, out, why);
+}
+
+enum err log_rebuild_cut_segment(struct log *log, struct segment *old,
                                  uint64_t position, struct segment **out,
                                  struct why *why)
 {
     struct log_recovery report = {0};
     struct log_rebuild r = {
         .log = log, .report = &report, .batches_end = INT64_MAX};
-    struct recover_segment found = {.base = base, .bytes = position};
+    struct recover_segment found = {.base = old->base, .bytes = position};
     struct recover_plan plan = {
         .index = RECOVER_INDEX_CHECK, .read = true, .sure = position};
     struct segment *segment = NULL;
-    enum err err =
-        segment_open(log->env->disk, log->folder, base, &segment, why);
+    enum err err = log_rebuild_reopen(log, old, position, &segment, why);
 
-    if (err == ERR_NOT_FOUND && position == 0) { /* somebody has deleted it */
-        err = segment_create(log->env->disk, log->folder, base, &segment, why);
-        segment_unref(segment);
-        err = err ? err
-                  : segment_open(log->env->disk, log->folder, base, &segment,
-                                 why);
-    }
     if (err) {
         return err;
     }

@@ -15,7 +15,7 @@ enum {
     FILES_MAX = 64,
 };
 
-enum injury { FLIP, SHORTEN, DELETE, OLDER };
+enum injury { FLIP, SHORTEN, DELETE, OLDER, REPLACE, INJURIES };
 enum moment { STOPPED, KILLED, RUNNING };
 
 struct copy {
@@ -180,6 +180,9 @@ static void injure(struct world *w, const struct row *row, size_t *from,
         *from = older->count;
     } else {
         assert_int_equal(disk_remove(w->one.disk, file->path, NULL), ERR_NONE);
+        if (row->injury == REPLACE) {
+            write_file(&w->one, file->path, file->bytes, *from);
+        }
         *from = 0;
     }
 }
@@ -563,6 +566,92 @@ static void a_full_list_merges_its_closest_ranges(void **state)
     assert_true(damage_find(&list, 206, 207, NULL));
 }
 
+/* Appends, rolls, cuts or raises the start, as a replica does. */
+static void go_on(struct one_log *one, int how)
+{
+    static const int64_t cuts[] = {END - RECORDS, 70, 36};
+
+    simclock_run_for_ms(&one->clock, 10);
+    if (how < (int)ARRAY_COUNT(cuts)) {
+        (void)!log_truncate(one->log, cuts[how], NULL);
+    } else if (how == ARRAY_COUNT(cuts)) {
+        assert_int_equal(one_raise_start(one, 50), ERR_NONE);
+    }
+    for (int i = 0; i < 2 * PER_SEGMENT; i++) {
+        (void)one_put(one, (struct one_batch){.count = RECORDS,
+                                              .timestamp = 5000 + i,
+                                              .value_bytes = 20});
+        simclock_run_for_ms(&one->clock, i == 1 ? 2500 : 0);
+    }
+}
+
+static void no_injured_file_fails_a_log_that_goes_on(void **state)
+{
+    (void)state;
+    for (int i = 0; i < INJURIES * 5 * 2; i++) {
+        struct row row = {.injury = (enum injury)(i % INJURIES), .eighths = 4};
+
+        for (bool has_file = true; has_file; row.file++) {
+            struct world w;
+            size_t from;
+            size_t to;
+
+            world_init(&w, RUNNING, false);
+            if (i >= INJURIES * 5) { /* all files are open */
+                expect_log(&w.one, (struct log_damage){0});
+            }
+            has_file = row.file < w.last.count;
+            if (has_file) {
+                if (getenv("ROWS") != NULL) {
+                    printf("%s: row %d\n", w.last.files[row.file].path, i);
+                }
+                injure(&w, &row, &from, &to);
+                go_on(&w.one, i / INJURIES % 5);
+            }
+            world_fini(&w);
+        }
+    }
+}
+
+/* The latest timestamp is in the first batch, so the start looks that batch up
+ * before it indexes those behind the point. */
+static void a_start_extends_an_index_that_it_has_searched(void **state)
+{
+    struct one_log one;
+
+    (void)state;
+    one_init(&one, 1);
+    one.config.index_interval_bytes = 1;
+    one_open(&one, false);
+    for (int i = 0; i < 20; i++) {
+        (void)one_put(&one,
+                      (struct one_batch){.count = 1, .timestamp = 9000 - i});
+        simclock_run_for_ms(&one.clock, i == 9 ? 2500 : 0);
+    }
+    one_kill(&one);
+    one_open(&one, false);
+    assert_int_equal(log_end_offset(one.log), 20);
+    one_close(&one);
+    one_fini(&one);
+}
+
+static void a_truncation_copies_a_deleted_open_segment_back(void **state)
+{
+    struct world w;
+
+    (void)state;
+    world_init(&w, RUNNING, false);
+    expect_log(&w.one, (struct log_damage){0});
+    assert_int_equal(
+        disk_remove(w.one.disk, ONE_FOLDER "/00000000000000000080.log", NULL),
+        ERR_NONE);
+    assert_int_equal(log_truncate(w.one.log, END - RECORDS, NULL), ERR_NONE);
+    put(&w.one, END - RECORDS);
+    restart(&w.one);
+    expect_log(&w.one, (struct log_damage){0});
+    world_fini(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -578,6 +667,9 @@ int main(void)
         cmocka_unit_test(appends_leave_an_active_segment_that_was_deleted),
         cmocka_unit_test(a_bit_that_rots_after_a_read_is_found_by_a_later_one),
         cmocka_unit_test(a_full_list_merges_its_closest_ranges),
+        cmocka_unit_test(no_injured_file_fails_a_log_that_goes_on),
+        cmocka_unit_test(a_start_extends_an_index_that_it_has_searched),
+        cmocka_unit_test(a_truncation_copies_a_deleted_open_segment_back),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
