@@ -169,6 +169,8 @@ void intake_propose(struct intake *intake, struct intake_item *item,
                                  .vital = command_is_vital(command->type),
                                  .frugal = intake_is_frugal(command->type),
                                  .done = intake_proposed};
+    item->proposal.waits_for_room =
+        !intake->controller->is_clustered && !intake->controller->opened;
     if (item->proposal.vital) {
         intake_make_room(intake);
     }

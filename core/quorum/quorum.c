@@ -347,6 +347,9 @@ static void quorum_answer_reads(struct quorum *q)
 static bool quorum_has_room(const struct quorum_proposal *proposal,
                             enum storage_room room)
 {
+    if (proposal->waits_for_room) {
+        return true;
+    }
     switch (room) {
     case STORAGE_ROOM_NONE:
         return false;

@@ -163,6 +163,9 @@ struct quorum_proposal {
      * replaces what is there, and what it adds must not use up the space of
      * vital ones. */
     bool frugal;
+    /* It is never refused for lack of space, but waits for it: the node cannot
+     * start without it. */
+    bool waits_for_room;
     /* Once, later. ERR_NONE: applied here, just before this call, at index.
      * Else index is 0. */
     void (*done)(struct quorum_proposal *proposal, enum err err,

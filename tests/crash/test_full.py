@@ -327,6 +327,20 @@ def test_a_start_without_any_space_says_so_and_waits(node, volume):
     node.stop()
 
 
+def test_a_start_with_several_entries_to_write_needs_no_reserve(node, volume):
+    """A new broker, or one that was killed before its tables were written."""
+    node.start(**volume.start)
+    node.stop()
+    shutil.rmtree(volume.seen / "data")
+    fill(volume, but=240 << 10)
+    node.spawn(**volume.start)
+    soon(lambda: "no space" in node.told() or answers(node) or not node.alive())
+    assert node.alive(), node.told()
+    (volume.seen / "filler").unlink()
+    soon(lambda: answers(node))
+    node.stop()
+
+
 @pytest.mark.parametrize("how", ("enospc", "edquot"))
 def test_the_tables_catch_up_when_there_is_space(node, how):
     """SQLite calls a quota that is exceeded an error of the disk."""
