@@ -84,7 +84,7 @@ static void verify_write_damage(struct admin_call *call, struct uuid topic_id,
                                 int32_t partition, struct log *log)
 {
     struct verify_ranges ranges = {call, 0};
-    struct damage_list unseen = {0}; /* by the repair */
+    struct damage_list unseen = {.arena = &call->arena}; /* by the repair */
 
     fputs(",\"damage\":[", call->out);
     if (call->options->repair != NULL) {
@@ -92,7 +92,7 @@ static void verify_write_damage(struct admin_call *call, struct uuid topic_id,
                               verify_write_finding, &ranges);
     }
     if (ranges.count == 0) {
-        unseen.count = log_damage_list(log, unseen.ranges);
+        log_damage_list(log, &unseen);
     }
     for (uint32_t i = 0; i < unseen.count; i++) {
         verify_begin_range(&ranges, &unseen.ranges[i]);

@@ -85,6 +85,9 @@ static void verify_note_damage(struct verify_copy *copy, int64_t from,
     }
     if (copy->damage == NULL) {
         copy->damage = ARENA_NEW(&copy->broker->arena, struct verify_damage);
+        copy->damage->found.arena = &copy->broker->arena;
+        copy->damage->left.arena = &copy->broker->arena;
+        copy->damage->lost.arena = &copy->broker->arena;
     }
     (void)damage_add(&copy->damage->found, &range);
     (void)damage_add(&copy->damage->left, &range);

@@ -139,9 +139,12 @@ static struct finding report_about(const struct verify_copy *copy,
 
 /* The ranges of the list, without those of the other list. */
 static void report_ranges(struct report *report, struct finding finding,
-                          struct damage_list list,
+                          const struct damage_list *ranges,
                           const struct damage_list *without)
 {
+    struct damage_list list = {0};
+
+    damage_copy(&list, ranges);
     for (uint32_t i = 0; without != NULL && i < without->count; i++) {
         (void)damage_remove(&list, without->ranges[i].from,
                             without->ranges[i].to);
@@ -151,6 +154,7 @@ static void report_ranges(struct report *report, struct finding finding,
         finding.to = list.ranges[i].to;
         report_add(report, finding);
     }
+    damage_fini(&list);
 }
 
 static void report_damage(struct report *report, const struct verify_copy *copy)
@@ -159,16 +163,16 @@ static void report_damage(struct report *report, const struct verify_copy *copy)
 
     (void)damage_remove(&damage->found, 0, copy->start);
     report_ranges(report, report_about(copy, FINDING_REPAIRED, STR_NULL),
-                  damage->found, &damage->left);
+                  &damage->found, &damage->left);
     report_ranges(report,
                   report_about(copy, FINDING_DAMAGED,
                                str_is_null(damage->obstacle)
                                    ? STR_LIT("the repair has not ended yet")
                                    : damage->obstacle),
-                  damage->left, &damage->lost);
+                  &damage->left, &damage->lost);
     report_ranges(report,
                   report_about(copy, FINDING_LOST, STR_LIT("no copy has them")),
-                  damage->lost, NULL);
+                  &damage->lost, NULL);
 }
 
 static void report_copy(struct report *report, const struct verify_copy *copy)

@@ -763,6 +763,7 @@ static enum err dump_partition(struct disk *disk, const char *folder,
         dump_end(&d);
     }
     epochs_fini(&d.epochs);
+    damage_fini(&d.stored);
     mem_free(d.list.entries);
     mem_free(d.logs.list);
     mem_free(d.snapshots.list);

@@ -41,10 +41,11 @@ static void extent_read_small(struct disk *disk, const char *folder,
     char *list = extent_load(disk, folder, NAMES_EPOCHS);
     const char *id = metadata == NULL ? NULL : strstr(metadata, key);
     struct epochs epochs = {0};
-    struct damage_list damage;
+    struct damage_list damage = {0};
 
     out->is_damaged = small_files_load_damage(disk, folder, &damage, NULL) ||
                       damage.count > 0;
+    damage_fini(&damage);
     if (id != NULL) {
         id += strlen(key);
         if (!uuid_parse(str_sub(id, strcspn(id, "\n")), &out->topic_id)) {

@@ -1,11 +1,66 @@
-/* damage_core.c - a short sorted array of ranges. */
+/* damage_core.c - a sorted array of ranges. */
 #include "log/damage_core.h"
 
+#include "base/mem.h"
 #include <string.h>
+
+void damage_fini(struct damage_list *list)
+{
+    if (list->arena == NULL) {
+        mem_free(list->ranges);
+    }
+    *list = (struct damage_list){.arena = list->arena};
+}
+
+static void damage_reserve(struct damage_list *list, uint32_t count)
+{
+    struct log_damage *old = list->ranges;
+
+    if (count <= list->capacity) {
+        return;
+    }
+    list->capacity = MAX(count, 2 * list->capacity);
+    if (list->arena == NULL) {
+        list->ranges = mem_realloc(old, list->capacity * sizeof(*old));
+        return;
+    }
+    list->ranges = arena_array(list->arena, list->capacity, sizeof(*old));
+    if (list->count > 0) {
+        memcpy(list->ranges, old, list->count * sizeof(*old));
+    }
+}
+
+void damage_copy(struct damage_list *to, const struct damage_list *from)
+{
+    damage_reserve(to, from->count);
+    to->count = from->count;
+    if (to->count > 0) {
+        memcpy(to->ranges, from->ranges, to->count * sizeof(to->ranges[0]));
+    }
+}
+
+/* The place of the first range that ends above offset. */
+static uint32_t damage_rank(const struct damage_list *list, int64_t offset)
+{
+    uint32_t low = 0;
+    uint32_t high = list->count;
+
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+
+        if (list->ranges[middle].to <= offset) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
 
 static void damage_insert(struct damage_list *list, uint32_t at,
                           struct log_damage damage)
 {
+    damage_reserve(list, list->count + 1);
     memmove(list->ranges + at + 1, list->ranges + at,
             (list->count - at) * sizeof(damage));
     list->ranges[at] = damage;
@@ -44,27 +99,27 @@ static void damage_bound(struct damage_list *list, uint32_t kept)
             closest = i;
         }
     }
+    if (list->ranges[closest].cause == LOG_DAMAGE_OLDEST) {
+        /* Raising the start would delete the good batches. */
+        list->ranges[closest].cause = LOG_DAMAGE_MISSING;
+    }
     damage_merge(list, closest);
 }
 
 bool damage_add(struct damage_list *list, const struct log_damage *damage)
 {
-    uint32_t at = 0;
+    uint32_t at = damage_rank(list, damage->from);
 
-    while (at < list->count && list->ranges[at].from <= damage->from) {
-        at++;
-    }
+    at += at < list->count && list->ranges[at].from <= damage->from;
     if (damage->from >= damage->to ||
         (at > 0 && list->ranges[at - 1].to >= damage->to)) {
         return false;
     }
     damage_insert(list, at, *damage);
-    for (uint32_t i = 0; i + 1 < list->count;) {
-        if (list->ranges[i].to >= list->ranges[i + 1].from) {
-            damage_merge(list, i);
-        } else {
-            i++;
-        }
+    at -= at > 0 && list->ranges[at - 1].to >= damage->from;
+    while (at + 1 < list->count &&
+           list->ranges[at].to >= list->ranges[at + 1].from) {
+        damage_merge(list, at);
     }
     damage_bound(list, UINT32_MAX);
     return true;
@@ -74,20 +129,20 @@ bool damage_remove(struct damage_list *list, int64_t from, int64_t to)
 {
     bool changed = false;
 
-    for (uint32_t i = list->count; i-- > 0 && from < to;) {
-        struct log_damage *range = &list->ranges[i];
-        struct log_damage rest = *range;
+    for (uint32_t i = MIN(damage_rank(list, to) + 1, list->count);
+         i-- > 0 && from < to && list->ranges[i].to > from;) {
+        struct log_damage rest = list->ranges[i];
 
-        if (range->to <= from || range->from >= to) {
+        if (rest.from >= to) {
             continue;
         }
         changed = true;
         rest.from = to;
-        range->to = from;
+        list->ranges[i].to = from;
         if (rest.from < rest.to) {
             damage_insert(list, i + 1, rest);
         }
-        if (range->from >= range->to) {
+        if (list->ranges[i].from >= from) {
             damage_erase(list, i);
         }
         damage_bound(list, i);
@@ -98,15 +153,15 @@ bool damage_remove(struct damage_list *list, int64_t from, int64_t to)
 bool damage_find(const struct damage_list *list, int64_t from, int64_t to,
                  struct log_damage *out)
 {
-    for (uint32_t i = 0; i < list->count && from < to; i++) {
-        if (list->ranges[i].to > from && list->ranges[i].from < to) {
-            if (out != NULL) {
-                *out = list->ranges[i];
-            }
-            return true;
-        }
+    uint32_t at = damage_rank(list, from);
+
+    if (from >= to || at == list->count || list->ranges[at].from >= to) {
+        return false;
     }
-    return false;
+    if (out != NULL) {
+        *out = list->ranges[at];
+    }
+    return true;
 }
 
 const char *damage_cause_text(enum log_damage_cause cause)

@@ -2,9 +2,10 @@
 #ifndef LOG_DAMAGE_CORE_H
 #define LOG_DAMAGE_CORE_H
 
+#include "base/arena.h"
 #include "base/base.h"
 
-enum { LOG_DAMAGE_MAX = 64 };
+enum { LOG_DAMAGE_MAX = 1 << 16 };
 
 /* The numbers are stored. */
 enum log_damage_cause {
@@ -29,9 +30,15 @@ struct log_damage {
 /* Sorted; no two ranges touch. Zero is an empty list. */
 struct damage_list {
     uint32_t count;
-    struct log_damage ranges[LOG_DAMAGE_MAX + 1]; /* one is for damage_add() */
+    uint32_t capacity;
+    struct log_damage *ranges;
+    struct arena *arena; /* owns the ranges; NULL: damage_fini() frees them */
 };
 
+/* Leaves an empty list. */
+void damage_fini(struct damage_list *list);
+/* Replaces the ranges of `to`. */
+void damage_copy(struct damage_list *to, const struct damage_list *from);
 /* Returns whether an offset was new. A full list merges its two closest ranges,
  * with the good batches between them. */
 bool damage_add(struct damage_list *list, const struct log_damage *damage);

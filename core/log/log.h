@@ -245,9 +245,8 @@ void log_range_unpin(struct log_range *range);
  * a range of LOG_DAMAGE_OLDEST, raise the start to its end. To give up any
  * other range, run a struct log_repair with accepts_loss.
  *
- * Any thread. Copies the ranges, sorted and merged, and returns their count. */
-uint32_t log_damage_list(struct log *log,
-                         struct log_damage out[LOG_DAMAGE_MAX]);
+ * Any thread. Copies the ranges, sorted and merged, over those of `out`. */
+void log_damage_list(struct log *log, struct damage_list *out);
 /* Any thread; takes no lock. */
 bool log_is_damaged(const struct log *log);
 /* Any thread. Finds the first range that overlaps [from, to). out: may be NULL.

@@ -5,7 +5,6 @@
  * log until it is delivered. */
 #include "log/log_private.h"
 
-#include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
 #include "log/damage_core.h"
@@ -27,17 +26,14 @@ bool log_is_damaged(const struct log *log)
     return atomic_load_explicit(&log->damage.any, memory_order_acquire);
 }
 
-uint32_t log_damage_list(struct log *log, struct log_damage out[LOG_DAMAGE_MAX])
+void log_damage_list(struct log *log, struct damage_list *out)
 {
-    uint32_t count = 0;
-
+    out->count = 0;
     if (log_is_damaged(log)) {
         log_damage_lock(log);
-        count = log->damage.list->count;
-        memcpy(out, log->damage.list->ranges, count * sizeof(out[0]));
+        damage_copy(out, &log->damage.list);
         log_damage_unlock(log);
     }
-    return count;
 }
 
 bool log_damage_in(struct log *log, int64_t from, int64_t to,
@@ -47,7 +43,7 @@ bool log_damage_in(struct log *log, int64_t from, int64_t to,
 
     if (log_is_damaged(log)) {
         log_damage_lock(log);
-        found = damage_find(log->damage.list, from, to, out);
+        found = damage_find(&log->damage.list, from, to, out);
         log_damage_unlock(log);
     }
     return found;
@@ -55,11 +51,12 @@ bool log_damage_in(struct log *log, int64_t from, int64_t to,
 
 enum err log_damage_store(struct log *log, struct why *why)
 {
-    struct damage_list list;
+    struct damage_list list = {0};
     enum err err;
 
-    list.count = log_damage_list(log, list.ranges);
+    log_damage_list(log, &list);
     err = small_files_save_damage(log->env->disk, log->folder, &list, why);
+    damage_fini(&list);
     log->damage.is_unsaved = err != ERR_NONE;
     if (err && log->state == LOG_OPEN && log->damage.is_open) {
         env_timer_set(log->env, &log->damage.retry, LOG_DAMAGE_RETRY_MS);
@@ -101,7 +98,7 @@ static void log_damage_deliver(struct mail *mail)
 /* Under the lock, after each change of the list. */
 static void log_damage_post(struct log *log)
 {
-    atomic_store_explicit(&log->damage.any, log->damage.list->count > 0,
+    atomic_store_explicit(&log->damage.any, log->damage.list.count > 0,
                           memory_order_release);
     if (log->damage.is_open && !log->damage.is_posted) {
         log->damage.is_posted = true;
@@ -130,7 +127,7 @@ void log_damage_open(struct log *log)
 void log_damage_fini(struct log *log)
 {
     (void)pthread_mutex_destroy(&log->damage.lock);
-    mem_free(log->damage.list);
+    damage_fini(&log->damage.list);
 }
 
 /* Whether readers can still find the segment, or any one if it is NULL. */
@@ -165,10 +162,7 @@ bool log_damage_found(struct log *log, const struct segment *segment,
         it.to = MIN(it.to, atomic_load(&log->view.end));
     }
     if (it.from < it.to && log_damage_is_current(log, segment)) {
-        if (log->damage.list == NULL) {
-            log->damage.list = MEM_NEW(struct damage_list);
-        }
-        is_new = damage_add(log->damage.list, &it);
+        is_new = damage_add(&log->damage.list, &it);
     }
     if (is_new) {
         log_damage_post(log);
@@ -200,8 +194,7 @@ static bool log_damage_remove(struct log *log, int64_t from, int64_t to)
     bool changed;
 
     log_damage_lock(log);
-    changed =
-        log->damage.list != NULL && damage_remove(log->damage.list, from, to);
+    changed = damage_remove(&log->damage.list, from, to);
     if (changed) {
         log_damage_post(log);
     }

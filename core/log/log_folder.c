@@ -309,6 +309,9 @@ void log_folder_fini(struct log_folder *folder)
 {
     mem_free(folder->found);
     mem_free(folder->list.entries);
+    if (folder->damage != NULL) {
+        damage_fini(folder->damage);
+    }
     mem_free(folder->damage);
     epochs_fini(&folder->doubted);
     folder->found = NULL;

@@ -349,6 +349,7 @@ static void log_piece_done(struct work *work)
     }
     log_walk_close(&job->walk);
     view_list_unref(job->list);
+    damage_fini(&job->damage);
     mem_free(job);
     read->job = NULL;
     log_unpin(log);
@@ -370,7 +371,7 @@ void log_read_piece(struct log_piece_read *read)
     job->list = view_take(&log->view);
     job->at = view_list_floor(job->list, read->from);
     job->end = log_end_mark(log);
-    job->damage.count = log_damage_list(log, job->damage.ranges);
+    log_damage_list(log, &job->damage);
     job->cuts = point_cuts(&log->flush.point);
     job->next = read->from;
     job->to = MIN(read->to, log->end_offset);

@@ -67,8 +67,8 @@ struct log_repair_hooks {
 };
 
 struct log_damage_state {
-    pthread_mutex_t lock;     /* guards list and is_posted */
-    struct damage_list *list; /* NULL until the first range */
+    pthread_mutex_t lock; /* guards list and is_posted */
+    struct damage_list list;
     _Atomic bool any;
     bool is_open; /* recovery has ended */
     bool is_posted;

@@ -394,7 +394,7 @@ static void log_recover_damage(struct log_recover *r)
 {
     struct log *log = r->b.log;
     struct log_recovery *report = r->b.report;
-    struct log_damage ranges[LOG_DAMAGE_MAX];
+    struct log_damage first;
     struct why why;
 
     for (uint32_t i = 0; r->b.stored != NULL && i < r->b.stored->count; i++) {
@@ -404,12 +404,12 @@ static void log_recover_damage(struct log_recover *r)
         log_damage_report(log, &range, NULL);
     }
     log_damage_trim(log);
-    report->damaged_count = log_damage_list(log, ranges);
-    if (report->damaged_count > 0) {
-        report->damaged_offset = ranges[0].from;
-        report->damaged_position = ranges[0].position;
+    report->damaged_count = log->damage.list.count;
+    if (log_damage_in(log, 0, INT64_MAX, &first)) {
+        report->damaged_offset = first.from;
+        report->damaged_position = first.position;
         (void)snprintf(report->damaged_file, sizeof(report->damaged_file),
-                       "%020lld.log", (long long)ranges[0].base);
+                       "%020lld.log", (long long)first.base);
     }
     if ((report->damaged_count > 0 || r->folder.has_damage) &&
         log_damage_store(log, &why)) {

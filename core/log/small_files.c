@@ -565,7 +565,7 @@ enum err small_files_save_damage(struct disk *disk, const char *folder,
                                  const struct damage_list *list,
                                  struct why *why)
 {
-    uint8_t bytes[LOG_DAMAGE_MAX * SMALL_FILES_RANGE_BYTES];
+    uint8_t *bytes;
     char path[NAMES_PATH_BYTES];
     enum err err;
 
@@ -575,6 +575,7 @@ enum err small_files_save_damage(struct disk *disk, const char *folder,
         err = err ? err : disk_sync_folder(disk, folder, why);
         return err == ERR_NOT_FOUND ? ERR_NONE : err;
     }
+    bytes = mem_alloc((size_t)list->count * SMALL_FILES_RANGE_BYTES);
     for (uint32_t i = 0; i < list->count; i++) {
         uint8_t *at = bytes + i * SMALL_FILES_RANGE_BYTES;
 
@@ -587,6 +588,7 @@ enum err small_files_save_damage(struct disk *disk, const char *folder,
     err = small_files_save_state(
         disk, path, list->count,
         str_sub(bytes, list->count * SMALL_FILES_RANGE_BYTES), true, why);
+    mem_free(bytes);
     if (err == ERR_FULL && !small_files_touch(disk, path, NULL)) {
         enum err synced = disk_sync_folder(disk, folder, NULL);
 

@@ -60,7 +60,7 @@ struct repair_partition {
 struct repair_place {
     const struct topic *topic; /* NULL: this broker has no open replica */
     struct replica *replica;
-    struct damage_list damage;
+    struct damage_list damage; /* the caller of repair_look() frees it */
 };
 
 static const struct state *repair_state(const struct repair *repair)
@@ -79,7 +79,7 @@ static void repair_look(const struct repair *repair, struct repair_key key,
     out->topic = topics_find_id(&repair_state(repair)->topics, key.topic_id);
     out->replica =
         replicas_find(repair->options.replicas, key.topic_id, key.index);
-    out->damage.count = 0;
+    out->damage = (struct damage_list){0};
     if (out->topic == NULL || out->replica == NULL) {
         out->topic = NULL;
     } else {
@@ -119,6 +119,7 @@ void repair_list_partition(
 
         each(arg, &finding);
     }
+    damage_fini(&place.damage);
 }
 
 void repair_list(const struct repair *repair,
@@ -276,6 +277,7 @@ static void repair_forget(struct repair_partition *part)
 {
     map_remove(&part->repair->by_key, str_sub(&part->key, sizeof(part->key)));
     list_remove(&part->node);
+    repair_core_fini(&part->core);
     mem_free(part);
 }
 
@@ -298,6 +300,7 @@ static void repair_advance(struct repair_partition *part)
                                         .partition = part->key.index,
                                         .step = step,
                                         .done = repair_job_done};
+        damage_fini(&place.damage);
         repair_job_start(&part->job);
         return;
     }
@@ -315,6 +318,7 @@ static void repair_advance(struct repair_partition *part)
     if (place.damage.count == 0 && part->acceptance == NULL) {
         repair_forget(part);
     }
+    damage_fini(&place.damage);
 }
 
 /* Begins the rounds that are due and have room. Gives when to look again. */
@@ -348,6 +352,7 @@ static void repair_free(struct repair *repair)
     void *part;
 
     for (size_t at = 0; map_next(&repair->by_key, &at, &key, &part);) {
+        repair_core_fini(&((struct repair_partition *)part)->core);
         mem_free(part);
     }
     map_fini(&repair->by_key);
@@ -428,6 +433,7 @@ static void repair_review(struct repair_partition *part)
         repair_core_wake(&part->core);
         part->due_at_ms = 0;
     }
+    damage_fini(&place.damage);
 }
 
 static void repair_scan(struct env_timer *timer)
@@ -497,6 +503,7 @@ static enum err repair_check_acceptance(struct repair *repair,
     struct repair_place place;
 
     repair_look(repair, key, &place);
+    damage_fini(&place.damage);
     if (place.topic == NULL || !replica_leads(place.replica)) {
         return why_set(why, ERR_NOT_LEADER_OR_FOLLOWER,
                        "the partition has another leader now: try again");

@@ -41,7 +41,7 @@ static void repair_core_begin(struct repair_core *core,
         core->logged = core->verdict;
         repair_core_wake(core);
     }
-    core->known = *damage;
+    damage_copy(&core->known, damage);
     core->outcome = (struct repair_verdict){.state = REPAIR_LOST};
     core->needs_last_resort = false;
     core->phase = ROUND_FETCH;
@@ -222,6 +222,11 @@ void repair_core_end_step(struct repair_core *core, enum err err,
             .err = err};
         core->phase = ROUND_ACCEPT;
     }
+}
+
+void repair_core_fini(struct repair_core *core)
+{
+    damage_fini(&core->known);
 }
 
 void repair_core_wake(struct repair_core *core)

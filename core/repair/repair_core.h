@@ -79,6 +79,7 @@ struct repair_core {
     bool needs_last_resort;
 };
 
+void repair_core_fini(struct repair_core *core);
 /* The next step; after a pause it begins a round. */
 struct repair_step repair_core_next(struct repair_core *core,
                                     const struct repair_view *view);

@@ -37,7 +37,7 @@ bool replica_is_damaged(const struct replica *replica)
 
 void replica_damage(const struct replica *replica, struct damage_list *out)
 {
-    out->count = log_damage_list(replica->log, out->ranges);
+    log_damage_list(replica->log, out);
 }
 
 int64_t replica_start_offset(const struct replica *replica)

@@ -84,10 +84,13 @@ static void request_add_result(struct scrub_request *r)
                                     .next = verify->next,
                                     .read_bytes = (int64_t)verify->read_bytes,
                                     .err = verify->err};
-    if (verify->lacks.count > 0) {
+    if (verify->lacks_count > 0) {
         struct damage_list *lacks = ARENA_NEW(&r->arena, struct damage_list);
 
-        *lacks = verify->lacks;
+        lacks->arena = &r->arena;
+        for (uint32_t i = 0; i < verify->lacks_count; i++) {
+            (void)damage_add(lacks, &verify->lacks[i]);
+        }
         result->lacks = lacks;
     }
     if (verify->err || verify->rebuilt > 0) {

@@ -238,7 +238,7 @@ void verify_slice(struct verify *verify)
     verify->begin = verify->damaged = verify->next = verify->from;
     verify->read_bytes = 0;
     verify->rebuilt = 0;
-    verify->lacks.count = 0;
+    verify->lacks_count = 0;
     verify->err = ERR_NONE;
     job->verify = verify;
     job->log = log;

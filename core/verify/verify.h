@@ -36,8 +36,10 @@ struct verify {
     int64_t next;      /* after a rebuild it is from: verify that again */
     bool is_compacted; /* after checks_files: it is, or it once was */
     uint64_t read_bytes;
-    uint32_t rebuilt;         /* files; why names them */
-    struct damage_list lacks; /* what a rebuild has put on the damage list */
+    uint32_t rebuilt; /* files; why names them */
+    /* The first ranges that a rebuild has put on the damage list. */
+    struct log_damage lacks[64];
+    uint32_t lacks_count;
     enum err err;
     struct why why;
 };

@@ -177,7 +177,7 @@ static void files_run(struct work *work)
     struct files *f = container_of(work, struct files, work);
     struct log *log = f->job->log;
     struct disk *disk = log->env->disk;
-    struct damage_list damage;
+    struct damage_list damage = {0};
     struct recover_list list = {0};
     char path[NAMES_PATH_BYTES];
     enum err err =
@@ -195,6 +195,7 @@ static void files_run(struct work *work)
     f->has_damage = !files_is_wrong(f, small_files_load_damage(
                                            disk, log->folder, &damage, NULL)) &&
                     damage.count > 0;
+    damage_fini(&damage);
     f->has_bad_list = files_is_wrong(
         f, small_files_load_list(disk, log->folder, &list, NULL));
     f->list_end = list.entries == NULL ? 0 : recover_list_end(&list);

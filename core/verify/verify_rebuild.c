@@ -306,7 +306,10 @@ static enum err rebuild_install(struct rebuild *r)
         log_damage_report(job->log, &r->damage.ranges[i], NULL);
     }
     if (r->damage.count > 0) {
-        job->verify->lacks = r->damage;
+        job->verify->lacks_count =
+            MIN(r->damage.count, (uint32_t)ARRAY_COUNT(job->verify->lacks));
+        memcpy(job->verify->lacks, r->damage.ranges,
+               job->verify->lacks_count * sizeof(struct log_damage));
         err = log_damage_store(job->log, why);
     }
     (void)!segment_hold(job->segment, NULL);
@@ -354,6 +357,7 @@ static void rebuild_done(struct work *work)
     segment_unref(r->fresh);
     file_close(r->file.file);
     lazy_handle_unref(r->source);
+    damage_fini(&r->damage);
     mem_free(r);
     verify_end(job, err);
 }

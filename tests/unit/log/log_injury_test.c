@@ -216,12 +216,13 @@ static void expect_reads(struct one_log *one, struct log_damage lost)
 
 static void expect_list(struct one_log *one, struct log_damage lost)
 {
-    struct log_damage ranges[LOG_DAMAGE_MAX];
+    struct damage_list list = {.arena = &one->arena};
 
-    assert_int_equal(log_damage_list(one->log, ranges), lost.from < lost.to);
+    log_damage_list(one->log, &list);
+    assert_int_equal(list.count, lost.from < lost.to);
     if (lost.from < lost.to) {
-        assert_int_equal(ranges[0].from, lost.from);
-        assert_int_equal(ranges[0].to, lost.to);
+        assert_int_equal(list.ranges[0].from, lost.from);
+        assert_int_equal(list.ranges[0].to, lost.to);
     }
 }
 
@@ -257,7 +258,7 @@ static void see_loss(void *arg, const struct dump_event *event)
 
 static void expect_dump(struct one_log *one, struct log_damage lost)
 {
-    struct damage_list list = {0};
+    struct damage_list list = {.arena = &one->arena};
     struct dump_options options = {.each = see_loss, .arg = &list};
     struct dump_counts counts;
 
@@ -564,6 +565,7 @@ static void a_full_list_merges_its_closest_ranges(void **state)
     assert_int_equal(list.count, LOG_DAMAGE_MAX);
     assert_false(damage_find(&list, 204, 206, NULL));
     assert_true(damage_find(&list, 206, 207, NULL));
+    damage_fini(&list);
 }
 
 /* Appends, rolls, cuts or raises the start, as a replica does. */

@@ -225,11 +225,13 @@ static inline bool copy_step(struct copy_repair *it, struct one_log *source)
 static inline struct copy_repair copy_repair_of(struct one_log *target,
                                                 uint32_t at)
 {
-    struct log_damage list[LOG_DAMAGE_MAX];
+    struct damage_list list = {.arena = &target->arena};
 
-    assert_true(log_damage_list(target->log, list) > at);
+    log_damage_list(target->log, &list);
+    assert_true(list.count > at);
     return (struct copy_repair){
-        .target = target, .repair = {.from = list[at].from, .to = list[at].to}};
+        .target = target,
+        .repair = {.from = list.ranges[at].from, .to = list.ranges[at].to}};
 }
 
 static inline enum err copy_run(struct copy_repair *it, struct one_log *source)
@@ -242,9 +244,10 @@ static inline enum err copy_run(struct copy_repair *it, struct one_log *source)
 
 static inline uint32_t copy_damage_count(struct one_log *one)
 {
-    struct log_damage list[LOG_DAMAGE_MAX];
+    struct damage_list list = {.arena = &one->arena};
 
-    return log_damage_list(one->log, list);
+    log_damage_list(one->log, &list);
+    return list.count;
 }
 
 /* Repairs each range once, as far as the source can. */

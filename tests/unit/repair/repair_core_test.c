@@ -19,9 +19,14 @@ static void damage(struct world *w, int64_t from, int64_t to)
     (void)damage_add(&w->damage, &(struct log_damage){.from = from, .to = to});
 }
 
+/* Owns the ranges of all worlds. */
+static struct arena arena;
+
 static void begin(struct world *w)
 {
     *w = (struct world){.sources = {{3, true}, {1, true}}, .sources_count = 2};
+    w->damage.arena = &arena;
+    w->core.known.arena = &arena;
     damage(w, 10, 20);
 }
 

@@ -153,12 +153,13 @@ static void expect_sound(struct one_log *one, int64_t batches)
 
 static void expect_damage(struct one_log *one, int64_t from, int64_t to)
 {
-    struct log_damage ranges[LOG_DAMAGE_MAX];
+    struct damage_list list = {.arena = &one->arena};
 
-    assert_int_equal(log_damage_list(one->log, ranges), from < to);
+    log_damage_list(one->log, &list);
+    assert_int_equal(list.count, from < to);
     if (from < to) {
-        assert_int_equal(ranges[0].from, from);
-        assert_int_equal(ranges[0].to, to);
+        assert_int_equal(list.ranges[0].from, from);
+        assert_int_equal(list.ranges[0].to, to);
     }
 }
 
