@@ -17,6 +17,7 @@ import calls
 import chaos_check
 import chaos_report
 import chaos_topics
+import folders
 import network
 import records
 from chaos_check import Stored
@@ -95,14 +96,22 @@ class Run:
             len(p["IsrNodes"]) == len(p["ReplicaNodes"])
             == topic_of(partition).copies for partition in ALL_PARTITIONS)
 
+    def is_verified(self):
+        node = self.faults.bad_disk
+        if node.cli("cluster", "verify", status=None).returncode == 0:
+            return True
+        if self.faults.may_refuse and folders.follow_status_remedy(node):
+            node.spawn()
+            self.wait_recovered()
+        return False
+
     def wait_recovered(self):
         self.wait("all copies are in sync", lambda: all(
             map(self.is_in_sync, self.cluster)))
         if node := self.faults.bad_disk:
             self.wait(f"broker {node.id} votes again", lambda: node.cli(
                 "cluster", "join", node.id, status=None).returncode == 0)
-            self.wait("the damage is repaired", lambda: self.cluster[1].cli(
-                "cluster", "verify", status=None).returncode == 0)
+            self.wait("the damage is repaired", self.is_verified)
             self.wait("the status is clean", lambda: "All copies are in sync"
                       in self.cluster[1].cli(
                           "cluster", "status", status=None).stdout)

@@ -1,4 +1,5 @@
 """Copies of data folders, and the remedies that brokers print."""
+import json
 import os
 import shutil
 import subprocess
@@ -44,6 +45,20 @@ def follow_remedy(node):
     commands = remedy(node)
     assert commands, node.told()
     subprocess.run(["sh", "-ec", "\n".join(commands)], check=True, cwd="/")
+
+
+def follow_status_remedy(node):
+    """If a running broker reports its own metadata as damaged, stops it and
+    runs the remedy. Returns whether it did."""
+    status = node.cli("cluster", "status", "--json", status=None).stdout
+    for row in map(json.loads, status.splitlines()):
+        if row.get("problem") == "metadata" and row["broker"] == node.id:
+            node.stop(120)
+            subprocess.run(["sh", "-ec", "\n".join(
+                line for line in row["remedy"].splitlines()
+                if line.startswith("    "))], check=True, cwd="/")
+            return True
+    return False
 
 
 def values(cluster, topic, index=0):

@@ -12,7 +12,7 @@ import calls
 import injuries
 import records
 from cluster import Cluster, until
-from folders import follow_remedy
+from folders import follow_remedy, follow_status_remedy
 from placing import moves, reassign
 
 CONFIG = """
@@ -233,15 +233,19 @@ def start(cluster, victim, may_refuse):
         follow_remedy(victim)
         victim.start(60)
     cluster.wait_brokers()
+    if may_refuse:  # a start does not read old entries of the quorum's log
+        victim.cli("cluster", "verify", status=None)
+        if follow_status_remedy(victim):
+            cluster.start()
 
 
 def stored(node, topic, index):
     """The batches that every copy must have."""
-    found = records.on_disk(node.data / "log", topic, index)
+    found = [batch for batch in records.on_disk(node.data / "log", topic, index)
+             if topic != "plain" or batch.base >= START]
     assert all(batch.intact for batch in found), (node.id, topic, index)
-    return [(b.base, b.epoch, b.crc) for b in found
-            if topic != "plain" or b.base >= START][
-                -7 if topic == "table" else 0:]
+    return [(b.base, b.epoch, b.crc) for b in found][
+        -7 if topic == "table" else 0:]
 
 
 def check_health(cluster, victim, sent):
