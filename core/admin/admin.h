@@ -24,6 +24,7 @@ struct coordinator;
 struct net;
 struct plugin_manager;
 struct repair;
+struct replica_manager;
 struct request_counts;
 struct scrub;
 struct settings;
@@ -50,6 +51,7 @@ struct admin_options {
     struct net *net;
     struct controller *controller;
     struct replicas *replicas;
+    struct replica_manager *replica_manager;
     struct scrub *scrub;
     struct repair *repair;
     struct coordinator *coordinator;

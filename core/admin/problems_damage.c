@@ -3,6 +3,7 @@
 
 #include "admin/live.h"
 #include "repair/repair.h"
+#include "replica/replica_manager.h"
 
 static void problems_add_damage(void *arg, const struct repair_finding *finding)
 {
@@ -22,8 +23,23 @@ static void problems_add_damage(void *arg, const struct repair_finding *finding)
     problems_add(problems, &problem);
 }
 
+static void problems_add_lost_folder(void *arg, const struct replica_loss *loss)
+{
+    problems_add(arg, &(struct problem){.kind = PROBLEM_LOST,
+                                        .topic = loss->topic->name,
+                                        .partition = loss->partition,
+                                        .to = loss->end_offset,
+                                        .text = loss->text,
+                                        .remedy = loss->remedy});
+}
+
 void problems_find_damage(struct problems *problems)
 {
+    if (problems->options->replica_manager != NULL) {
+        replica_manager_list_losses(problems->options->replica_manager,
+                                    problems->arena, problems_add_lost_folder,
+                                    problems);
+    }
     if (problems->options->repair != NULL) {
         repair_list(problems->options->repair, problems_add_damage, problems);
     }
@@ -53,13 +69,14 @@ void cluster_accept_loss(struct admin_call *call)
     struct repair_acceptance *a = &loss->acceptance;
     struct members members = admin_members(call, &a->why);
     struct str name = members_text(&members, "topic");
+    struct replica_manager *manager = call->options->replica_manager;
     const struct topic *topic = NULL;
 
     loss->call = call;
     a->done = loss_answered;
     a->partition = (int32_t)members_number(&members, "partition", 0, INT32_MAX);
     a->consent.from =
-        members_number(&members, "first_offset", 0, INT64_MAX - 1);
+        members_number(&members, "first_offset", -1, INT64_MAX - 1);
     a->consent.to = members_number(&members, "last_offset", a->consent.from,
                                    INT64_MAX - 1) +
                     1;
@@ -74,5 +91,16 @@ void cluster_accept_loss(struct admin_call *call)
         return;
     }
     a->topic_id = topic->id;
-    repair_accept(call->options->repair, a);
+    /* The offsets of a lost folder begin at 0, or are both -1. */
+    if (a->consent.from <= 0 &&
+        replica_manager_has_loss(manager, topic->id, a->partition,
+                                 a->consent.to)) {
+        a->err =
+            replica_manager_accept_loss(manager, topic, a->partition, &a->why);
+        loss_answered(a);
+    } else if (a->consent.from < 0) {
+        admin_fail(call, "the partition has not lost its folder");
+    } else {
+        repair_accept(call->options->repair, a);
+    }
 }

@@ -239,6 +239,7 @@ static void broker_open_admin(struct server *server)
         .shown_count = server->shown_count,
         .replicas = server->replicas,
         .repair = server->repair,
+        .replica_manager = server->replica_manager,
         .coordinator = server->coordinator,
         .plugins = server->plugins,
         .plugin_errors = server->plugin_errors,

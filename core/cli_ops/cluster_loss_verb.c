@@ -13,7 +13,7 @@ struct loss_range {
     struct str topic; /* that of the command, or its topic of lanes */
     int32_t partition;
     int32_t leader;
-    int64_t first_offset;
+    int64_t first_offset; /* both -1: a folder with unknown offsets */
     int64_t last_offset;
     bool is_lost; /* false: a replica has not answered yet */
     struct str text;
@@ -50,7 +50,7 @@ static void loss_take(void *arg, const struct jsontree *row, struct str line)
     if ((!is_lost && !str_eq(kind, STR_LIT("damaged"))) ||
         (!str_eq(topic, loss->topic->name) &&
          (lanes == NULL || !str_eq(topic, lanes->name))) ||
-        jsontree_number(row, "first_offset") < 0 ||
+        (!is_lost && jsontree_number(row, "first_offset") < 0) ||
         !loss_covers(loss, partition) ||
         loss->topic->partitions[partition].leader != loss->broker) {
         return;
@@ -159,6 +159,9 @@ static enum err loss_send(struct cluster_job *job, const struct loss_range *r,
 
     if (!err && job->is_json) {
         printf("{%s}\n", members);
+    } else if (!err && r->first_offset < 0) {
+        printf("The loss of the former records of %s-%d is accepted.\n",
+               r->topic.ptr, r->partition);
     } else if (!err) {
         printf("Consumers of %s-%d can read past offsets %lld to %lld.\n",
                r->topic.ptr, r->partition, (long long)r->first_offset,

@@ -91,6 +91,10 @@ enum err replica_open(const struct replica_options *options,
     atomic_store(&replica->open, true);
     replica->marker =
         options->marker == NULL ? NULL : str_dup(str_of(options->marker));
+    replica->only_copy_marker =
+        options->only_copy_marker == NULL
+            ? NULL
+            : str_dup(str_of(options->only_copy_marker));
     replica->opened_end = log_end_offset(replica->log);
     replica_core_init(&replica->core, options->node_id, report->visible_end);
     if (options->leader_epoch >= 0) {
@@ -113,6 +117,7 @@ static void replica_free(struct env_fence *fence)
 
     mem_free(replica->copy);
     mem_free(replica->marker);
+    mem_free(replica->only_copy_marker);
     mem_free(replica->topic_name);
     replica_core_fini(&replica->core);
     producer_state_fini(&replica->producers);

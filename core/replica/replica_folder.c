@@ -23,6 +23,28 @@ static void replica_write_marker(struct replica *replica)
     }
 }
 
+/* After a failure, the next advance of the log tries again. */
+void replica_mark_only_copy(struct replica *replica)
+{
+    struct disk *disk = replica->env->disk;
+    char *path = replica->only_copy_marker;
+    struct file *file = NULL;
+    enum err err = file_open(disk, path, FILE_WRITE, &file, NULL);
+
+    if (err == ERR_NOT_FOUND) {
+        char *folder = disk_parent(path);
+
+        err = disk_make_folder(disk, folder, NULL);
+        err = err ? err : file_open(disk, path, FILE_WRITE, &file, NULL);
+        mem_free(folder);
+    }
+    if (!err) {
+        file_close(file);
+        mem_free(path);
+        replica->only_copy_marker = NULL;
+    }
+}
+
 void replica_check_folder(struct replica *replica)
 {
     replica->folder_check_at_ms = env_now_ms(replica->env) + FOLDER_CHECK_MS;

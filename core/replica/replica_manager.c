@@ -118,6 +118,7 @@ static void replica_manager_free(struct controller_replicas *calls)
     controller_unwatch(&manager->watch);
     map_fini(&manager->topics);
     map_fini(&manager->known_ids);
+    replica_manager_free_losses(manager);
     wall_close(manager->wall);
     mem_free(manager);
 }
@@ -135,6 +136,7 @@ static void replica_manager_start(
         manager->options.failed(manager->options.arg, &why);
         return;
     }
+    replica_manager_sweep_markers(manager);
     map_fini(&manager->known_ids);
     manager->is_started = true;
     manager->opened = opened;

@@ -44,4 +44,28 @@ void replica_manager_watch_damage(struct replica_manager *manager,
 /* The number of replicas that are open. */
 int32_t replica_manager_open_count(const struct replica_manager *manager);
 
+/* A partition that began again at offset 0, because its only replica lost its
+ * folder. */
+struct replica_loss {
+    const struct topic *topic;
+    int32_t partition;
+    int64_t end_offset; /* the log reached at least so far; 0: unknown */
+    struct str text;
+    struct str remedy;
+};
+
+/* Lists the losses that nobody has accepted. The texts are in the arena. */
+void replica_manager_list_losses(
+    const struct replica_manager *manager, struct arena *arena,
+    void (*each)(void *arg, const struct replica_loss *loss), void *arg);
+/* Whether that list has a loss with this end_offset. */
+bool replica_manager_has_loss(const struct replica_manager *manager,
+                              struct uuid topic_id, int32_t partition,
+                              int64_t end_offset);
+/* Takes the partition off that list for good. Blocks. Errors: ERR_DISK. */
+MUST_USE enum err replica_manager_accept_loss(struct replica_manager *manager,
+                                              const struct topic *topic,
+                                              int32_t partition,
+                                              struct why *why);
+
 #endif

@@ -50,6 +50,9 @@ static void drop_done(struct call *call)
 
     local->manager->dropping_count--;
     local->manager->open_count -= drop->replica != NULL ? 1 : 0;
+    if (drop->removes && drop->lost_folder == NULL) {
+        replica_manager_forget_partition(local, drop->partition);
+    }
     mem_free(drop->lost_folder);
     mem_free(drop->outline.epochs);
     mem_free(drop);

@@ -94,8 +94,11 @@ static void load_run(struct call *call)
                          part->topic->name.ptr + TOPIC_LANES_PREFIX_BYTES,
                          (int)part->partition)
             : NULL;
+    char *only_copy_marker =
+        replica_manager_marker(part->manager, part->topic, part->partition);
     struct replica_options replica = {
         .marker = marker,
+        .only_copy_marker = only_copy_marker,
         .replication = part->manager->replication,
         .node_id = part->manager->node_id,
         .loops = options->loops,
@@ -116,12 +119,15 @@ static void load_run(struct call *call)
         .damage_changed = replica_manager_note_damage,
         .damage_arg = part->manager};
 
-    part->err =
-        replica_open(&replica, &part->replica, &part->report, &part->why);
+    if (part->err == ERR_NONE) {
+        part->err =
+            replica_open(&replica, &part->replica, &part->report, &part->why);
+    }
     if (part->err == ERR_NONE) {
         replica_assign(part->replica, part->takes_role ? part->topic : NULL);
     }
     mem_free(marker);
+    mem_free(only_copy_marker);
     call_return(call);
 }
 
@@ -218,6 +224,8 @@ static void load_start(struct local_topic *local, int32_t partition)
     part->partition = partition;
     part->takes_role = replica_manager_takes_role(local, partition);
     part->folder = replica_manager_folder(local, partition);
+    part->err =
+        replica_manager_check_lost(local, partition, part->folder, &part->why);
     local->pending++;
     local->manager->opening_count++;
     call_start(&part->call, loops_at(loops, (first + (uint32_t)partition) %

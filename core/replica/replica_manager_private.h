@@ -47,6 +47,8 @@ struct replica_manager {
     struct mail damage_mail; /* from any loop */
     _Atomic bool is_damage_mailed;
 
+    struct map losses; /* of folders; see replica_manager_lost.c */
+
     struct list droppings;   /* topics with partitions left to close */
     uint32_t dropping_count; /* partitions that are being closed */
 };
@@ -115,6 +117,24 @@ char *replica_manager_folder(const struct local_topic *local,
 bool replica_manager_must_load(const struct local_topic *local);
 /* Starts the step that opens and publishes those partitions. */
 void replica_manager_load(struct local_topic *local);
+
+/* replica_manager_lost.c */
+/* The file which says that the replica has had records; the caller frees the
+ * path. Any loop. */
+char *replica_manager_marker(const struct replica_manager *manager,
+                             const struct topic *topic, int32_t partition);
+/* Before a partition is opened: reports it if its folder is lost, or was.
+ * Errors: ERR_DISK, ERR_FULL, ERR_LIMIT. */
+MUST_USE enum err replica_manager_check_lost(struct local_topic *local,
+                                             int32_t partition,
+                                             const char *folder,
+                                             struct why *why);
+/* After a partition was removed from this node. */
+void replica_manager_forget_partition(struct local_topic *local,
+                                      int32_t partition);
+/* At the start: removes the markers of deleted and moved partitions. */
+void replica_manager_sweep_markers(struct replica_manager *manager);
+void replica_manager_free_losses(struct replica_manager *manager);
 
 /* replica_manager_offline.c */
 /* Looks for another leader if this node leads a partition that it could not

@@ -5,6 +5,8 @@ import shutil
 
 import pytest
 from cluster import until
+from placing import create_on
+from test_fresh_copies import BY_KEY, BY_NUMBER
 from test_repair import (
     ALL,
     COUNT,
@@ -95,3 +97,73 @@ def test_a_copy_that_cannot_be_repaired_in_place_does_not_lead(
     else:
         until("only the last record is lost",
               lambda: problems(one, "lost") == [(1, "commit", COUNT, COUNT)])
+
+
+def commit(node, topic, offset):
+    until("a commit", lambda: node.call("OffsetCommit", 7, GroupId="g", Topics=[
+        {"Name": topic, "Partitions": [
+            {"PartitionIndex": 0, "CommittedOffset": offset}]}])["Topics"][0][
+                "Partitions"][0]["ErrorCode"] == 0)
+
+
+def test_a_single_broker_reports_deleted_folders(new_cluster):
+    cluster = new_cluster(1)
+    cluster.configure(BY_KEY, peers=[])
+    (cluster.plugins / "by-number.lua").write_text(BY_NUMBER)
+    node = cluster.start()[1]
+    for topic in "read", "found", "new", "deleted":
+        cluster.create(topic)
+    cluster.create("async", **ASYNC)
+    for topic in "read", "found", "async", "deleted":
+        cluster.produce(topic, [b"a", b"b", b"c"])
+    cluster.produce("orders", [b"a", b"b"], key=[b"0", b"1"], producer=(
+        node.call("InitProducerId", 1, TransactionalId=None)["ProducerId"],
+        0, 0))
+    commit(node, "read", 2)
+    commit(node, "new", 2)
+    markers = node.data / "has-records"
+    count = len(list(markers.glob("*")))
+    node.call("DeleteTopics", 5, TopicNames=["deleted"], TimeoutMs=15000)
+    until("the deleted topic has no marker",
+          lambda: len(list(markers.glob("*"))) == max(count - 1, 0))
+    node.kill()
+    found = node.data / "log/found-0"
+    found.rename(node.disk / "kept")
+    for topic in "read", "async", "new", "__lanes.orders":
+        delete_folder(node, topic)
+    lost = [(1, "__lanes.orders", None, None), (1, "async", None, None),
+            (1, "found", None, None), (1, "read", 0, 1)]
+    cluster.start()
+    assert problems(node, "lost") == lost
+    assert "warn  all records of read-0 before 20" in node.log.read_text()
+    assert "`tidemark cluster accept-loss orders --partition 0`" in status(
+        node, 1)
+    assert cluster.produce("read", [b"again"]) == 0
+    node.kill()
+    assert problems(cluster.start()[1], "lost") == lost
+
+    node.stop()
+    shutil.rmtree(found)
+    (node.disk / "kept").rename(found)
+    cluster.start()
+    for topic in "read", "async", "orders":
+        node.cli("cluster", "accept-loss", topic, "--yes")
+    status(node, 0)
+    restart(cluster, lambda: None)
+    status(node, 0)
+    assert len(cluster.read("found")) == 3
+    assert cluster.read("read") == [(0, b"again")]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("level", [7, 8])
+def test_the_only_replica_in_a_cluster_reports_its_folder(new_cluster, level):
+    cluster = new_cluster(**{"cluster.max_feature_level": level}).start()
+    one, two, _ = cluster
+    create_on(one, "t", [1])
+    cluster.produce("t", [b"a"])
+    restart(cluster, lambda: delete_folder(one, "t"), one)
+    assert problems(two, "lost") == [(1, "t", None, None)]
+    assert cluster.produce("t", [b"b"]) == 0
+    two.cli("cluster", "accept-loss", "t", "--yes")
+    assert problems(two, "lost") == []
