@@ -40,14 +40,15 @@ def sanitizer():
     return re.findall(r"=> (\S+/lib[at]san\.so\S*)", libraries)
 
 
-def preloading(env):
+def preloading(env, program=PROGRAM):
     """The environment for the shims that `env` has variables of: FAULT_AT is
-    for fault_shim. A call goes through them in this order."""
+    for fault_shim. A call goes through them in this order. They act only in
+    a process with the file name of `program`."""
     shims = [name for name in ("power", "full", "fault")
              if any(key.startswith(name.upper() + "_") for key in env)]
     if not shims:
         return env
-    program = os.path.basename(PROGRAM)
+    program = os.path.basename(program)
     return {
         "LD_PRELOAD": ":".join(sanitizer() + [
             str(SHIMS / f"{name}_shim.so") for name in shims]),
@@ -119,7 +120,7 @@ class Node:
         if before:
             # Leaks are looked for by a tracer; a strace lets no other in.
             env["ASAN_OPTIONS"] = "detect_leaks=0"
-        env = {k: str(v) for k, v in preloading(env).items()}
+        env = {k: str(v) for k, v in preloading(env, self.program).items()}
         args = [*before, self.program, "serve"]
         for name, value in self.settings.items():
             args += ["--set", f"{name}={value}"]
