@@ -317,7 +317,9 @@ static void dump_disprove(struct dump *d, int64_t offset)
     if (d->was_compacted) {
         (void)damage_find(&d->stored, offset, d->expected, &range);
     }
-    (void)damage_remove(&d->stored, range.from, range.to);
+    if (range.cause != LOG_DAMAGE_STALE || range.position == 0) {
+        (void)damage_remove(&d->stored, range.from, range.to);
+    }
 }
 
 /* Blames the file of epochs, once, if it is in doubt and a batch disagrees. */
@@ -530,7 +532,16 @@ static void dump_state(struct dump *d, const char *name, bool is_deep)
             err ? err
                 : producer_files_decode_kafka(&state, str_sub(bytes, count), 0);
     }
-    if (err && err != ERR_NOT_FOUND) {
+    /* These are not synced: a power failure may leave producer-state in any
+     * shape, and a new snapshot empty. */
+    if (err && err != ERR_NOT_FOUND && err != ERR_DISK &&
+        (is_deep ? strcmp(name, NAMES_STATE) == 0 : count == 0)) {
+        dump_tell(d, (struct dump_event){
+                         .kind = DUMP_TAIL,
+                         .file = name,
+                         .offset = -1,
+                         .text = "cannot be read; a start does not need it"});
+    } else if (err && err != ERR_NOT_FOUND) {
         dump_problem(d, name, 0, offset, "producers' state cannot be read: %s",
                      err_text(err));
     }

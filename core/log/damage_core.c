@@ -77,6 +77,9 @@ static void damage_erase(struct damage_list *list, uint32_t at)
 /* Merges the range at this place with the next one. */
 static void damage_merge(struct damage_list *list, uint32_t at)
 {
+    if (list->ranges[at + 1].cause == LOG_DAMAGE_STALE) {
+        list->ranges[at].cause = LOG_DAMAGE_STALE;
+    }
     list->ranges[at].to = MAX(list->ranges[at].to, list->ranges[at + 1].to);
     damage_erase(list, at + 1);
 }
@@ -171,7 +174,8 @@ const char *damage_cause_text(enum log_damage_cause cause)
         [LOG_DAMAGE_SHORT] = "the segment is too short",
         [LOG_DAMAGE_MISSING] = "a segment file is missing",
         [LOG_DAMAGE_OLDEST] = "the oldest segment files are missing",
-        [LOG_DAMAGE_UNREADABLE] = "the disk cannot read a segment file"};
+        [LOG_DAMAGE_UNREADABLE] = "the disk cannot read a segment file",
+        [LOG_DAMAGE_STALE] = "a compacted segment is an older version"};
 
     return texts[cause];
 }

@@ -14,6 +14,9 @@ enum log_damage_cause {
     LOG_DAMAGE_MISSING, /* the segment file is gone */
     LOG_DAMAGE_OLDEST,  /* the oldest segment files are gone, but not all */
     LOG_DAMAGE_UNREADABLE, /* the disk cannot read the bytes */
+    /* A compacted segment is an older version: its good batches may hold
+     * deleted keys. position: the file's size, or 0 if a start can tell. */
+    LOG_DAMAGE_STALE,
     LOG_DAMAGE_CAUSES,
 };
 

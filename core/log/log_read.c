@@ -107,14 +107,15 @@ enum err log_scan_next(struct log *log, struct segment *segment,
 }
 
 /* Whether the place's segment has only good batches, in order. */
-static bool log_is_sound(struct log *log, const struct log_place *place)
+static bool log_is_sound(struct log *log, const struct log_place *place,
+                         uint64_t bytes)
 {
     int64_t low = place->segment->base;
     struct scan_batch batch;
     struct scan scan;
     enum err err;
 
-    log_scan_init(log, &scan, place->handle, 0, place->limit);
+    log_scan_init(log, &scan, place->handle, 0, bytes);
     while ((err = scan_next_in(&scan, low, place->high, &batch, NULL)) ==
            ERR_NONE) {
         low = batch_last_offset(&batch.header) + 1;
@@ -123,31 +124,34 @@ static bool log_is_sound(struct log *log, const struct log_place *place)
     return err == ERR_NOT_FOUND;
 }
 
-/* An older version of a compacted segment can have the same size and only good
- * batches, but it ends earlier. None of its batches is trusted then. */
+/* An older version of a compacted segment has only good batches, but another
+ * size or an earlier end. None of its batches is trusted then. */
 static enum err log_check_end(struct log *log, const struct log_place *place,
                               const struct file_info *info)
 {
     struct segment *segment = place->segment;
     int64_t wanted = MIN(atomic_load(&segment->end_offset), place->high);
     int64_t end = wanted;
+    bool is_resized = info->bytes != place->limit;
+    struct log_damage stale;
+    bool differs;
 
-    if (!place->is_closed || info->bytes != place->limit ||
+    if (!place->is_closed || info->bytes == 0 ||
         atomic_load(&segment->end_checked_ns) == info->modified_ns ||
         log_damage_in(log, segment->base, place->high, NULL)) {
         return ERR_NONE;
     }
-    if (segment_end_before(segment, place->limit, &end, NULL) ||
-        end >= wanted || !log_is_sound(log, place)) {
+    differs = is_resized
+                  ? small_files_load_clean(log->env->disk, log->folder) >
+                        segment->base
+                  : !segment_end_before(segment, place->limit, &end, NULL) &&
+                        end < wanted;
+    if (!differs || !log_is_sound(log, place, info->bytes)) {
         atomic_store(&segment->end_checked_ns, info->modified_ns);
         return ERR_NONE;
     }
-    (void)log_damage_found(log, segment,
-                           &(struct log_damage){.from = segment->base,
-                                                .to = wanted,
-                                                .base = segment->base,
-                                                .cause = LOG_DAMAGE_SHORT},
-                           "the segment file is an older version");
+    stale = segment_stale_range(segment, wanted, is_resized ? info->bytes : 0);
+    (void)log_damage_found(log, segment, &stale, NULL);
     return ERR_DAMAGED;
 }
 

@@ -448,14 +448,17 @@ static void log_rebuild_note_epoch(struct log_rebuild_pass *pass)
 
 /* A good batch takes its offsets off the stored damage: somebody has put the
  * file back. In a compacted log the gaps around it go too. */
-static void log_rebuild_disprove(struct log_rebuild *r,
-                                 const struct segment *segment,
-                                 const struct batch_header *h)
+static void log_rebuild_disprove(const struct log_rebuild_pass *pass)
 {
+    struct log_rebuild *r = pass->r;
+    const struct segment *segment = pass->segment;
+    const struct batch_header *h = &pass->batch.header;
     struct log_damage range;
 
     if (r->stored == NULL ||
-        !damage_find(r->stored, h->base_offset, r->expected, &range)) {
+        !damage_find(r->stored, h->base_offset, r->expected, &range) ||
+        (range.cause == LOG_DAMAGE_STALE &&
+         range.position == pass->found->bytes)) {
         return;
     }
     (void)damage_remove(
@@ -474,7 +477,7 @@ static enum err log_rebuild_good(struct log_rebuild_pass *pass, struct why *why)
     r->expected = batch_last_offset(h) + 1;
     r->last_end = r->expected;
     log_rebuild_note_epoch(pass);
-    log_rebuild_disprove(r, pass->segment, h);
+    log_rebuild_disprove(pass);
     if (pass->first) {
         segment_skip(pass->segment, h);
     } else {
@@ -530,10 +533,56 @@ static enum err log_rebuild_next(struct log_rebuild_pass *pass,
     return ERR_NONE;
 }
 
+/* Whether the last run has listed the bad batch at which the scan stands. It
+ * was whole then, so it is not a torn tail. */
+static bool log_rebuild_is_listed(const struct log_rebuild_pass *pass,
+                                  struct log_damage *range)
+{
+    const struct log_rebuild *r = pass->r;
+
+    return r->stored != NULL &&
+           damage_find(r->stored, r->expected, r->expected + 1, range) &&
+           range->from == r->expected && range->base == pass->segment->base &&
+           range->position == pass->scan.position;
+}
+
+/* Steps over a listed range above the point. If the next good batch does not
+ * follow it directly, the log ends with the range. */
+static enum err log_rebuild_listed(struct log_rebuild_pass *pass,
+                                   const struct log_damage *range,
+                                   struct why *why)
+{
+    struct log_rebuild *r = pass->r;
+    struct scan *scan = &pass->scan;
+    struct segment_damage damage = {.position = scan->position,
+                                    .offset = range->from,
+                                    .end_offset = range->to};
+    enum err err = scan_resync(scan, range->to, INT64_MAX, why);
+
+    damage.end_position = err ? scan->end : scan->position;
+    err = err ? err : scan_next(scan, &pass->batch, why);
+    if (err && err != ERR_NOT_FOUND) {
+        return err;
+    }
+    scan->position = damage.end_position;
+    r->expected = range->to;
+    r->last_end = range->to;
+    log_rebuild_report_bytes(r, pass->segment, &damage, NULL);
+    segment_rewind(pass->segment, scan->position);
+    if (err || pass->batch.header.base_offset == range->to) {
+        return err;
+    }
+    log_rebuild_end(r);
+    return log_rebuild_cut_tail(r, pass->segment, scan->position, scan->end,
+                                why);
+}
+
 /* What follows from the verdict. */
 static enum err log_rebuild_act(struct log_rebuild_pass *pass,
                                 enum recover_verdict verdict, struct why *why)
 {
+    struct log_damage range;
+
     switch (verdict) {
     case RECOVER_GOOD:
         return log_rebuild_good(pass, why);
@@ -541,6 +590,9 @@ static enum err log_rebuild_act(struct log_rebuild_pass *pass,
         return log_rebuild_damage(pass, why);
     case RECOVER_CUT:
     default:
+        if (log_rebuild_is_listed(pass, &range)) {
+            return log_rebuild_listed(pass, &range, why);
+        }
         if (log_rebuild_is_room(pass->r, pass->segment, pass->scan.position,
                                 pass->scan.end)) {
             enum err err =

@@ -20,6 +20,7 @@
 struct log_recover {
     struct log_rebuild b;
     struct log_folder folder;
+    bool has_grown; /* this segment's .log, beside the listed indexes */
     bool
         lacks_oldest; /* no segment with a file was read yet, but one follows */
 };
@@ -152,6 +153,10 @@ static enum err log_recover_indexes(struct log_recover *r,
     plan->indexes = entry != NULL       ? entry->indexes
                     : plan->holds_point ? point->indexes_crc
                                         : 0;
+    r->has_grown = entry != NULL && bytes > entry->bytes &&
+                   !index_load(&segment->offsets, NULL) &&
+                   !index_load(&segment->times, NULL) &&
+                   segment_indexes_crc(segment) == entry->indexes;
     if (folder->reads_all || (entry != NULL && entry->bytes != bytes) ||
         (folder->damage != NULL &&
          damage_find(folder->damage, segment->base, r->b.batches_end, NULL))) {
@@ -181,6 +186,35 @@ static enum err log_recover_seal(struct log_recover *r, struct segment *segment,
         err = err ? err : segment_forget_indexes(segment, why);
     }
     return err;
+}
+
+/* Reports a closed, compacted segment that has only good batches but is an
+ * older version: it ends too early, or has grown and needs other indexes. A
+ * size alone proves nothing, because the list may be older than the last
+ * compaction. */
+static void log_recover_check_age(struct log_recover *r, int64_t next_base,
+                                  const struct segment *segment)
+{
+    const struct recover_listed *entry =
+        recover_list_find(&r->folder.list, segment->base);
+    uint64_t bytes = segment_bytes(segment);
+    struct segment_damage bad;
+    struct log_damage stale;
+    bool ends_early;
+
+    if (entry == NULL || entry->base != segment->base || bytes == 0 ||
+        segment_damage_at(segment, 0, &bad)) {
+        return;
+    }
+    ends_early = segment->end_offset < MIN(entry->batches_end, next_base);
+    if ((ends_early ||
+         (r->has_grown && segment_indexes_crc(segment) != entry->indexes)) &&
+        small_files_load_clean(segment->disk, segment->folder) >
+            segment->base) {
+        stale = segment_stale_range(segment, MIN(entry->batches_end, next_base),
+                                    ends_early ? 0 : bytes);
+        log_rebuild_report(&r->b, &stale, NULL);
+    }
 }
 
 /* Indexes and batches of one segment, as planned. */
@@ -223,6 +257,7 @@ static enum err log_recover_read(struct log_recover *r, uint32_t at,
     is_sealed = plan.read && at + 1 < r->folder.count && !r->b.ended;
     if (is_sealed) {
         err = log_recover_seal(r, segment, why);
+        log_recover_check_age(r, sure_end, segment);
     } else if (plan.read) {
         /* So that the next start need not make them again. */
         err = log_rebuild_full(&r->b, segment_spill(segment, why), why);

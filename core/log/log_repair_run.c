@@ -333,6 +333,20 @@ static enum err repair_run_reject(struct repair_run *run, struct why *why)
                : repair_run_diverges(&run->walk.batch.header, why);
 }
 
+/* Whether the piece replaces this log's batch that ends at `last`, also if the
+ * piece has a gap there. */
+static bool repair_run_overrules(const struct repair_run *run, int64_t last)
+{
+    const struct log_piece *piece = &run->piece;
+    struct log_damage damage;
+
+    return last >= piece->from && last < piece->to &&
+           (run->is_widened ||
+            (last < piece->compacted_end &&
+             log_damage_in(run->log, last, last + 1, &damage) &&
+             damage.cause == LOG_DAMAGE_STALE));
+}
+
 /* Copies the batch that was read, unless the pieces replace it. */
 static enum err repair_run_keep(struct repair_run *run, struct why *why)
 {
@@ -344,8 +358,7 @@ static enum err repair_run_keep(struct repair_run *run, struct why *why)
 
     run->has_own = false;
     run->slice_bytes += (uint32_t)h->bytes;
-    if (last < run->low ||
-        (run->is_widened && last >= piece->from && last < piece->to)) {
+    if (last < run->low || repair_run_overrules(run, last)) {
         return ERR_NONE;
     }
     if (h->base_offset < run->low && h->record_count > 0) {

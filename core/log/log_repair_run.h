@@ -2,7 +2,8 @@
  *
  * It merges the pieces of another copy with the good batches of the segments
  * that they touch. Where both have a batch, the piece wins. Where only this log
- * has one, it stays, except in a widened range: that becomes the other copy's.
+ * has one, it stays, except in a widened or stale range: that becomes the
+ * other copy's.
  * Bad bytes are left out. If no piece replaces them they go to a *.cut file,
  * and a header with a wrong CRC stands for their offsets.
  *

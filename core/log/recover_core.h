@@ -7,7 +7,8 @@
  * 1. Below the point a bad batch is damage: it is reported and stepped over,
  *    nothing is cut.
  * 2. Above it the first bad batch ends the log: it and all that follows, later
- *    segments too, was never acknowledged and is moved to *.cut.
+ *    segments too, was never acknowledged and is moved to *.cut. A batch on
+ *    the stored list of damage is stepped over instead.
  * 3. A log that ends below the point has lost what was acknowledged: damage.
  *    It goes on at the point, so that no offset is given twice.
  * 4. A closed segment ends where the next one begins. Offsets between the two

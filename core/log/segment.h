@@ -164,6 +164,14 @@ segment_damage_range(const struct segment *segment,
                                LOG_DAMAGE_BATCH};
 }
 
+/* The offsets of an older version of the segment, which ends at `to`. */
+static inline struct log_damage
+segment_stale_range(const struct segment *segment, int64_t to, uint64_t bytes)
+{
+    return (struct log_damage){segment->base, to, segment->base, bytes,
+                               LOG_DAMAGE_STALE};
+}
+
 /* Any thread. Readers step over these bytes from now on; false: known. */
 bool segment_add_damage(struct segment *segment,
                         const struct segment_damage *damage);

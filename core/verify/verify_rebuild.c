@@ -166,16 +166,30 @@ static enum err rebuild_index(struct rebuild *r, struct why *why)
     return err;
 }
 
+/* Whether the .log is from before a compaction, and may have deleted keys. */
+static bool rebuild_is_stale(const struct rebuild *r, bool ends_early)
+{
+    if (r->bytes == 0 || r->damage.count > 0) {
+        return false;
+    }
+    return rebuild_has_changed(r)
+               ? small_files_load_clean(r->fresh->disk, r->fresh->folder) >
+                     r->fresh->base
+               : ends_early && r->has_gaps;
+}
+
 static enum err rebuild_seal(struct rebuild *r, struct why *why)
 {
     enum err err = segment_seal(r->fresh, why);
     bool ends_early = r->low < r->job->batches_end;
 
-    if (ends_early && r->has_gaps && r->bytes >= r->job->bytes) {
-        /* It is from before a compaction, and may have deleted keys. */
-        r->low = r->fresh->base;
-    }
-    if (ends_early || rebuild_has_changed(r)) {
+    if (rebuild_is_stale(r, ends_early)) {
+        struct log_damage stale =
+            segment_stale_range(r->fresh, r->job->end_offset,
+                                rebuild_has_changed(r) ? r->bytes : 0);
+
+        (void)damage_add(&r->damage, &stale);
+    } else if (ends_early || rebuild_has_changed(r)) {
         rebuild_lacks(r, r->job->end_offset,
                       r->bytes == 0 ? LOG_DAMAGE_MISSING : LOG_DAMAGE_SHORT);
     }

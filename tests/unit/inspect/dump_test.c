@@ -204,6 +204,24 @@ static void dump_finds_no_partition_where_none_is(void **state)
     one_fini(&one);
 }
 
+static void a_state_that_was_never_synced_is_no_problem(void **state)
+{
+    struct one_log one;
+    struct seen seen;
+
+    fill(&one);
+    one_close(&one);
+    assert_int_equal(
+        disk_replace(one.disk, ONE_FOLDER "/producer-state", "", 0, NULL), 0);
+    assert_int_equal(disk_replace(one.disk,
+                                  ONE_FOLDER "/00000000000000000080.snapshot",
+                                  "", 0, NULL),
+                     0);
+    assert_int_equal(look(&one, ONE_FOLDER, &seen).problems, 0);
+    assert_int_equal(seen.kinds[DUMP_TAIL], 2);
+    one_fini(&one);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -214,6 +232,7 @@ int main(void)
         cmocka_unit_test(dump_tells_a_tail_from_damage),
         cmocka_unit_test(dump_takes_an_index_that_was_made_larger),
         cmocka_unit_test(dump_finds_no_partition_where_none_is),
+        cmocka_unit_test(a_state_that_was_never_synced_is_no_problem),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -654,6 +654,52 @@ static void a_truncation_copies_a_deleted_open_segment_back(void **state)
     world_fini(&w);
 }
 
+/* The power goes before a point above the bad batch is synced. */
+static void cut_power_after_damage(int64_t bad)
+{
+    struct log_damage lost = {.from = bad, .to = bad + RECORDS};
+    struct log_range range;
+    struct one_log one;
+    struct copy point = {.path = ONE_FOLDER "/flushed-point"};
+    size_t bytes;
+
+    one_init(&one, 1);
+    one_open(&one, false);
+    put(&one, 0);
+    bytes = log_bytes(one.log);
+    simclock_run_for_ms(&one.clock, 2500);
+    assert_int_equal(disk_read_all(one.disk, point.path, 1 << 20, &point.bytes,
+                                   &point.count, NULL),
+                     ERR_NONE);
+    for (int64_t offset = RECORDS; offset < 10; offset += RECORDS) {
+        put(&one, offset);
+    }
+    simclock_run_for_ms(&one.clock, 600);
+    assert_true(simdisk_rot(one.sim, ONE_FOLDER "/00000000000000000000.log",
+                            (uint64_t)bad / RECORDS * bytes + 70, 1));
+    assert_int_equal(log_read(one.log, bad, 100, true, &range), ERR_DAMAGED);
+    simclock_run_for_ms(&one.clock, 10);
+    one_kill(&one);
+    write_file(&one, point.path, point.bytes, point.count);
+    mem_free(point.bytes);
+    one_open(&one, false);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(log_end_offset(one.log), 10 + i);
+        expect_list(&one, lost);
+        (void)one_put(&one, (struct one_batch){.count = 1});
+        restart(&one);
+    }
+    one_close(&one);
+    one_fini(&one);
+}
+
+static void listed_damage_above_the_point_is_not_a_torn_tail(void **state)
+{
+    (void)state;
+    cut_power_after_damage(4);
+    cut_power_after_damage(8);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -672,6 +718,7 @@ int main(void)
         cmocka_unit_test(no_injured_file_fails_a_log_that_goes_on),
         cmocka_unit_test(a_start_extends_an_index_that_it_has_searched),
         cmocka_unit_test(a_truncation_copies_a_deleted_open_segment_back),
+        cmocka_unit_test(listed_damage_above_the_point_is_not_a_torn_tail),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -369,6 +369,61 @@ static void random_histories_keep_their_values(void **state)
     }
 }
 
+/* The first segment is replaced by its version from before the compaction,
+ * which has the deleted key. */
+static void put_older_segment(uint64_t seed, int kept_keys, bool is_stopped)
+{
+    struct pair pair;
+    struct one_log *one = &pair.logs[0];
+    struct iovec part;
+    struct file *file = NULL;
+    struct log_range range;
+    char path[NAMES_PATH_BYTES];
+    char *bytes = NULL;
+
+    pair_open(&pair, seed);
+    (void)put(&pair, DELETED_KEY, 7);
+    fill(&pair, 0, 30);
+    (void)copy_path(one, 0, path);
+    assert_int_equal(
+        disk_read_all(one->disk, path, 1 << 20, &bytes, &part.iov_len, NULL),
+        0);
+    (void)put(&pair, DELETED_KEY, 0);
+    for (int i = 0; i < 4; i++) {
+        fill(&pair, kept_keys, DELETED_KEY);
+        compact(&pair.logs[0]);
+        compact(&pair.logs[1]);
+    }
+    if (is_stopped) {
+        one_close(one);
+    }
+    part.iov_base = bytes;
+    copy_shorten(one, path, 0);
+    assert_int_equal(file_open(one->disk, path, FILE_WRITE, &file, NULL), 0);
+    assert_int_equal(file_write(file, 0, &part, 1, NULL), ERR_NONE);
+    file_close(file);
+    mem_free(bytes);
+    if (is_stopped) {
+        one_open(one, true);
+        one_show(one);
+    }
+    assert_int_equal(log_read(one->log, 0, 100, true, &range), ERR_DAMAGED);
+    one_settle(one);
+    copy_restart(one);
+    assert_int_equal(log_read(one->log, 0, 100, true, &range), ERR_DAMAGED);
+    copy_heal(one, &pair.logs[1]);
+    assert_values(&pair, one);
+    pair_end(&pair);
+}
+
+static void an_older_segment_brings_no_deleted_key_back(void **state)
+{
+    for (int kept = 0; kept < 20; kept += 3) {
+        put_older_segment(1, kept, false);
+        put_older_segment(1, kept, true);
+    }
+}
+
 int main(void)
 {
     trace_level_set(TRACE_ERROR);
@@ -383,6 +438,7 @@ int main(void)
         cmocka_unit_test(a_partial_repair_leaves_its_rest_visible_in_the_files),
         cmocka_unit_test(a_widened_repair_survives_a_crash_at_each_call),
         cmocka_unit_test(random_histories_keep_their_values),
+        cmocka_unit_test(an_older_segment_brings_no_deleted_key_back),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
