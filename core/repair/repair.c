@@ -206,7 +206,10 @@ static struct repair_step repair_next_step(struct repair_partition *part,
         &place->topic->partitions[part->key.index];
     struct repair_source *sources =
         mem_alloc((size_t)p->replicas_count * sizeof(*sources));
-    struct repair_view view = {.damage = &place->damage, .sources = sources};
+    struct repair_view view = {
+        .damage = &place->damage,
+        .sources = sources,
+        .start = log_start_offset(replica_log(place->replica))};
     int64_t found_count = part->core.found_count;
     struct repair_step step;
 

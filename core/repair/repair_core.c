@@ -124,16 +124,17 @@ static bool repair_core_give_up(struct repair_core *core,
 {
     int64_t from = MAX(core->cursor, core->consent.from);
     struct log_damage range;
+    bool is_oldest;
 
     if (!repair_core_is_final(core) || from >= core->consent.to ||
         !damage_find(view->damage, from, core->consent.to, &range) ||
         !repair_core_knows(core, &range)) {
         return false;
     }
-    *step = (struct repair_step){.kind = range.cause == LOG_DAMAGE_OLDEST &&
-                                                 range.from >= from
-                                             ? REPAIR_TRIM
-                                             : REPAIR_SKIP,
+    /* A repair may have brought back the front of the oldest range. */
+    is_oldest = range.cause == LOG_DAMAGE_OLDEST && range.from >= from &&
+                range.from <= view->start;
+    *step = (struct repair_step){.kind = is_oldest ? REPAIR_TRIM : REPAIR_SKIP,
                                  .from = MAX(range.from, from),
                                  .to = MIN(range.to, core->consent.to)};
     core->cursor = range.to;

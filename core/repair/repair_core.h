@@ -39,6 +39,7 @@ struct repair_view {
     const struct damage_list *damage;
     const struct repair_source *sources;
     int32_t sources_count;
+    int64_t start; /* of the log */
 };
 
 /* An operator gives up the offsets [from, to). Zero: none. */

@@ -33,7 +33,7 @@ static void begin(struct world *w)
 static const char *next(struct world *w)
 {
     static const char *const states[] = {"open", "waiting", "blocked", "lost"};
-    struct repair_view view = {&w->damage, w->sources, w->sources_count};
+    struct repair_view view = {&w->damage, w->sources, w->sources_count, 10};
     struct repair_step step = repair_core_next(&w->core, &view);
 
     if (step.kind == REPAIR_PAUSE) {
@@ -213,6 +213,9 @@ static void an_only_replica_needs_no_timer(void **unused)
     NEXT(&w, "lost 0, pause -1, log");
     repair_core_accept(&w.core, (struct repair_consent){10, 20, false});
     NEXT(&w, "trim 10-20");
+    (void)damage_remove(&w.damage, 10, 15); /* as a repair does */
+    repair_core_accept(&w.core, (struct repair_consent){15, 20, false});
+    NEXT(&w, "skip 15-20");
 }
 
 /* The texts are checkpoints without their first line. -1: it cannot tell. */
