@@ -29,6 +29,16 @@ conflict_core_shared_end(const struct copy_request_report *report,
                : MIN(end, report->committed_epoch_start);
 }
 
+bool conflict_core_skips_epoch(const struct copy_request_report *report,
+                               const struct replica_ends *log, int64_t *to)
+{
+    int32_t epoch;
+
+    epochs_end(log->epochs, report->committed_epoch, log->end, &epoch, to);
+    return epoch >= 0 && epoch != report->committed_epoch &&
+           report->committed_end > log->start && *to >= report->committed_end;
+}
+
 static bool conflict_core_has_successor(const struct replica_core *core)
 {
     for (int32_t i = 0; i < core->followers_count; i++) {
@@ -88,7 +98,8 @@ enum conflict_verdict conflict_core_judge(
 {
     struct replica_conflict *conflict = &follower->conflict;
 
-    *conflict = conflict_core_find(core, follower, report, log);
+    *conflict = log->has_gap ? (struct replica_conflict){0}
+                             : conflict_core_find(core, follower, report, log);
     if (conflict_core_is_amnesic(core, report)) {
         core->has_doubt = true;
         core->doubt_from = conflict->from;
@@ -96,7 +107,8 @@ enum conflict_verdict conflict_core_judge(
     if (conflict_core_is_stale(core)) {
         return CONFLICT_REFUSE;
     }
-    if (conflict->kind == CONFLICT_FORK && core->is_async) {
+    if (log->has_gap ? !follower->is_conflicting
+                     : conflict->kind == CONFLICT_FORK && core->is_async) {
         *conflict = (struct replica_conflict){0};
         return CONFLICT_OVERRULE;
     }

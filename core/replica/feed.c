@@ -195,6 +195,23 @@ static void feed_export(struct feed *feed, struct copy *copy)
     log_export_producers(&feed->export->log);
 }
 
+/* Whether compaction has removed the follower's last committed epoch. */
+static bool feed_has_gap(struct log *log, const struct replica_ends *ends,
+                         const struct copy_request_report *report)
+{
+    struct log_cursor cursor = {0};
+    struct log_range first;
+    int64_t to;
+
+    if (!conflict_core_skips_epoch(report, ends, &to) ||
+        log_read_written(log, MAX(report->committed_epoch_start, ends->start),
+                         1, &cursor, &first)) {
+        return false;
+    }
+    log_range_unpin(&first);
+    return first.end_offset > to;
+}
+
 static void feed_begin(struct feed *feed, struct copy *copy,
                        const struct copy_request_report *report)
 {
@@ -204,6 +221,7 @@ static void feed_begin(struct feed *feed, struct copy *copy,
     if (report->got_damage) {
         replica_verify(copy->replica, report->end_offset);
     }
+    ends.has_gap = feed_has_gap(copy->replica->log, &ends, report);
     copy->replica->core.is_async = !copy->replica->flush_commit;
     if (replica_core_accept(&copy->replica->core, feed->feeder->follower,
                             report, &ends, &refusal)) {

@@ -67,6 +67,7 @@ struct replica_ends {
     const struct epochs *epochs;
     bool lacks_producers; /* see log_lacks_producers() */
     bool awaits_repair;   /* it is damaged, and will be repaired in place */
+    bool has_gap;         /* for a report: see conflict_core_skips_epoch() */
 };
 
 /* An offset that a disk has yet to reach. */
@@ -227,6 +228,12 @@ enum conflict_verdict conflict_core_judge(
     const struct copy_request_report *report, const struct replica_ends *log);
 /* A stale leader commits nothing, and begins no session. */
 bool conflict_core_is_stale(const struct replica_core *core);
+/* Whether the leader's epochs leave out the follower's last committed one, and
+ * go on at *to, behind its records. A copy of a compacted log never learns of
+ * an epoch that has no batch left. So the caller sets has_gap if the log has no
+ * batch from the start of that epoch up to *to. */
+bool conflict_core_skips_epoch(const struct copy_request_report *report,
+                               const struct replica_ends *log, int64_t *to);
 /* A follower whose conflict the controller must hear of; NULL: none. */
 const struct replica_follower *
 conflict_core_to_report(const struct replica_core *core);
