@@ -170,9 +170,9 @@ static void verify_write_lists(struct admin_call *call,
 
         fprintf(call->out,
                 "%s[%" PRId64 ",%" PRId64 ",%" PRId64 ",%" PRId64 ",%" PRId64
-                ",%" PRId64 "]",
+                ",%" PRId64 ",%d]",
                 i == 0 ? "" : ",", b->from, b->to, b->hash, b->identity,
-                b->offsets, b->records);
+                b->offsets, b->records, b->is_empty);
     }
     fputc(']', call->out);
 }

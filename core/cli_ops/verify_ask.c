@@ -69,10 +69,11 @@ static void verify_parse_numbers(const struct jsontree *array, int64_t *out,
 
 struct compare_batch verify_parse_batch(const struct jsontree *entry)
 {
-    int64_t n[6];
+    int64_t n[7];
 
     verify_parse_numbers(entry, n, ARRAY_COUNT(n));
-    return (struct compare_batch){n[0], n[1], n[2], n[3], n[4], n[5]};
+    return (struct compare_batch){n[0], n[1], n[2],     n[3],
+                                  n[4], n[5], n[6] != 0};
 }
 
 static void verify_note_damage(struct verify_copy *copy, int64_t from,

@@ -175,7 +175,8 @@ const char *damage_cause_text(enum log_damage_cause cause)
         [LOG_DAMAGE_MISSING] = "a segment file is missing",
         [LOG_DAMAGE_OLDEST] = "the oldest segment files are missing",
         [LOG_DAMAGE_UNREADABLE] = "the disk cannot read a segment file",
-        [LOG_DAMAGE_STALE] = "a compacted segment is an older version"};
+        [LOG_DAMAGE_STALE] = "a compacted segment is an older version",
+        [LOG_DAMAGE_OUTVOTED] = "other copies have other batches"};
 
     return texts[cause];
 }

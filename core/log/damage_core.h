@@ -17,6 +17,7 @@ enum log_damage_cause {
     /* A compacted segment is an older version: its good batches may hold
      * deleted keys. position: the file's size, or 0 if a start can tell. */
     LOG_DAMAGE_STALE,
+    LOG_DAMAGE_OUTVOTED, /* other copies have other batches */
     LOG_DAMAGE_CAUSES,
 };
 

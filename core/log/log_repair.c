@@ -493,6 +493,26 @@ static void log_repair_merge(struct log_repair_job *job,
     log_repair_enter(job, REPAIR_MERGES);
 }
 
+/* Whether the piece is an accepted loss, for offsets that a comparison has
+ * found on another copy. */
+static bool log_repair_repeats_loss(const struct log_repair_job *job,
+                                    const struct log_piece *piece)
+{
+    struct str rest = piece->batches;
+    struct batch_header h;
+    struct log_damage own;
+
+    if (job->log->config.compact || piece->compacted_end > 0 ||
+        !log_damage_in(job->log, piece->from, piece->from + 1, &own) ||
+        own.cause != LOG_DAMAGE_OUTVOTED) {
+        return false;
+    }
+    while (!batch_parse(rest.ptr, rest.len, &h) && h.record_count == 0) {
+        rest = str_sub(rest.ptr + h.bytes, rest.len - (size_t)h.bytes);
+    }
+    return rest.len == 0;
+}
+
 enum err log_repair_feed(struct log_repair *repair,
                          const struct log_piece *piece)
 {
@@ -503,7 +523,8 @@ enum err log_repair_feed(struct log_repair *repair,
     }
     must(job->phase == REPAIR_IDLES && repair->want_from < repair->want_to);
     job->err = log_repair_check(job, piece);
-    if (job->err || piece->kind != LOG_PIECE_BATCHES) {
+    if (job->err || piece->kind != LOG_PIECE_BATCHES ||
+        log_repair_repeats_loss(job, piece)) {
         repair->want_from = MIN(piece->to, repair->want_to);
         log_repair_enter(job, REPAIR_SKIPS);
         return ERR_NONE;

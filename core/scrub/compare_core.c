@@ -56,7 +56,8 @@ struct compare_batch compare_describe(const struct batch_header *header,
                                       const uint8_t *batch)
 {
     struct compare_batch out = {.from = header->base_offset,
-                                .to = batch_last_offset(header) + 1};
+                                .to = batch_last_offset(header) + 1,
+                                .is_empty = header->record_count == 0};
     uint64_t hash = 0;
 
     fingerprint_int(&hash, out.from);
@@ -103,14 +104,13 @@ static int32_t compare_count_votes(const struct compare_view *views,
     return votes;
 }
 
-struct compare_verdict compare_judge(const struct compare_view *views,
-                                     int32_t count, bool is_compacted)
+static struct compare_verdict compare_vote(const struct compare_view *views,
+                                           int32_t count, bool is_compacted)
 {
     struct compare_verdict verdict = {COMPARE_EQUAL, 0};
     uint64_t voters = 0;
     int32_t removed = 0;
 
-    must(count <= COMPARE_COPIES_MAX);
     for (int32_t i = 0; i < count; i++) {
         if (views[i].is_known && is_compacted && views[i].batch == NULL) {
             removed++;
@@ -139,6 +139,34 @@ struct compare_verdict compare_judge(const struct compare_view *views,
     }
     if (verdict.kind == COMPARE_EQUAL && 2 * removed > count) {
         verdict.kind = COMPARE_COMPACTED;
+    }
+    return verdict;
+}
+
+struct compare_verdict compare_judge(const struct compare_view *views,
+                                     int32_t count, bool is_compacted)
+{
+    struct compare_view others[COMPARE_COPIES_MAX];
+    struct compare_verdict verdict;
+    bool has_records = false;
+    uint64_t empty = 0;
+
+    must(count <= COMPARE_COPIES_MAX);
+    for (int32_t i = 0; i < count; i++) {
+        const struct compare_batch *batch = views[i].batch;
+
+        others[i] = views[i];
+        if (batch != NULL && batch->is_empty) {
+            others[i] = (struct compare_view){.is_known = is_compacted};
+            empty |= UINT64_C(1) << i;
+        }
+        has_records |= batch != NULL && !batch->is_empty;
+    }
+    verdict = compare_vote(others, count, is_compacted);
+    if (!is_compacted && has_records && empty != 0 &&
+        verdict.kind != COMPARE_CONFLICT) {
+        return (struct compare_verdict){COMPARE_OUTVOTED,
+                                        verdict.copies | empty};
     }
     return verdict;
 }

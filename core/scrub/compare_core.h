@@ -23,6 +23,7 @@ struct compare_batch {
     int64_t identity; /* of the header fields that compaction keeps */
     int64_t offsets;  /* of the offsets that still have a record */
     int64_t records;  /* of those records, unpacked */
+    bool is_empty;    /* it has no records, like an accepted loss */
 };
 
 /* batch: its bytes; NULL leaves out the last two hashes. */
@@ -51,7 +52,8 @@ struct compare_verdict {
 };
 
 /* views: one for each replica, at most COMPARE_COPIES_MAX. A majority without a
- * batch never outvotes a copy that has one. */
+ * batch never outvotes a copy that has one. An accepted loss has no vote, and
+ * gives way to the records. */
 struct compare_verdict compare_judge(const struct compare_view *views,
                                      int32_t count, bool is_compacted);
 

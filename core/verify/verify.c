@@ -264,10 +264,11 @@ void verify_slice(struct verify *verify)
 void verify_report_outvoted(struct log *log, int64_t from, int64_t to)
 {
     const struct view_list *list = view_list(&log->view);
-    struct log_damage damage = {.from = from, .to = to};
+    struct log_damage damage = {
+        .from = from, .to = to, .cause = LOG_DAMAGE_OUTVOTED};
 
     if (list != NULL) {
         damage.base = list->segments[view_list_floor(list, from)]->base;
-        log_damage_report(log, &damage, "most copies have other batches");
+        log_damage_report(log, &damage, NULL);
     }
 }

@@ -30,16 +30,17 @@ static struct compare_batch describe(const char *letters, int32_t epoch)
 }
 
 /* A letter for each copy. a, b, c: different batches; e: a in another epoch;
- * l: a, compacted; m: b, compacted; r: a, just repaired; -: none; ?: unknown.
- */
+ * l: a, compacted; m: b, compacted; r: a, just repaired; -: none; ?: unknown;
+ * g: an accepted loss. */
 static void expect(const char *copies, bool is_compacted,
                    enum compare_kind kind, uint64_t mask)
 {
-    static const char letters[] = "abcelmr";
+    static const char letters[] = "abcelmrg";
     const struct compare_batch batches[] = {
-        describe("xyz", 1), describe("xyZ", 1), describe("XYZ", 1),
-        describe("xyz", 2), describe("..z", 1), describe("..Z", 1),
-        describe("xyz", 1)};
+        describe("xyz", 1), describe("xyZ", 1),
+        describe("XYZ", 1), describe("xyz", 2),
+        describe("..z", 1), describe("..Z", 1),
+        describe("xyz", 1), {.from = 10, .to = 13, .is_empty = true}};
     struct compare_view views[8];
     struct compare_verdict verdict;
     int32_t count = (int32_t)strlen(copies);
@@ -89,6 +90,10 @@ static void the_only_copy_of_a_batch_is_never_outvoted(void **state)
 {
     expect("--a", false, COMPARE_CONFLICT, 7);
     expect("--a", true, COMPARE_COMPACTED, 0);
+    expect("gga", false, COMPARE_OUTVOTED, 3);
+    expect("gga", true, COMPARE_COMPACTED, 0);
+    expect("gab", false, COMPARE_CONFLICT, 6);
+    expect("gg?", false, COMPARE_EQUAL, 0);
 }
 
 static void a_copy_that_was_just_repaired_has_no_vote(void **state)
