@@ -391,7 +391,9 @@ static bool dump_bad(struct dump *d, const char *file, int64_t base,
         scan->position = next;
     }
     high = high == INT64_MAX ? d->point.offset : high;
-    dump_loss(d, base, position, d->expected, high, why->text);
+    if (high > d->start) { /* nobody reads or repairs deleted records */
+        dump_loss(d, base, position, d->expected, high, why->text);
+    }
     d->expected = MAX(d->expected, high);
     return found;
 }
