@@ -132,8 +132,9 @@ bool damage_remove(struct damage_list *list, int64_t from, int64_t to)
 {
     bool changed = false;
 
-    for (uint32_t i = MIN(damage_rank(list, to) + 1, list->count);
-         i-- > 0 && from < to && list->ranges[i].to > from;) {
+    for (uint32_t end = MIN(damage_rank(list, to) + 1, list->count);
+         end > 0 && from < to && list->ranges[end - 1].to > from; end--) {
+        uint32_t i = end - 1;
         struct log_damage rest = list->ranges[i];
 
         if (rest.from >= to) {
