@@ -218,10 +218,10 @@ static enum err origin_read_from(struct origin *origin,
     } while (!err && (int64_t)piece->count < answer.bytes);
     if (!err && answer.is_damaged) {
         return why_set(why, ERR_DAMAGED,
-                       "offsets %" PRId64 " to %" PRId64
-                       " are damaged or lost on all in-sync replicas: see "
-                       "`tidemark cluster status`",
-                       piece->from, answer.to - 1);
+                       "records from offset %" PRId64
+                       " on are damaged or lost on all in-sync replicas: "
+                       "`tidemark cluster status` names the range",
+                       piece->from);
     }
     if (!err) {
         piece->to = answer.to;

@@ -2,6 +2,7 @@
  * and changes it in memory. recover_commit.c writes the result. */
 #include "backup/recover_private.h"
 
+#include "backup/restore.h"
 #include "backup/tree.h"
 #include "base/must.h"
 #include "meta/db.h"
@@ -219,6 +220,11 @@ enum err recover_prepare(const struct recover_options *options,
     if (!recover_has(r, "log") && !recover_has(r, "meta.db") &&
         !recover_has(r, RECOVER_UNFINISHED)) {
         return recover_nothing_there(r, why);
+    }
+    if (recover_has(r, RESTORE_BACKUP_LOCK)) {
+        return why_set(why, ERR_INVALID,
+                       "\"%s\" is a backup: use `tidemark restore`",
+                       options->folder);
     }
     err = options->is_restore ? ERR_NONE : recover_lock(r, why);
     if (!err && recover_has(r, RECOVER_UNFINISHED)) {

@@ -7,6 +7,8 @@
 
 /* While a data folder has this folder, no broker may start in it. */
 #define RESTORE_UNFINISHED "restore.unfinished"
+/* Only a backup has this file. A broker that started there would damage it. */
+#define RESTORE_BACKUP_LOCK "backup.lock"
 
 struct restore_options {
     const char *folder;      /* of the backup */

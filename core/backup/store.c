@@ -9,6 +9,7 @@
 #include "backup/store.h"
 
 #include "backup/backup_core.h"
+#include "backup/restore.h"
 #include "backup/tree.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
@@ -19,7 +20,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define STORE_LOCK     "backup.lock"
 #define STORE_PROGRESS "progress"
 
 enum {
@@ -422,7 +422,7 @@ static enum err store_lock(struct store *store, bool is_exclusive,
     char path[NAMES_PATH_BYTES];
     enum err err;
 
-    names_join(path, store->folder, STORE_LOCK);
+    names_join(path, store->folder, RESTORE_BACKUP_LOCK);
     err = tree_lock(path, is_exclusive, &store->lock_fd, why);
     return err == ERR_IN_USE
                ? why_set(why, err,
@@ -468,9 +468,10 @@ static enum err store_claim(struct store *store, struct why *why)
 {
     struct manifest manifest = {0};
     bool is_empty = false;
-    enum err err = tree_is_empty(store->folder, STORE_LOCK, &is_empty, why);
+    enum err err =
+        tree_is_empty(store->folder, RESTORE_BACKUP_LOCK, &is_empty, why);
     bool is_backup =
-        store_has(store, STORE_LOCK) ||
+        store_has(store, RESTORE_BACKUP_LOCK) ||
         store_load(store, STORE_MANIFEST, &manifest, NULL) == ERR_NONE;
 
     manifest_fini(&manifest);

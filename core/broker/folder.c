@@ -270,6 +270,19 @@ static enum err folder_check_restore(const char *path, struct why *why)
                     : ERR_NONE;
 }
 
+static enum err folder_check_backup(const char *path, struct why *why)
+{
+    char *lock = mem_printf("%s/" RESTORE_BACKUP_LOCK, path);
+    bool is_there = disk_exists(disk_real(), lock);
+
+    mem_free(lock);
+    return is_there ? why_set(why, ERR_INVALID,
+                              "\"%s\" is a backup, not a data folder; make a "
+                              "data folder of it with `tidemark restore`",
+                              path)
+                    : ERR_NONE;
+}
+
 enum err folder_open(const char *path, struct folder **out,
                      uint64_t *clean_start, struct why *why)
 {
@@ -279,7 +292,10 @@ enum err folder_open(const char *path, struct folder **out,
     folder->path = mem_dupz(path);
     folder->clean_path = mem_printf("%s/.clean", path);
     folder->lock_fd = -1;
-    err = folder_make(path, why);
+    err = folder_check_backup(path, why);
+    if (err == ERR_NONE) {
+        err = folder_make(path, why);
+    }
     if (err == ERR_NONE) {
         err = folder_lock(folder, why);
     }

@@ -65,6 +65,19 @@ def flip(path, position):
     path.write_bytes(data)
 
 
+def test_no_broker_starts_in_a_backup(node, folder):
+    create(node, "t")
+    write(node, "t", b"a")
+    backup(node, folder)
+    config = folder.parent / "config.lua"
+    config.write_text('listeners = { { bind = "127.0.0.1:0" } }')
+    assert "is a backup" in run("serve", "--config", config, "--set",
+                                f"node.data_dir={folder}", status=1).stderr
+    assert "is a backup" in run("cluster", "recover", "--data", folder, "--yes",
+                                status=1).stderr
+    assert_restores(node, folder)
+
+
 def test_records_configs_and_offsets_come_back(node, folder):
     create(node, "t", 3, **{"retention.ms": "123456789"})
     write(node, "t", b"a", b"b", b"c")
@@ -301,7 +314,7 @@ def test_lost_offsets_fail_the_run_and_stay_in_the_backup(node, folder):
         write(node, topic, b"c")
     flip(node.data / SEGMENT, 69 + 65)
     told = refused(node, folder, "--timeout", "0")
-    assert "problem: t-0: offsets 1 to 1 are damaged or lost" in told
+    assert "problem: t-0: records from offset 1 on are damaged or lost" in told
     with restored(folder) as copy:
         assert [len(read(copy, topic)) for topic in "tu"] == [2, 2]
 
