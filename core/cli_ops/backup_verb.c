@@ -183,7 +183,7 @@ static void restore_show_next(const struct restore_options *options)
     if (geteuid() == 0 && stat(options->data_folder, &info) == 0 &&
         info.st_uid == 0) {
         printf("The files belong to root. If the broker runs as another user, "
-               "run: chown -R USER: %s\n",
+               "run: chown -R USER: '%s'\n",
                options->data_folder);
     }
     printf("Start the broker with node.id = %d and this data folder. It is a "

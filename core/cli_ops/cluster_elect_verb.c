@@ -62,8 +62,8 @@ static void elect_explain(const struct cluster_job *job,
     }
     fprintf(stderr,
             "Warning: broker %d may lack acknowledged records of %s-%d.\n"
-            "They will be lost for good: other replicas drop them when they "
-            "return.\n",
+            "They will be lost for good to clients, even if other replicas "
+            "return with them.\n",
             id, p->topic->name.ptr, p->index);
     if (p->is->elr_count > 0) {
         fprintf(stderr, "To lose nothing, start broker %d instead.\n",

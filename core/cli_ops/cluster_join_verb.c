@@ -86,7 +86,8 @@ static bool join_read_peers(const struct args *args, struct party *party)
     if (party->count == 0) {
         (void)args_misused(args->command,
                            "the config has no cluster.peers: list all brokers "
-                           "there, or name their ids");
+                           "there, name another config with --config, or name "
+                           "the ids of the brokers");
     }
     return party->count > 0;
 }

@@ -178,7 +178,9 @@ static enum err loss_run(struct cluster_job *job)
 
     err = err ? err : loss_gather(loss);
     if (!err && loss->first == NULL && !job->is_json) {
-        printf("No offsets of %s are lost.\n", loss->topic->name.ptr);
+        printf("No offsets of %s%s are lost.\n",
+               loss->partition < 0 ? "" : "this partition of ",
+               loss->topic->name.ptr);
     }
     if (err || loss->first == NULL) {
         return err;

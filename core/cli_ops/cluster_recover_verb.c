@@ -21,7 +21,7 @@ static const struct {
     [RECOVER_OFFLINE] = {"offline", "no copy here: stays offline"},
     [RECOVER_EMPTY] = {"empty", "its only copy is gone: starts empty"},
     [RECOVER_DAMAGED] = {"damaged", "damaged: see `tidemark log check`"},
-    [RECOVER_BEHIND] = {"behind", "was not in sync: later records are lost"},
+    [RECOVER_BEHIND] = {"behind", "was not in sync: may lack later records"},
     [RECOVER_IN_SYNC] = {"in_sync", NULL},
 };
 
@@ -225,8 +225,8 @@ static void recover_check_peers(struct telling *t)
     for (int32_t i = 0; i < r->peers_count; i++) {
         int32_t controller;
 
-        fprintf(stderr, "asking broker %d at %s:%d\n", r->peers[i].node_id,
-                r->peers[i].host.ptr, r->peers[i].port);
+        fprintf(stderr, "checking whether broker %d runs at %s:%d\n",
+                r->peers[i].node_id, r->peers[i].host.ptr, r->peers[i].port);
         controller = recover_ask_peer(t, &r->peers[i]);
         if (controller >= 0 && controller != r->node_id) {
             recover_warn(

@@ -242,8 +242,8 @@ static const struct args_command ops_table[] = {
      .operands = "TOPIC",
      .operands_min = 1,
      .operands_max = 1,
-     .about = "Gives up the offsets that no replica has, so that consumers and "
-              "new replicas can\npass them. Shows the offsets and asks first. "
+     .about = "Gives up the offsets that no replica has. Consumers and new "
+              "replicas can then\npass them. Shows the offsets and asks first. "
               "Refuses while a replica that may\nhave them is down.",
      .example = "tidemark cluster accept-loss orders --partition 0",
      OPTIONS(cluster_loss_options),

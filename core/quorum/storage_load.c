@@ -207,7 +207,7 @@ static enum err storage_load_entries(struct storage *storage, struct why *why)
     if (storage->applied > last) {
         return why_set(why, ERR_DAMAGED,
                        "the log of entries ends at %llu, but %llu was applied: "
-                       "this node has lost what it vouched for",
+                       "files of quorum/ are missing or old",
                        (unsigned long long)last,
                        (unsigned long long)storage->applied);
     }

@@ -71,7 +71,8 @@ struct str repair_text_remedy(const struct repair_finding *finding,
         return arena_printf(
             arena,
             "if you have a good copy of log/%s-%d/%020lld.log, stop broker %d, "
-            "put it back and start the broker; otherwise run `tidemark cluster "
+            "put it back and start the broker (for a backup, see \"Lost "
+            "offsets\" in the page Recovery); otherwise run `tidemark cluster "
             "accept-loss %s --partition %d`",
             finding->topic->name.ptr, finding->partition,
             (long long)finding->damage.base, finding->broker,

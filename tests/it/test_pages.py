@@ -89,7 +89,7 @@ def test_the_readme_lists_every_page():
 def test_every_command_and_option_in_the_manual_exists():
     """Also those in sentences, and those that no test can run as printed."""
     helps = {name: tidemark(*name.split(), "--help") for name in re.findall(
-        r"^  tidemark (\w+(?: \w+)?)  ", tidemark("--help"), re.M)}
+        r"^  tidemark (\w+(?: [\w-]+)?) +[A-Z]", tidemark("--help"), re.M)}
     for path in MANUAL:
         for line in re.findall(
                 r"(?:`|^    |sudo |=\w+ )(?:build/)?tidemark ([a-z][^`#|\n]*)",

@@ -768,7 +768,7 @@ static void a_log_shorter_than_the_machine_does_not_start(void **state)
     done(n, 1);
     one_close(n);
     n->applied = n->index_of[1] + 1;
-    ends_damaged(n, "lost what it vouched for");
+    ends_damaged(n, "are missing or old");
 }
 
 static void remove_file(void *arg, const char *name, bool is_folder)
