@@ -15,6 +15,9 @@ void verify_end(struct verify_job *job, enum err err)
     struct log *log = job->log;
 
     verify->err = err;
+    if (!err && verify->rebuilt > 0) {
+        verify->why = job->rebuilt_names;
+    }
     segment_unref(job->segment);
     mem_free(job->batches);
     mem_free(job);
@@ -25,14 +28,15 @@ void verify_end(struct verify_job *job, enum err err)
 void verify_note_rebuilt(struct verify_job *job, const char *name,
                          const char *reason)
 {
-    struct verify *verify = job->verify;
-    size_t used = verify->rebuilt++ == 0 ? 0 : strlen(verify->why.text);
+    struct why *names = &job->rebuilt_names;
+    size_t used = strlen(names->text);
     char partition[300];
 
     trace(TRACE_WARN, "partition \"%s\": rebuilt \"%s/%s\": %s",
           log_name(job->log, partition), job->log->folder, name, reason);
-    (void)snprintf(verify->why.text + used, sizeof(verify->why.text) - used,
-                   "%s%s", used == 0 ? "" : ", ", name);
+    job->verify->rebuilt++;
+    (void)snprintf(names->text + used, sizeof(names->text) - used, "%s%s",
+                   used == 0 ? "" : ", ", name);
 }
 
 static uint32_t verify_find_segment(const struct log *log, int64_t offset)

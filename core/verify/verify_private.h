@@ -46,6 +46,7 @@ struct verify_job {
     enum verify_fault fault;
     struct segment_damage damage; /* end_offset 0: none */
     enum log_damage_cause cause;
+    struct why rebuilt_names;     /* with commas between them */
     struct why what;              /* is wrong with that batch, or index */
     struct verify_batch *batches; /* mem_ */
     size_t count;
