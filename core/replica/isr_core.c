@@ -119,7 +119,8 @@ static bool isr_core_includes(const struct replica_core *core,
 
     if (!follower->is_in_sync) {
         return follower->has_session && follower->is_eligible &&
-               (!follower->awaits_repair || log->awaits_repair) &&
+               (!follower->awaits_repair || log->awaits_repair ||
+                !replica_core_has_enough(core)) &&
                follower->keeps_up && follower->start >= log->start &&
                follower->durable >= core->high_watermark &&
                follower->durable >= core->epoch_start;

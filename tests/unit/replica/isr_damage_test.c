@@ -71,11 +71,22 @@ static void it_joins_a_damaged_leader_at_once(void **unused)
     end(&w);
 }
 
+static void it_joins_at_once_if_writes_need_it(void **unused)
+{
+    struct world w;
+
+    begin_with_damaged_follower(&w);
+    w.leader.min_insync = 2;
+    assert_true(isr_core_wants_change(&w.leader, &w.leader_log));
+    end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_joins_after_its_repair),
         cmocka_unit_test(it_joins_a_damaged_leader_at_once),
+        cmocka_unit_test(it_joins_at_once_if_writes_need_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
