@@ -42,6 +42,7 @@ static void controller_on_command(void *arg, const struct state_result *result)
         controller_peers_review(controller);
     }
     controller_disk_note_command(controller, result);
+    controller_missing_note_command(controller, result);
     controller_watch_standing(controller);
     controller->replicas->follow(controller->replicas, result);
     controller_watch_applied(controller, result);
@@ -132,6 +133,7 @@ static void controller_on_installed(void *arg)
 {
     struct controller *controller = arg;
 
+    controller_missing_forget(controller);
     controller_name_cluster(controller);
     controller_watch_standing(controller);
     controller->replicas->follow_all(controller->replicas);
@@ -335,6 +337,7 @@ static enum err controller_open_quorum(struct controller *controller,
     controller->quorum = membership_quorum(controller->membership);
     controller_disk_note_quorum(controller);
     if (options.peers_count > 0) {
+        controller_missing_begin(controller);
         controller_peers_start(controller);
     }
     return ERR_NONE;
@@ -410,6 +413,7 @@ static void controller_close_done(void *arg)
     forward_free(controller->forward);
     catch_up_free(controller->catch_up);
     liveness_free(controller->liveness);
+    controller_missing_forget(controller);
     map_fini(&controller->claims);
     arena_reset(&controller->claims_arena);
     brokers_unref(controller->news.brokers);

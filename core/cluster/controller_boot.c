@@ -284,6 +284,7 @@ void controller_boot_next(struct controller *controller)
         }
     } else if (!controller->is_stopping) {
         controller->opened = true;
+        controller_missing_forget(controller);
         spread_listen(controller);
         controller->replicas->start(controller->replicas,
                                     controller_boot_logs_opened);

@@ -7,7 +7,9 @@
  * replica_manager_offline.c finds a leader if that is so on all brokers.
  *
  * A log that still has its flushed point opens with the missing offsets as
- * damage. So the last eligible copy may lead, and is repaired in place. */
+ * damage. So the last eligible copy may lead, and is repaired in place.
+ * If the last run committed nothing without the other replicas, the newest of
+ * their copies leads instead of a copy that has lost everything. */
 #include "cluster/controller_private.h"
 
 #include "base/mem.h"
@@ -15,6 +17,59 @@
 #include "inspect/peek.h"
 #include "log/names.h"
 #include "log/small_files.h"
+
+static struct str missing_key(const struct topic *topic)
+{
+    return str_sub(&topic->id, sizeof(topic->id));
+}
+
+void controller_missing_begin(struct controller *controller)
+{
+    const struct topics *topics = &meta_state(controller->meta)->topics;
+    struct topic *topic;
+
+    for (size_t at = 0; topics_next(topics, &at, &topic);) {
+        map_put(&controller->disk.last_topics, missing_key(topic),
+                topic_ref(topic));
+    }
+}
+
+/* The last run may have applied every entry of its log, not only those in
+ * meta.db. */
+void controller_missing_note_command(struct controller *controller,
+                                     const struct state_result *result)
+{
+    struct map *last_topics = &controller->disk.last_topics;
+
+    if (!controller->is_clustered || controller->opened ||
+        result->index > controller->disk.facts.last_index) {
+        return;
+    }
+    for (uint32_t i = 0; i < result->changes_count; i++) {
+        struct topic *topic = result->changes[i].after;
+        struct topic *before =
+            topic == NULL
+                ? NULL
+                : map_put(last_topics, missing_key(topic), topic_ref(topic));
+
+        if (before != NULL) {
+            topic_unref(before);
+        }
+    }
+}
+
+void controller_missing_forget(struct controller *controller)
+{
+    struct str id;
+    void *topic;
+
+    for (size_t at = 0;
+         map_next(&controller->disk.last_topics, &at, &id, &topic);) {
+        topic_unref(topic);
+    }
+    map_fini(&controller->disk.last_topics);
+    controller->disk.last_topics = (struct map){0};
+}
 
 /* Whether the cluster counts on a copy here that has lost records. */
 static bool missing_is_gone(const struct controller *controller,
@@ -54,6 +109,46 @@ static bool missing_has_file(const struct controller *controller,
     return err != ERR_NOT_FOUND;
 }
 
+/* Whether the topic had flush = "async" in this broker's last run. */
+static bool missing_was_async(const struct controller *controller,
+                              const struct state *state,
+                              const struct topic *topic)
+{
+    const struct broker *last_run =
+        brokers_find(state->brokers, controller->options.node_id);
+    struct topic_settings then = {
+        .flush = last_run != NULL && last_run->is_async ? TOPIC_FLUSH_ASYNC
+                                                        : TOPIC_FLUSH_COMMIT};
+
+    topic_override_settings(topic, &then);
+    return then.flush == TOPIC_FLUSH_ASYNC;
+}
+
+/* Whether the other replicas have synced all committed records. They may have
+ * left the ISR since, as after a crash of all brokers, but this broker has not
+ * seen that. Journals are not compared, so a topic with lanes does not count.
+ */
+static bool missing_is_copied(const struct controller *controller,
+                              const struct state *state,
+                              const struct topic *topic, int32_t index)
+{
+    const struct topic *last =
+        map_find(&controller->disk.last_topics, missing_key(topic));
+    const struct topic_partition *now = &topic->partitions[index];
+    const struct topic_partition *then;
+
+    if (state->schema_version < STATE_SCHEMA_OF_FEATURES || last == NULL ||
+        index >= last->partitions_count || topic_has_lanes(topic) ||
+        missing_was_async(controller, state, topic)) {
+        return false;
+    }
+    then = &last->partitions[index];
+    return then->isr_count == then->replicas_count &&
+           !topic_partition_is_moving(now) &&
+           broker_ids_eq(then->replicas, then->replicas_count, now->replicas,
+                         now->replicas_count);
+}
+
 /* Whether the flushed point tells where the acknowledged records ended. After a
  * crash with flush = "async", other copies may have records above it. */
 static bool missing_knows_end(const struct controller_change *change,
@@ -61,18 +156,12 @@ static bool missing_knows_end(const struct controller_change *change,
                               const struct topic *topic, int32_t index)
 {
     const struct controller *controller = change->controller;
-    const struct broker *last_run =
-        brokers_find(state->brokers, controller->options.node_id);
-    struct topic_settings then = {
-        .flush = last_run != NULL && last_run->is_async ? TOPIC_FLUSH_ASYNC
-                                                        : TOPIC_FLUSH_COMMIT};
     struct small_files_point point;
     char *folder;
     bool is_known;
 
-    topic_override_settings(topic, &then);
     if (state->schema_version < STATE_SCHEMA_OF_FEATURES ||
-        (then.flush == TOPIC_FLUSH_ASYNC &&
+        (missing_was_async(controller, state, topic) &&
          !change->command.register_broker.was_clean)) {
         return false;
     }
@@ -98,6 +187,8 @@ missing_of_topic(struct controller_change *change, const struct state *state,
         .topic_id = topic->id,
         .lost = arena_array(&change->arena, (size_t)topic->partitions_count,
                             sizeof(int32_t)),
+        .copied = arena_array(&change->arena, (size_t)topic->partitions_count,
+                              sizeof(int32_t)),
         .indexes = arena_array(&change->arena, (size_t)topic->partitions_count,
                                sizeof(int32_t))};
 
@@ -112,6 +203,9 @@ missing_of_topic(struct controller_change *change, const struct state *state,
              missing_has_file(controller, topic, i, NAMES_JOURNAL) &&
              !missing_has_file(controller, lanes, i, NAMES_POINT))) {
             found.lost[found.lost_count++] = i;
+            if (missing_is_copied(controller, state, topic, i)) {
+                found.copied[found.copied_count++] = i;
+            }
         } else if (lacks_log || lacks_journal) {
             found.indexes[found.indexes_count++] = i;
         }

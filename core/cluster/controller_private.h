@@ -27,6 +27,8 @@ struct controller_disk {
     bool was_old;
     bool is_in_doubt; /* the controller counts on entries that the log lacks */
     int64_t doubt_ms; /* since when */
+    /* Until the logs open: the topics as the last run knew them, by id. */
+    struct map last_topics;
 };
 
 struct controller_stop {
@@ -179,6 +181,13 @@ void controller_disk_note_end(struct controller *controller, int64_t end);
 
 /* controller_missing.c */
 
+/* Keep disk.last_topics: at the start, and after each command. */
+void controller_missing_begin(struct controller *controller);
+void controller_missing_note_command(struct controller *controller,
+                                     const struct state_result *result);
+/* Empties it, when it is no longer needed or a snapshot has skipped commands.
+ */
+void controller_missing_forget(struct controller *controller);
 /* The prepare() of a registration: adds the partitions whose segments are gone.
  * Lists one folder for each partition that this broker could lead. */
 enum err controller_missing_list(struct controller_change *change,

@@ -109,6 +109,7 @@ static void state_restart_partitions(struct draft *draft,
     enum election_loss loss = state_loss(restart, topic);
     int32_t next = 0;
     int32_t next_lost = 0;
+    int32_t next_copied = 0;
 
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         struct election e = draft_election(draft, i);
@@ -116,7 +117,11 @@ static void state_restart_partitions(struct draft *draft,
                           missing->indexes[next] == i;
         bool is_lost = missing != NULL && next_lost < missing->lost_count &&
                        missing->lost[next_lost] == i;
+        bool is_copied = missing != NULL &&
+                         next_copied < missing->copied_count &&
+                         missing->copied[next_copied] == i;
 
+        next_copied += is_copied;
         next += is_missing;
         next_lost += is_lost;
         if (!is_lost && election_return_disk(&e, broker_id, restart->disk_id)) {
@@ -124,6 +129,13 @@ static void state_restart_partitions(struct draft *draft,
         }
         if (restart->lost.kind != TOPIC_AWAITS_NOTHING) {
             election_lose_disk(&e, restart->lost);
+            continue;
+        }
+        if (is_copied && !restart->lost_disk) {
+            election_lose_disk(
+                &e, (struct topic_awaited){.kind = TOPIC_AWAITS_COPIES,
+                                           .broker_id = broker_id,
+                                           .disk_id = -1});
             continue;
         }
         election_restart(&e, broker_id,

@@ -25,7 +25,7 @@ enum topic_awaits {
 struct topic_awaited {
     enum topic_awaits kind;
     int32_t broker_id;
-    int64_t disk_id;
+    int64_t disk_id; /* -1: it lost a folder that all other replicas had too */
 };
 
 /* election_core.h has the rules by which it changes. */

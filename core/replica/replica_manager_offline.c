@@ -7,8 +7,9 @@
  * crash before they open a new topic. To find out, a list of the orphans goes
  * from each live broker to the one with the next higher id, and each counts its
  * empty copies. The last broker elects. If the last eligible replica was rolled
- * back, the list finds the newest of all copies in the same way. Other orphans
- * wait for a replaced disk or for an operator.
+ * back, or lost only records that the others have too, the list finds the
+ * newest of all copies in the same way. Other orphans wait for a replaced disk
+ * or for an operator.
  *
  * A timer repeats both for as long as there is such a partition. */
 #include "replica/replica_manager_private.h"
@@ -203,6 +204,9 @@ static int32_t rescue_count(const struct replica_manager *manager,
         rescue_compare(manager, topic, orphan);
         if (orphan->seen_copies != p->replicas_count) {
             return -1;
+        }
+        if (p->awaited.disk_id < 0) {
+            return orphan->best_broker;
         }
         trace(TRACE_WARN,
               "%s-%d had its last eligible replica in an old data folder: "

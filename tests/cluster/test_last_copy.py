@@ -167,3 +167,23 @@ def test_the_only_replica_in_a_cluster_reports_its_folder(new_cluster, level):
     assert cluster.produce("t", [b"b"]) == 0
     two.cli("cluster", "accept-loss", "t", "--yes")
     assert problems(two, "lost") == []
+
+
+@pytest.mark.slow
+def test_a_copy_that_is_known_to_be_complete_leads(new_cluster):
+    """The paused leader never learns that it is the only in-sync replica."""
+    cluster = new_cluster(5).start()
+    controller = cluster.controller()
+    leader, follower, *_ = cluster.others(controller)
+    create_on(leader, "t", [leader.id, follower.id], **ALONE)
+    cluster.wait_in_sync()
+    cluster.produce("t", [b"a", b"b"])
+    leader.pause()
+    follower.kill()
+    until("the follower has left", lambda: cluster.partition(
+        "t", node=controller)["IsrNodes"] == [leader.id])
+    leader.kill()
+    delete_folder(leader, "t")
+    cluster.start().wait_in_sync()
+    assert cluster.read("t") == [(0, b"a"), (1, b"b")]
+    assert leader.on_disk("t") == follower.on_disk("t")
