@@ -77,6 +77,12 @@ void isr_core_check_brokers(struct replica_core *core,
         if (broker != NULL && broker->epoch > follower->broker_epoch) {
             follower->has_session = false;
         }
+        /* The controller refuses the report of an earlier registration, which
+         * would displace all other changes. The follower will report again. */
+        if (follower->conflict.kind == CONFLICT_FORK &&
+            (broker == NULL || broker->epoch > follower->broker_epoch)) {
+            follower->conflict = (struct replica_conflict){0};
+        }
     }
 }
 

@@ -125,6 +125,20 @@ static void a_leader_that_has_committed_reports_a_fork(void **unused)
     assert_int_equal(leader.core.high_watermark, 26);
 }
 
+static void a_fork_of_an_earlier_registration_blocks_no_change(void **unused)
+{
+    struct broker second = {.id = 2, .epoch = 2, .state = BROKER_FENCED};
+    struct brokers brokers = {.count = 1, .items = &second};
+
+    commit(25);
+    assert_int_equal(begin().kind, STEP_RETRY);
+    isr_core_check_brokers(&leader.core, &brokers);
+    leader.core.lag_ms = 1;
+    replica_core_follower(&leader.core, 3)->goal.waited_ms = 100;
+    assert_true(isr_core_wants_change(&leader.core, &leader.log));
+    proposes(CONFLICT_NONE, 0, 0);
+}
+
 static void a_known_fork_outlasts_a_raised_start(void **unused)
 {
     commit(50);
@@ -215,6 +229,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_stale_leader_commits_nothing_and_gives_way),
         TEST(a_leader_that_has_committed_reports_a_fork),
+        TEST(a_fork_of_an_earlier_registration_blocks_no_change),
         TEST(a_known_fork_outlasts_a_raised_start),
         TEST(a_follower_above_the_leaders_end_does_not_restart),
         TEST(uncommitted_records_are_cut_as_ever),
