@@ -20,6 +20,20 @@ static bool elect_has_conflict(const struct cluster_job *job,
            (lanes != NULL && lanes->partitions[p->index].conflicting_count > 0);
 }
 
+/* Whether the broker's copy of the partition or of its journal is marked. */
+static bool elect_is_damaged(const struct cluster_job *job,
+                             const struct cluster_partition *p, int32_t id)
+{
+    const struct topic *lanes =
+        topics_find_lanes(&job->view.state.topics, p->topic);
+    const struct topic_partition *journal =
+        lanes != NULL ? &lanes->partitions[p->index] : NULL;
+
+    return broker_ids_have(p->is->damaged, p->is->damaged_count, id) ||
+           (journal != NULL &&
+            broker_ids_have(journal->damaged, journal->damaged_count, id));
+}
+
 static enum err elect_check(struct cluster_job *job,
                             const struct cluster_partition *p, int32_t id)
 {
@@ -35,8 +49,18 @@ static enum err elect_check(struct cluster_job *job,
         return why_set(&job->why, ERR_INVALID,
                        "broker %d is down: start it first", id);
     }
-    if (p->is->leader >= 0 && !cluster_partition_is_in_sync(p, id) &&
-        !elect_has_conflict(job, p)) {
+    if (p->is->leader < 0 || p->is->leader == id ||
+        elect_has_conflict(job, p)) {
+        return ERR_NONE;
+    }
+    if (elect_is_damaged(job, p, id)) {
+        return why_set(&job->why, ERR_INVALID,
+                       "the replica of %s-%d on broker %d is damaged: wait for "
+                       "its repair, or follow the remedy in `tidemark cluster "
+                       "status`",
+                       p->topic->name.ptr, p->index, id);
+    }
+    if (!cluster_partition_is_in_sync(p, id)) {
         return why_set(&job->why, ERR_INVALID,
                        "broker %d is not in sync with the leader, broker %d: "
                        "wait until it has caught up",
