@@ -24,6 +24,9 @@ enum {
     RESCUE_PARTITIONS_MAX = 1000, /* in one command */
 };
 
+/* Of copies that end alike, the one with the highest trust leads. */
+enum rescue_trust { RESCUE_LOST_DATA, RESCUE_DAMAGED, RESCUE_WHOLE };
+
 static bool rescue_is_orphan(const struct local_topic *local, int32_t index)
 {
     const struct topic_partition *p = &local->topic->partitions[index];
@@ -160,26 +163,58 @@ static bool rescue_is_empty(const struct replica_manager *manager,
     return log != NULL && log_end_offset(log) == 0;
 }
 
-/* Compares the copy on this node with the newest one so far. */
+/* Whether a's best copy is better than b's. */
+static bool rescue_is_better(const struct control_orphans_partition *a,
+                             const struct control_orphans_partition *b)
+{
+    if (a->best_epoch != b->best_epoch) {
+        return a->best_epoch > b->best_epoch;
+    }
+    if (a->best_end != b->best_end) {
+        return a->best_end > b->best_end;
+    }
+    if (a->best_journal_epoch != b->best_journal_epoch) {
+        return a->best_journal_epoch > b->best_journal_epoch;
+    }
+    if (a->best_journal_end != b->best_journal_end) {
+        return a->best_journal_end > b->best_journal_end;
+    }
+    return a->best_trust > b->best_trust;
+}
+
+/* Compares the copy on this node with the best one so far.
+ * lanes: the topic of its journal; NULL: it has none. */
 static void rescue_compare(const struct replica_manager *manager,
-                           const struct topic *topic,
+                           const struct topic *topic, const struct topic *lanes,
                            struct control_orphans_partition *orphan)
 {
     struct log *log = rescue_find_log(manager, topic, orphan->index);
-    int64_t end;
-    int32_t epoch;
+    struct log *journal =
+        lanes != NULL ? rescue_find_log(manager, lanes, orphan->index) : NULL;
+    struct control_orphans_partition own = *orphan;
 
-    if (log == NULL) {
+    if (log == NULL || (lanes != NULL && journal == NULL)) {
         return;
     }
-    end = log_end_offset(log);
-    epoch = log_epoch_of(log, end - 1);
-    if (orphan->seen_copies++ == 0 || epoch > orphan->best_epoch ||
-        (epoch == orphan->best_epoch && end > orphan->best_end)) {
-        orphan->best_broker = manager->node_id;
-        orphan->best_epoch = epoch;
-        orphan->best_end = end;
+    own.best_broker = manager->node_id;
+    own.best_end = log_end_offset(log);
+    own.best_epoch = log_epoch_of(log, own.best_end - 1);
+    own.best_trust = RESCUE_WHOLE;
+    if (journal != NULL) {
+        own.best_journal_end = log_end_offset(journal);
+        own.best_journal_epoch =
+            log_epoch_of(journal, own.best_journal_end - 1);
     }
+    if (topic->partitions[own.index].awaited.broker_id == manager->node_id) {
+        own.best_trust = RESCUE_LOST_DATA;
+    } else if (log_is_damaged(log) ||
+               (journal != NULL && log_is_damaged(journal))) {
+        own.best_trust = RESCUE_DAMAGED;
+    }
+    if (orphan->seen_copies == 0 || rescue_is_better(&own, orphan)) {
+        *orphan = own;
+    }
+    orphan->seen_copies++;
 }
 
 /* Counts the copy on this node. Gives the broker to elect, or -1. */
@@ -200,8 +235,9 @@ static int32_t rescue_count(const struct replica_manager *manager,
     if (p->partition_epoch != orphan->partition_epoch) {
         return -1;
     }
+    lanes = topics_find_lanes(topics, topic);
     if (p->awaited.kind == TOPIC_AWAITS_COPIES) {
-        rescue_compare(manager, topic, orphan);
+        rescue_compare(manager, topic, lanes, orphan);
         if (orphan->seen_copies != p->replicas_count) {
             return -1;
         }
@@ -216,7 +252,6 @@ static int32_t rescue_count(const struct replica_manager *manager,
               (long long)orphan->best_end);
         return orphan->best_broker;
     }
-    lanes = topics_find_lanes(topics, topic);
     if (orphan->empty_copies < p->replicas_count &&
         rescue_is_empty(manager, topic, orphan->index) &&
         (lanes == NULL || rescue_is_empty(manager, lanes, orphan->index))) {
