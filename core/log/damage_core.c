@@ -168,6 +168,18 @@ bool damage_find(const struct damage_list *list, int64_t from, int64_t to,
     return true;
 }
 
+enum log_damage_cause damage_cause_of_rest(enum log_damage_cause cause,
+                                           bool is_at_start, bool is_empty)
+{
+    if (cause == LOG_DAMAGE_STALE || cause == LOG_DAMAGE_OUTVOTED) {
+        return cause;
+    }
+    if (cause == LOG_DAMAGE_OLDEST) {
+        return is_at_start ? cause : LOG_DAMAGE_MISSING;
+    }
+    return is_empty ? LOG_DAMAGE_MISSING : cause;
+}
+
 const char *damage_cause_text(enum log_damage_cause cause)
 {
     static const char *const texts[LOG_DAMAGE_CAUSES] = {

@@ -51,6 +51,10 @@ bool damage_remove(struct damage_list *list, int64_t from, int64_t to);
 /* Finds the first range that overlaps [from, to). out: may be NULL. */
 bool damage_find(const struct damage_list *list, int64_t from, int64_t to,
                  struct log_damage *out);
+/* The cause of a range that now begins in a later segment.
+ * is_at_start: of the log. is_empty: that segment's file. */
+enum log_damage_cause damage_cause_of_rest(enum log_damage_cause cause,
+                                           bool is_at_start, bool is_empty);
 /* "a segment file is missing" */
 const char *damage_cause_text(enum log_damage_cause cause);
 

@@ -116,8 +116,34 @@ void log_damage_init(struct log *log, const struct log_options *options)
     must(pthread_mutex_init(&log->damage.lock, NULL) == 0);
 }
 
+/* Under the lock. A range that has lost its front may begin in a later segment
+ * than it did. Makes it describe that one. */
+static void log_damage_locate(struct log *log)
+{
+    uint32_t at = 0;
+
+    for (uint32_t i = 0; i < log->damage.list.count; i++) {
+        struct log_damage *range = &log->damage.list.ranges[i];
+
+        while (at + 1 < log->segment_count &&
+               log->segments[at + 1]->base <= range->from) {
+            at++;
+        }
+        if (at < log->segment_count && log->segments[at]->base > range->base) {
+            range->base = log->segments[at]->base;
+            range->position = 0;
+            range->cause = damage_cause_of_rest(
+                range->cause, range->from <= atomic_load(&log->view.start),
+                segment_bytes(log->segments[at]) == 0);
+        }
+    }
+}
+
 void log_damage_open(struct log *log)
 {
+    log_damage_lock(log);
+    log_damage_locate(log);
+    log_damage_unlock(log);
     log->damage.is_open = true;
     if (log->damage.is_unsaved) {
         env_timer_set(log->env, &log->damage.retry, LOG_DAMAGE_RETRY_MS);
@@ -196,6 +222,7 @@ static bool log_damage_remove(struct log *log, int64_t from, int64_t to)
     log_damage_lock(log);
     changed = damage_remove(&log->damage.list, from, to);
     if (changed) {
+        log_damage_locate(log);
         log_damage_post(log);
     }
     log_damage_unlock(log);
