@@ -42,6 +42,28 @@ bool epochs_assign(struct epochs *epochs, int32_t epoch, int64_t offset)
     return changed;
 }
 
+bool epochs_insert(struct epochs *epochs, int32_t epoch, int64_t offset)
+{
+    uint32_t at = epochs->count;
+
+    while (at > 0 && epochs->entries[at - 1].start_offset > offset) {
+        at--;
+    }
+    if (at == 0 || at == epochs->count ||
+        epoch <= epochs->entries[at - 1].epoch ||
+        epoch > epochs->entries[at].epoch) {
+        return false;
+    }
+    if (epoch < epochs->entries[at].epoch) {
+        epochs_push(epochs, epoch, offset);
+        memmove(epochs->entries + at + 1, epochs->entries + at,
+                sizeof(epochs->entries[0]) * (epochs->count - 1 - at));
+    }
+    epochs->entries[at] =
+        (struct epochs_entry){.start_offset = offset, .epoch = epoch};
+    return true;
+}
+
 bool epochs_cut_end(struct epochs *epochs, int64_t offset)
 {
     uint32_t before = epochs->count;

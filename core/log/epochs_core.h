@@ -29,6 +29,10 @@ void epochs_fini(struct epochs *epochs);
  * offset, which no batch stands behind, go. Gives whether something changed:
  * save it. */
 bool epochs_assign(struct epochs *epochs, int32_t epoch, int64_t offset);
+/* Notes a batch that compaction had removed before this log was copied. Its
+ * epoch may be missing from the list, or be listed from a later offset. Gives
+ * whether the list changed; an epoch that is out of order changes nothing. */
+bool epochs_insert(struct epochs *epochs, int32_t epoch, int64_t offset);
 /* The log ends at offset: entries from there on go. Gives whether any did. */
 bool epochs_cut_end(struct epochs *epochs, int64_t offset);
 /* The log starts at offset: what lies below becomes one entry there. */

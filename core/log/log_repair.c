@@ -478,6 +478,28 @@ static enum err log_repair_check(struct log_repair_job *job,
     return ERR_NONE;
 }
 
+/* A copy of a compacted log knows an epoch only from its first remaining batch
+ * on. Adds what the piece tells; the source has checked its batches' epochs. */
+static enum err log_repair_learn_epochs(struct log_repair_job *job,
+                                        const struct log_piece *piece)
+{
+    struct log *log = job->log;
+    struct str rest = piece->batches;
+    struct batch_header h;
+    bool changed = false;
+
+    must(pthread_mutex_lock(&log->epochs_lock) == 0);
+    while (log->config.compact && !batch_header_parse(rest.ptr, rest.len, &h) &&
+           h.base_offset < piece->to) {
+        changed |= epochs_insert(&log->epochs, h.leader_epoch,
+                                 MAX(h.base_offset, piece->from));
+        rest = str_sub(rest.ptr + h.bytes, rest.len - (size_t)h.bytes);
+    }
+    must(pthread_mutex_unlock(&log->epochs_lock) == 0);
+    log->epochs_changed |= changed;
+    return log->epochs_changed ? log_save_epochs(log, &job->why) : ERR_NONE;
+}
+
 static void log_repair_merge(struct log_repair_job *job,
                              const struct log_piece *piece)
 {
@@ -490,7 +512,8 @@ static void log_repair_merge(struct log_repair_job *job,
     repair->repaired_bytes += piece->batches.len;
     repair->want_from = MIN(piece->to, repair->want_to);
     log_repair_run_feed(job->run, piece);
-    log_repair_enter(job, REPAIR_MERGES);
+    job->err = log_repair_learn_epochs(job, piece);
+    log_repair_enter(job, job->err ? REPAIR_SKIPS : REPAIR_MERGES);
 }
 
 /* Whether the piece is an accepted loss, for offsets that a comparison has

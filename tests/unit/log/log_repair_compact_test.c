@@ -10,6 +10,7 @@ enum { KEYS = 40, HOUR_MS = 3600000, DELETED_KEY = KEYS - 1 };
 struct pair {
     struct one_log logs[2];
     int values[KEYS]; /* the latest; 0: none */
+    int32_t epoch;    /* of the next record */
 };
 
 static void pair_open(struct pair *pair, uint64_t seed)
@@ -50,8 +51,8 @@ static int64_t put(struct pair *pair, int key, int value)
                           .key = str_of(texts[0]),
                           .value = value == 0 ? STR_NULL : str_of(texts[1])});
     assert_int_equal(batch_builder_finish(&builder, &batch), ERR_NONE);
-    copy_append(&pair->logs[0], batch, 0);
-    copy_append(&pair->logs[1], batch, 0);
+    copy_append(&pair->logs[0], batch, pair->epoch);
+    copy_append(&pair->logs[1], batch, pair->epoch);
     pair->values[key] = value;
     return log_end_offset(pair->logs[0].log) - 1;
 }
@@ -424,6 +425,55 @@ static void an_older_segment_brings_no_deleted_key_back(void **state)
     }
 }
 
+struct transfer {
+    struct log *to;
+    struct str batches;
+};
+
+static void do_copy(void *arg)
+{
+    const struct transfer *it = arg;
+
+    assert_int_equal(log_copy(it->to, it->batches, INT32_MAX), ERR_NONE);
+    log_flush(it->to);
+}
+
+/* Compaction removes all of epoch 1, and the first batches of epoch 2. */
+static void a_copy_of_a_compacted_log_learns_the_epochs_it_lacks(void **state)
+{
+    struct pair pair;
+    struct pair copies;
+    struct one_log *target = &copies.logs[1];
+    size_t bytes = 0;
+    uint8_t *all;
+
+    pair_open(&pair, 1);
+    pair_open(&copies, 2);
+    fill(&pair, 0, 3);
+    for (pair.epoch = 1; pair.epoch <= 2; pair.epoch++) {
+        fill(&pair, 3, 6);
+    }
+    pair.epoch = 2;
+    fill(&pair, 3, KEYS);
+    compact(&pair.logs[0]);
+    all = one_read(&pair.logs[0], 0, 400, &bytes);
+    simenv_run(target->simenv, do_copy,
+               &(struct transfer){target->log, str_sub(all, bytes)});
+    mem_free(all);
+    simclock_run_for_ms(&target->clock, 5000);
+    one_show(target);
+    assert_int_equal(log_epoch_of(target->log, 3), 0);
+    rot_at(target, 2);
+    copy_heal(target, &pair.logs[1]);
+    copy_restart(target);
+    copy_scan(target);
+    assert_values(&pair, target);
+    assert_int_equal(log_epoch_of(target->log, 3), 1);
+    assert_int_equal(log_epoch_of(target->log, 6), 2);
+    pair_end(&copies);
+    pair_end(&pair);
+}
+
 int main(void)
 {
     trace_level_set(TRACE_ERROR);
@@ -437,6 +487,7 @@ int main(void)
             a_source_that_drops_tombstones_meanwhile_is_asked_again),
         cmocka_unit_test(a_partial_repair_leaves_its_rest_visible_in_the_files),
         cmocka_unit_test(a_widened_repair_survives_a_crash_at_each_call),
+        cmocka_unit_test(a_copy_of_a_compacted_log_learns_the_epochs_it_lacks),
         cmocka_unit_test(random_histories_keep_their_values),
         cmocka_unit_test(an_older_segment_brings_no_deleted_key_back),
     };
