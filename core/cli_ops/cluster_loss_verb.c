@@ -8,11 +8,11 @@
 
 #include <stdio.h>
 
-/* A range that a leader lacks. */
+/* A range that a replica lacks. */
 struct loss_range {
     struct str topic; /* that of the command, or its topic of lanes */
     int32_t partition;
-    int32_t leader;
+    int32_t broker;
     int64_t first_offset; /* both -1: a folder with unknown offsets */
     int64_t last_offset;
     bool is_lost; /* false: a replica has not answered yet */
@@ -25,6 +25,7 @@ struct loss {
     const struct topic *topic;
     int64_t partition; /* -1: all */
     int32_t broker;    /* that is being asked */
+    bool asks_followers;
     struct loss_range *first;
     struct loss_range **end;
 };
@@ -33,6 +34,22 @@ static bool loss_covers(const struct loss *loss, int64_t partition)
 {
     return partition >= 0 && partition < loss->topic->partitions_count &&
            (loss->partition < 0 || partition == loss->partition);
+}
+
+/* Whether the broker that is being asked decides about this partition: its
+ * leader, or else a follower that has lost offsets below the leader's start. */
+static bool loss_is_decided_here(const struct loss *loss, struct str topic,
+                                 int64_t partition, bool is_lost)
+{
+    if (loss->topic->partitions[partition].leader == loss->broker) {
+        return !loss->asks_followers;
+    }
+    for (const struct loss_range *r = loss->first; r != NULL; r = r->next) {
+        if (r->partition == partition && str_eq(r->topic, topic)) {
+            return false;
+        }
+    }
+    return loss->asks_followers && is_lost;
 }
 
 static void loss_take(void *arg, const struct jsontree *row, struct str line)
@@ -52,14 +69,14 @@ static void loss_take(void *arg, const struct jsontree *row, struct str line)
          (lanes == NULL || !str_eq(topic, lanes->name))) ||
         (!is_lost && jsontree_number(row, "first_offset") < 0) ||
         !loss_covers(loss, partition) ||
-        loss->topic->partitions[partition].leader != loss->broker) {
+        !loss_is_decided_here(loss, topic, partition, is_lost)) {
         return;
     }
     *loss->end = ARENA_NEW(&view->arena, struct loss_range);
     **loss->end = (struct loss_range){
         .topic = arena_str(&view->arena, topic),
         .partition = (int32_t)partition,
-        .leader = loss->broker,
+        .broker = loss->broker,
         .first_offset = jsontree_number(row, "first_offset"),
         .last_offset = jsontree_number(row, "last_offset"),
         .is_lost = is_lost,
@@ -95,7 +112,7 @@ static enum err loss_gather(struct loss *loss)
 {
     struct cluster_job *job = loss->job;
     const struct brokers *brokers = job->view.state.brokers;
-    enum err err = loss_find_topic(loss);
+    enum err err = ERR_NONE;
 
     for (int32_t i = 0; !err && i < brokers->count; i++) {
         loss->broker = brokers->items[i].id;
@@ -154,7 +171,7 @@ static enum err loss_send(struct cluster_job *job, const struct loss_range *r,
             arena_printf(&job->view.arena,
                          "{\"verb\":\"cluster.accept_loss\",\"broker\":%d,%s,"
                          "\"force\":%s}",
-                         r->leader, members, is_forced ? "true" : "false"),
+                         r->broker, members, is_forced ? "true" : "false"),
             NULL, NULL, &job->why);
 
     if (!err && job->is_json) {
@@ -176,6 +193,9 @@ static enum err loss_run(struct cluster_job *job)
     bool is_forced = args_has(job->args, "force");
     enum err err = cluster_view_read(&job->view, &job->why);
 
+    err = err ? err : loss_find_topic(loss);
+    err = err ? err : loss_gather(loss);
+    loss->asks_followers = true;
     err = err ? err : loss_gather(loss);
     if (!err && loss->first == NULL && !job->is_json) {
         printf("No offsets of %s%s are lost.\n",

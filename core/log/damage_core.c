@@ -79,6 +79,10 @@ static void damage_merge(struct damage_list *list, uint32_t at)
 {
     if (list->ranges[at + 1].cause == LOG_DAMAGE_STALE) {
         list->ranges[at].cause = LOG_DAMAGE_STALE;
+    } else if (list->ranges[at].cause == LOG_DAMAGE_SKIPPED &&
+               list->ranges[at + 1].cause != LOG_DAMAGE_SKIPPED) {
+        /* Other replicas have the further offsets, and must keep them. */
+        list->ranges[at].cause = LOG_DAMAGE_MISSING;
     }
     list->ranges[at].to = MAX(list->ranges[at].to, list->ranges[at + 1].to);
     damage_erase(list, at + 1);
@@ -174,7 +178,7 @@ enum log_damage_cause damage_cause_of_rest(enum log_damage_cause cause,
     if (cause == LOG_DAMAGE_STALE || cause == LOG_DAMAGE_OUTVOTED) {
         return cause;
     }
-    if (cause == LOG_DAMAGE_OLDEST) {
+    if (cause == LOG_DAMAGE_OLDEST || cause == LOG_DAMAGE_SKIPPED) {
         return is_at_start ? cause : LOG_DAMAGE_MISSING;
     }
     return is_empty ? LOG_DAMAGE_MISSING : cause;
@@ -187,6 +191,7 @@ const char *damage_cause_text(enum log_damage_cause cause)
         [LOG_DAMAGE_SHORT] = "the segment is too short",
         [LOG_DAMAGE_MISSING] = "a segment file is missing",
         [LOG_DAMAGE_OLDEST] = "the oldest segment files are missing",
+        [LOG_DAMAGE_SKIPPED] = "the oldest segment files are missing",
         [LOG_DAMAGE_UNREADABLE] = "the disk cannot read a segment file",
         [LOG_DAMAGE_STALE] = "a compacted segment is an older version",
         [LOG_DAMAGE_OUTVOTED] = "other copies have other batches"};

@@ -18,6 +18,7 @@ enum log_damage_cause {
      * deleted keys. position: the file's size, or 0 if a start can tell. */
     LOG_DAMAGE_STALE,
     LOG_DAMAGE_OUTVOTED, /* other copies have other batches */
+    LOG_DAMAGE_SKIPPED,  /* was OLDEST; newer replicas begin behind it */
     LOG_DAMAGE_CAUSES,
 };
 

@@ -253,6 +253,8 @@ bool log_is_damaged(const struct log *log);
  */
 bool log_damage_in(struct log *log, int64_t from, int64_t to,
                    struct log_damage *out);
+/* Owner loop. Turns LOG_DAMAGE_OLDEST into LOG_DAMAGE_SKIPPED. */
+void log_damage_skip_oldest(struct log *log);
 /* Any loop, or any thread with a pin. Adds a range, and logs it if it is new.
  * what: the reason, for that line; NULL: damage_cause_text(). */
 void log_damage_report(struct log *log, const struct log_damage *damage,

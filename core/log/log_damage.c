@@ -214,6 +214,18 @@ void log_damage_report(struct log *log, const struct log_damage *damage,
     (void)log_damage_found(log, NULL, damage, what);
 }
 
+void log_damage_skip_oldest(struct log *log)
+{
+    struct damage_list *list = &log->damage.list;
+
+    log_damage_lock(log);
+    if (list->count > 0 && list->ranges[0].cause == LOG_DAMAGE_OLDEST) {
+        list->ranges[0].cause = LOG_DAMAGE_SKIPPED;
+        log_damage_post(log);
+    }
+    log_damage_unlock(log);
+}
+
 /* Returns whether the list has changed. */
 static bool log_damage_remove(struct log *log, int64_t from, int64_t to)
 {

@@ -507,7 +507,10 @@ static enum err repair_check_acceptance(struct repair *repair,
 
     repair_look(repair, key, &place);
     damage_fini(&place.damage);
-    if (place.topic == NULL || !replica_leads(place.replica)) {
+    /* Only one replica knows of skipped offsets, and it need not lead. */
+    if (place.topic == NULL || (!replica_leads(place.replica) &&
+                                (!replica_is_damaged(place.replica) ||
+                                 replica_needs_repair(place.replica)))) {
         return why_set(why, ERR_NOT_LEADER_OR_FOLLOWER,
                        "the partition has another leader now: try again");
     }

@@ -132,8 +132,9 @@ static bool repair_core_give_up(struct repair_core *core,
         return false;
     }
     /* A repair may have brought back the front of the oldest range. */
-    is_oldest = range.cause == LOG_DAMAGE_OLDEST && range.from >= from &&
-                range.from <= view->start;
+    is_oldest = (range.cause == LOG_DAMAGE_OLDEST ||
+                 range.cause == LOG_DAMAGE_SKIPPED) &&
+                range.from >= from && range.from <= view->start;
     *step = (struct repair_step){.kind = is_oldest ? REPAIR_TRIM : REPAIR_SKIP,
                                  .from = MAX(range.from, from),
                                  .to = MIN(range.to, core->consent.to)};

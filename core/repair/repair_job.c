@@ -158,7 +158,11 @@ void repair_job_start(struct repair_job *job)
         job->trim = (struct replica_trim){.replica = job->replica,
                                           .offset = job->step.to,
                                           .done = job_trimmed};
-        replica_trim(&job->trim);
+        if (replica_needs_repair(job->replica)) {
+            replica_trim(&job->trim);
+        } else { /* the other replicas begin there already */
+            replica_trim_copy(&job->trim);
+        }
         return;
     }
     job->call.run = job_run;

@@ -25,7 +25,7 @@ static void marks_compare(struct repair_marks *marks, const struct topic *topic,
         if (replica == NULL && is_marked) { /* its log is not open yet */
             controller_task_schedule(&marks->task, MARKS_RETRY_MS);
         } else if (replica != NULL &&
-                   replica_is_damaged(replica) != is_marked &&
+                   replica_needs_repair(replica) != is_marked &&
                    broker_ids_have(p->replicas, p->replicas_count,
                                    c->broker_id)) {
             if (c->partitions == NULL) {

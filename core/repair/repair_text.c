@@ -67,6 +67,14 @@ struct str repair_text_remedy(const struct repair_finding *finding,
                             "check the disk and the free space of broker %d",
                             finding->broker);
     }
+    if (verdict->state == REPAIR_LOST &&
+        finding->damage.cause == LOG_DAMAGE_SKIPPED) {
+        return arena_printf(arena,
+                            "the other replicas begin behind these offsets: "
+                            "run `tidemark cluster accept-loss %s --partition "
+                            "%d`",
+                            text_topic(finding->topic), finding->partition);
+    }
     if (verdict->state == REPAIR_LOST) {
         return arena_printf(
             arena,

@@ -318,6 +318,7 @@ static enum err feed_read(struct feed *feed,
     /* Damage has its own rules: the next leader may lack the same records. */
     if (err == ERR_DAMAGED) {
         replica_verify(copy->replica, follower->sent_end);
+        replica_skip_oldest(copy->replica);
     } else if (err && err != ERR_OFFSET_OUT_OF_RANGE) {
         isr_core_fault(&copy->replica->core);
     }

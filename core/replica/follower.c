@@ -138,7 +138,7 @@ void follower_refetch(struct copy *copy,
     struct log_damage damage;
 
     if (copy_repairs_in_place(copy) ||
-        !log_damage_in(replica->log, 0, INT64_MAX, &damage) ||
+        !log_damage_in(replica->log, ends.start, INT64_MAX, &damage) ||
         broker_ids_have(partition->isr, partition->isr_count, core->node) ||
         broker_ids_have(partition->elr, partition->elr_count, core->node) ||
         (!replica_core_has_enough(core) && log_bytes(replica->log) > 0)) {

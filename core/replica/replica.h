@@ -200,6 +200,8 @@ struct replica_trim {
  * ERR_STOPPING, ERR_UNKNOWN_TOPIC_OR_PARTITION, ERR_NOT_LEADER_OR_FOLLOWER,
  * ERR_REQUEST_TIMED_OUT (after 15 s). */
 void replica_trim(struct replica_trim *trim);
+/* The same for this copy alone, which need not lead. */
+void replica_trim_copy(struct replica_trim *trim);
 
 /* Any loop. Somebody who waits for the high watermark to move. Caller's memory,
  * in use until wake or replica_wait_cancel(). */
@@ -238,6 +240,8 @@ struct replica_stats replica_stats(const struct replica *replica);
 
 /* Any loop. Whether its log lacks good batches for some offsets, and which. */
 bool replica_is_damaged(const struct replica *replica);
+/* The same, apart from the offsets behind which the other replicas begin. */
+bool replica_needs_repair(const struct replica *replica);
 void replica_damage(const struct replica *replica, struct damage_list *out);
 /* Any loop. Its folder was found deleted while it was open. */
 bool replica_has_lost_folder(const struct replica *replica);

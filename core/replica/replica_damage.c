@@ -12,22 +12,56 @@ struct replica_check {
     struct log_piece_read read;
 };
 
-/* Somebody has freed space by hand, and no other replica could help. */
-static int64_t replica_skipped_end(const struct replica *replica)
+/* The end of the damage at the log's start, if it has this cause; or 0. */
+static int64_t replica_front_end(const struct replica *replica,
+                                 enum log_damage_cause cause)
 {
     int64_t start = log_start_offset(replica->log);
     struct log_damage damage;
 
-    return replica->is_only_copy &&
-                   log_damage_in(replica->log, start, start + 1, &damage) &&
-                   damage.cause == LOG_DAMAGE_OLDEST
+    return log_damage_in(replica->log, start, start + 1, &damage) &&
+                   damage.cause == cause
                ? damage.to
                : 0;
 }
 
+int64_t replica_shared_start(const struct replica *replica)
+{
+    return MAX(log_start_offset(replica->log),
+               replica_front_end(replica, LOG_DAMAGE_SKIPPED));
+}
+
+/* Somebody has freed space by hand, and no other replica could help. */
 void replica_note_skipped(struct replica *replica)
 {
-    atomic_store(&replica->skipped_end, replica_skipped_end(replica));
+    int64_t end = replica_front_end(replica, LOG_DAMAGE_SKIPPED);
+
+    if (end == 0 && replica->is_only_copy) {
+        end = replica_front_end(replica, LOG_DAMAGE_OLDEST);
+    }
+    atomic_store(&replica->skipped_end, end);
+}
+
+void replica_skip_oldest(struct replica *replica)
+{
+    const struct replica_core *core = &replica->core;
+
+    for (int32_t i = 0; i < core->followers_count; i++) {
+        if (!core->followers[i].has_matched ||
+            core->followers[i].sent_end > log_start_offset(replica->log)) {
+            return;
+        }
+    }
+    if (replica->is_only_copy &&
+        replica_front_end(replica, LOG_DAMAGE_OLDEST) > 0) {
+        log_damage_skip_oldest(replica->log);
+    }
+}
+
+bool replica_needs_repair(const struct replica *replica)
+{
+    return log_damage_in(replica->log, replica_shared_start(replica), INT64_MAX,
+                         NULL);
 }
 
 bool replica_is_damaged(const struct replica *replica)

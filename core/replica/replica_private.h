@@ -126,8 +126,6 @@ void replica_appends_tick(struct env_timer *timer);
 void replica_appends_fail(struct replica *replica, enum err err);
 
 /* replica_trim.c */
-/* Owner loop. replica_trim() on a follower. */
-void replica_trim_copy(struct replica_trim *trim);
 /* Answers the trims that need not wait for followers any longer. */
 void replica_trims_answer(struct replica *replica);
 
@@ -139,6 +137,11 @@ void replica_tell(struct replica *replica);
 /* replica_damage.c */
 /* Publishes skipped_end, after a change of the damage or of the replicas. */
 void replica_note_skipped(struct replica *replica);
+/* The log's start, as other replicas are to see it. */
+int64_t replica_shared_start(const struct replica *replica);
+/* If the only replica lacks its oldest segments and all new replicas are empty,
+ * lets them begin at the first remaining offset. */
+void replica_skip_oldest(struct replica *replica);
 
 /* replica_folder.c */
 /* For log_options.failed. The loss of the folder does not end the process. */

@@ -12,7 +12,7 @@ struct replica_ends replica_ends(const struct replica *replica)
     int64_t end = log_end_offset(replica->log);
 
     return (struct replica_ends){
-        .start = log_start_offset(replica->log),
+        .start = replica_shared_start(replica),
         .durable = replica->flush_commit ? log_flushed_end(replica->log) : end,
         .end = end,
         .epochs = log_epochs(replica->log),
@@ -133,7 +133,7 @@ static void replica_begin_epoch(struct replica *replica)
  * replica. Below it, the leader resigns, and is then fetched again. */
 static void replica_review_damage(struct replica *replica)
 {
-    bool is_damaged = replica->copy != NULL && log_is_damaged(replica->log);
+    bool is_damaged = replica->copy != NULL && replica_needs_repair(replica);
 
     replica->awaits_repair = is_damaged && copy_repairs_in_place(replica->copy);
     replica->core.is_damaged = is_damaged && !replica->awaits_repair;
