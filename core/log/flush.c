@@ -195,6 +195,16 @@ void flush_point_now(struct flush *flush)
     flush_kick_point(flush);
 }
 
+void flush_shown(struct flush *flush, int64_t visible)
+{
+    const struct small_files_point *last = &flush->point_job.point;
+
+    if (!flush->visible_lags && last->visible < MIN(visible, last->offset)) {
+        flush->visible_lags = true;
+        flush_kick_point(flush);
+    }
+}
+
 bool flush_store_from(struct flush *flush, int64_t base)
 {
     if (flush->stored.base >= base) {
@@ -510,7 +520,7 @@ static void flush_kick_point(struct flush *flush)
     if (flush->point_busy || flush->broken) {
         return;
     }
-    if (flush->flushed.offset == flush->stored.offset) {
+    if (flush->flushed.offset == flush->stored.offset && !flush->visible_lags) {
         flush->point_due = false;
         return;
     }
@@ -522,6 +532,7 @@ static void flush_kick_point(struct flush *flush)
         return;
     }
     flush->point_due = false;
+    flush->visible_lags = false;
     job->point = flush_point_at(flush, flush->flushed);
     flush->calls->spill(flush->arg, job->point.base);
     job->state = flush->calls->state(flush->arg, job->point.offset);

@@ -92,6 +92,7 @@ struct flush {
     bool busy;
     bool point_busy;
     bool point_due;
+    bool visible_lags; /* in the stored point */
     bool timer_set;
     bool closing;
     bool complete; /* and the indexes at its end are: in their files */
@@ -138,6 +139,9 @@ const struct point_file *flush_pending_state(const struct flush *flush,
 void flush_now(struct flush *flush);
 /* Stores the point now, if it is behind. */
 void flush_point_now(struct flush *flush);
+/* The visible end has risen. A point that was stored with a lower one is stored
+ * again within a second. */
+void flush_shown(struct flush *flush, int64_t visible);
 /* Whether the stored point lies in a segment that begins at base or above. If
  * only the flushed end does, stores it, even if its offset has not changed. */
 bool flush_store_from(struct flush *flush, int64_t base);

@@ -719,5 +719,6 @@ void log_set_visible_end(struct log *log, int64_t offset)
 {
     if (offset > log_visible_end(log)) {
         log_show(log, offset);
+        flush_shown(&log->flush, offset);
     }
 }

@@ -64,12 +64,14 @@ enum broker_change {
     BROKER_CHANGE_UNREGISTER = 6, /* refused while it holds replicas */
 };
 
-/* Of alter_isr: a follower has committed records that its leader lacks. These
- * numbers are stored too. */
+/* Of alter_isr: a follower has records that its leader lacks. These numbers are
+ * stored too. */
 enum conflict_kind {
     CONFLICT_NONE,
     CONFLICT_STALE, /* the leader has committed nothing in their place */
     CONFLICT_FORK,  /* it has, so an operator must choose */
+    /* The follower has the leader's whole log and more, so it should lead. */
+    CONFLICT_SHORTER,
 };
 
 struct command {

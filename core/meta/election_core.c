@@ -491,6 +491,18 @@ static void election_depose(struct round *r, int32_t follower_id)
     }
 }
 
+/* With a journal, only an eligible replica is sure to have both logs. */
+static void election_prefer_longer(struct round *r,
+                                   const struct broker *follower)
+{
+    struct ids able =
+        r->e->journal != NULL ? claims_all(r, &r->own) : r->replicas;
+
+    if (follower->state == BROKER_LIVE && ids_have(able, follower->id)) {
+        election_appoint(r, follower->id);
+    }
+}
+
 static enum err
 election_take_conflict(struct round *r, struct topic_partition *of,
                        const struct command_alter_isr_partition *request)
@@ -499,6 +511,13 @@ election_take_conflict(struct round *r, struct topic_partition *of,
         brokers_find(r->e->brokers, request->follower_id);
     struct claims *claims = of == r->e->journal ? &r->journal : &r->own;
 
+    /* It is never refused: the leader waits for the next partition epoch. */
+    if (request->conflict == CONFLICT_SHORTER) {
+        if (follower != NULL && follower->epoch == request->follower_epoch) {
+            election_prefer_longer(r, follower);
+        }
+        return ERR_NONE;
+    }
     if (follower == NULL || follower->epoch != request->follower_epoch ||
         follower->id == r->leader || !ids_have(r->replicas, follower->id) ||
         request->to <= 0) {

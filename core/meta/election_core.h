@@ -79,7 +79,8 @@ bool election_return_disk(const struct election *e, int32_t broker_id,
 /* The broker leader_id asks for another ISR; this may complete a move. An ISR
  * without the leader makes it resign. An accepted request always raises the
  * partition epoch, which voids older requests. A request with a conflict takes
- * a stale leader, or else the follower, out of ISR and ELR.
+ * a stale leader, or else the follower, out of ISR and ELR. With
+ * CONFLICT_SHORTER the follower leads if it can; otherwise nothing changes.
  * of: e->partition or e->journal. The topic id and index are not read.
  * Errors: ERR_FENCED_LEADER_EPOCH, ERR_INVALID_UPDATE_VERSION (the partition
  *         epoch), ERR_INVALID_REQUEST, ERR_INELIGIBLE_REPLICA (a new member is

@@ -4,6 +4,10 @@
  * ones, a machine that was rolled back, or a power cut with flush = "async". */
 #include "replica/replica_core.h"
 
+/* The controller may decline, and one replica may have the longer log while
+ * another has the longer journal. */
+enum { CONFLICT_HANDOVERS_MAX = 2 };
+
 /* Only this leader commits in its epoch, so it has forgotten doing so. */
 static bool conflict_core_is_amnesic(const struct replica_core *core,
                                      const struct copy_request_report *report)
@@ -82,10 +86,47 @@ static struct replica_conflict conflict_core_find(
     return conflict;
 }
 
+/* Whether the follower has synced the leader's whole log, and more. */
+static bool conflict_core_is_shorter(const struct copy_request_report *report,
+                                     const struct replica_ends *log)
+{
+    int32_t epoch =
+        log->end > log->start ? epochs_of(log->epochs, log->end - 1) : -1;
+
+    if (report->durable_end <= log->end || report->start_offset < log->start ||
+        report->start_offset > log->end) {
+        return false;
+    }
+    return log->end == 0 ||
+           (epoch >= 0 && (report->last_epoch == epoch ||
+                           (report->prior_epoch == epoch &&
+                            report->last_epoch_start >= log->end)));
+}
+
+static void conflict_core_hand_over_maybe(
+    struct replica_core *core, struct replica_follower *follower,
+    const struct copy_request_report *report, const struct replica_ends *log)
+{
+    if (core->is_unproven && core->handovers < CONFLICT_HANDOVERS_MAX &&
+        report->can_lead && !report->awaits_repair &&
+        !follower->is_conflicting &&
+        (!core->has_journal || follower->is_in_sync || follower->is_in_elr) &&
+        !conflict_core_is_stale(core) &&
+        conflict_core_is_shorter(report, log)) {
+        core->handovers++;
+        follower->handover =
+            (struct replica_conflict){.kind = CONFLICT_SHORTER,
+                                      .from = log->end,
+                                      .to = report->durable_end};
+        follower->handover_epoch = report->broker_epoch;
+    }
+}
+
 bool conflict_core_is_stale(const struct replica_core *core)
 {
     for (int32_t i = 0; i < core->followers_count; i++) {
-        if (core->followers[i].conflict.kind == CONFLICT_STALE) {
+        if (core->followers[i].conflict.kind == CONFLICT_STALE ||
+            core->followers[i].handover.kind != CONFLICT_NONE) {
             return true;
         }
     }
@@ -103,6 +144,9 @@ enum conflict_verdict conflict_core_judge(
     if (conflict_core_is_amnesic(core, report)) {
         core->has_doubt = true;
         core->doubt_from = conflict->from;
+    }
+    if (conflict->kind == CONFLICT_NONE) {
+        conflict_core_hand_over_maybe(core, follower, report, log);
     }
     if (conflict_core_is_stale(core)) {
         return CONFLICT_REFUSE;
@@ -128,7 +172,8 @@ conflict_core_to_report(const struct replica_core *core)
     for (int32_t i = 0; i < core->followers_count; i++) {
         const struct replica_follower *follower = &core->followers[i];
 
-        if (follower->conflict.kind == CONFLICT_STALE) {
+        if (follower->conflict.kind == CONFLICT_STALE ||
+            follower->handover.kind != CONFLICT_NONE) {
             return follower;
         }
         if (follower->conflict.kind == CONFLICT_FORK &&

@@ -59,6 +59,24 @@ static void follower_core_defend(struct replica_core *core,
         MAX(report->committed_epoch_start, log->start);
 }
 
+/* Lets the leader see whether its own log is a prefix of this one. */
+static void follower_core_offer(const struct replica_core *core,
+                                const struct replica_ends *log,
+                                struct copy_request_report *report)
+{
+    int32_t before;
+
+    if (!core->defends || report->last_epoch < 0 || core->has_doubt ||
+        follower_core_is_overruled(core, log)) {
+        return;
+    }
+    report->can_lead = true;
+    epochs_end(log->epochs, report->last_epoch - 1, log->end, &before,
+               &report->last_epoch_start);
+    report->prior_epoch =
+        follower_core_epoch_before(log, report->last_epoch_start);
+}
+
 struct copy_request_report follower_core_begin(struct replica_core *core,
                                                const struct replica_ends *log,
                                                int64_t broker_epoch,
@@ -71,6 +89,7 @@ struct copy_request_report follower_core_begin(struct replica_core *core,
                                              .next_offset = log->end};
     report = follower_core_describe(core, log, REPORT_BEGIN);
     follower_core_defend(core, log, &report);
+    follower_core_offer(core, log, &report);
     return report;
 }
 
@@ -112,6 +131,7 @@ follower_core_diverge(const struct copy_reply_update *update,
     /* Records below the start were committed, so only an unclean election
      * makes them wrong; the leader's log ends below the start then. */
     step.offset = MAX(step.offset, log->start);
+    step.keeps = update->is_unproven && step.offset < log->durable;
     return step;
 }
 
@@ -134,7 +154,7 @@ static struct replica_step follower_core_guard(const struct replica_core *core,
                follower_core_is_overruled(core, log)) {
         from = MAX(core->conflict_from, log->start);
     }
-    step.keeps = core->defends && from < core->high_watermark;
+    step.keeps = core->defends && (step.keeps || from < core->high_watermark);
     step.keep_from = from;
     return step;
 }
@@ -164,6 +184,7 @@ struct replica_step follower_core_take(struct replica_core *core,
             MAX(session->leader_start, update->start_offset);
         session->leader_watermark =
             MAX(session->leader_watermark, update->high_watermark);
+        core->is_unproven = core->is_unproven && !core->is_in_sync;
         return (struct replica_step){.kind = STEP_APPEND};
     }
     follower_core_end_session(core);

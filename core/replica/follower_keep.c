@@ -109,14 +109,17 @@ static enum err keep_finish(struct copy *copy)
     if (err) {
         return err;
     }
-    trace(
-        TRACE_WARN,
-        "partition \"%s-%d\": its leader, broker %d, lacks committed records; "
-        "offsets %lld to %lld of this replica are dropped, and kept in "
-        "\"%s\"",
-        copy->replica->topic_name, copy->replica->partition,
-        copy->replica->core.leader, (long long)copy->cut.keep_from,
-        (long long)keep->next_offset - 1, keep->path);
+    trace(TRACE_WARN,
+          "partition \"%s-%d\": its leader, broker %d, lacks %s; "
+          "offsets %lld to %lld of this replica are dropped, and kept in "
+          "\"%s\"",
+          copy->replica->topic_name, copy->replica->partition,
+          copy->replica->core.leader,
+          copy->cut.keep_from < copy->replica->core.high_watermark
+              ? "committed records"
+              : "the last records before a crash",
+          (long long)copy->cut.keep_from, (long long)keep->next_offset - 1,
+          keep->path);
     file_close(keep->file);
     mem_free(keep);
     copy->keep = NULL;

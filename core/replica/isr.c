@@ -41,6 +41,14 @@ static void isr_warn_of_conflict(struct copy *copy,
 {
     char name[COPY_NAME_BYTES];
 
+    if (ask->conflict == CONFLICT_SHORTER) {
+        trace_gated(&copy->copies->warnings, env_now_ms(copy->copies->env), 2,
+                    "partition \"%s\": after a crash, broker %d has offsets "
+                    "%lld to %lld and this leader has not; it hands over",
+                    copy_name(copy, name), ask->follower_id,
+                    (long long)ask->from, (long long)ask->to - 1);
+        return;
+    }
     trace_gated(&copy->copies->warnings, env_now_ms(copy->copies->env), 2,
                 "partition \"%s\": this leader lacks offsets %lld to %lld, "
                 "which broker %d has committed; %s",

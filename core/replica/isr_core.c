@@ -174,11 +174,16 @@ static void isr_core_add(struct command_alter_isr_partition *request,
 static void isr_core_add_conflict(struct command_alter_isr_partition *request,
                                   const struct replica_follower *follower)
 {
-    request->conflict = (int8_t)follower->conflict.kind;
+    bool hands_over = follower->handover.kind != CONFLICT_NONE;
+    const struct replica_conflict *conflict =
+        hands_over ? &follower->handover : &follower->conflict;
+
+    request->conflict = (int8_t)conflict->kind;
     request->follower_id = follower->node;
-    request->follower_epoch = follower->broker_epoch;
-    request->from = follower->conflict.from;
-    request->to = follower->conflict.to;
+    request->follower_epoch =
+        hands_over ? follower->handover_epoch : follower->broker_epoch;
+    request->from = conflict->from;
+    request->to = conflict->to;
 }
 
 bool isr_core_propose(struct replica_core *core, const struct replica_ends *log,

@@ -51,6 +51,7 @@ replica_core_carry_over(const struct replica_core *core, int32_t node,
     }
     if (partition->partition_epoch != core->partition_epoch) {
         follower.is_proposed = false;
+        follower.handover = (struct replica_conflict){0};
     }
     if (is_in_sync) {
         follower.stalled_reviews = 0;
@@ -120,10 +121,10 @@ static void replica_core_change_role(struct replica_core *core,
 static void replica_core_note_losses(struct replica_core *core,
                                      const struct topic_partition *p)
 {
-    bool may_lead = broker_ids_have(p->isr, p->isr_count, core->node) ||
-                    broker_ids_have(p->elr, p->elr_count, core->node);
+    bool is_in_elr = broker_ids_have(p->elr, p->elr_count, core->node);
 
-    core->forced_epoch = may_lead ? 0 : p->forced_epoch;
+    core->is_in_sync = broker_ids_have(p->isr, p->isr_count, core->node);
+    core->forced_epoch = core->is_in_sync || is_in_elr ? 0 : p->forced_epoch;
     core->conflict_from = p->conflict_to > 0 ? p->conflict_from : -1;
 }
 
@@ -322,6 +323,7 @@ bool replica_core_accept(struct replica_core *core, int32_t from,
     follower->keeps_up = false;
     verdict = conflict_core_judge(core, follower, report, log);
     refusal->accepts_loss = verdict == CONFLICT_OVERRULE;
+    refusal->is_unproven = core->is_unproven && report->can_lead;
     follower->has_session =
         verdict != CONFLICT_REFUSE &&
         replica_core_matches(follower, report, log, refusal);

@@ -15,6 +15,11 @@
  * committed nothing in their place, it is *stale* and gives up its leadership.
  * Otherwise both keep their records until an operator's election.
  *
+ * A follower's high watermark lags, so it does not cover the last batches. A
+ * replica is therefore *unproven* from a crash until it follows in the ISR: its
+ * files may be an older copy. An unproven leader hands over to a follower that
+ * has its whole log and more. Other followers save what they cut for it.
+ *
  * Invariants:
  * 1. The high watermark is at most the durable end of the leader, of all
  *    in-sync replicas (the ISR), and of all that were proposed for the ISR.
@@ -76,7 +81,7 @@ struct replica_goal {
     int64_t waited_ms;
 };
 
-/* A follower has committed offsets [from, to) that its leader lacks. */
+/* A follower has offsets [from, to) that its leader lacks. */
 struct replica_conflict {
     enum conflict_kind kind;
     int64_t from;
@@ -102,6 +107,9 @@ struct replica_follower {
     int64_t durable;
     struct replica_goal goal;
     struct replica_conflict conflict; /* as of its last REPORT_BEGIN */
+    /* Like a proposal, this counts until the partition epoch changes. */
+    struct replica_conflict handover;
+    int64_t handover_epoch; /* of the broker that had the longer log */
     int64_t sent_end;
     int64_t sent_start;
     int64_t sent_watermark;
@@ -155,6 +163,9 @@ struct replica_core {
      * tell whether those from doubt_from on are right, and it cuts them. */
     bool has_doubt;
     int64_t doubt_from;
+    bool is_in_sync;
+    bool is_unproven;  /* the caller sets it after a crash */
+    int32_t handovers; /* to a longer log, that it has asked for */
     struct replica_session session;
 };
 
@@ -226,7 +237,8 @@ enum conflict_verdict {
 enum conflict_verdict conflict_core_judge(
     struct replica_core *core, struct replica_follower *follower,
     const struct copy_request_report *report, const struct replica_ends *log);
-/* A stale leader commits nothing, and begins no session. */
+/* A leader that is stale or hands over commits nothing, and begins no session.
+ */
 bool conflict_core_is_stale(const struct replica_core *core);
 /* Whether the leader's epochs leave out the follower's last committed one, and
  * go on at *to, behind its records. A copy of a compacted log never learns of

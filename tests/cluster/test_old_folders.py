@@ -3,7 +3,7 @@ import shutil
 
 import pytest
 
-from cluster import until
+from cluster import Broker, until
 from folders import (copy_folder, create_on, put_back, said, values,
                      wait_equal, wait_says)
 
@@ -145,23 +145,51 @@ def test_a_snapshot_of_a_running_broker_is_restored(cluster, others):
     assert_healed(cluster.start(), node)
 
 
-@pytest.mark.slow
-def test_a_running_leader_is_rolled_back_and_all_crash(cluster):
-    """The metadata has not changed, so only the followers' records tell."""
+def roll_back_and_crash(cluster, role, before):
+    """Rolls a running broker back by one record, and lets it lead again. The
+    run is the same, so only the broker that is returned can tell."""
     node = cluster.leader(cluster.create("t"))
-    cluster.produce("t", [b"old"])
-    wait_equal(cluster, "t")
-    copy = copy_folder(node)
-    # A follower stores the high watermark with its next flush.
-    for value in b"new", b"x", b"y":
+    behind, complete = cluster.others(node)
+    if role == "follower":
+        node, complete = complete, node
+    for value in before:
         cluster.produce("t", [value])
-    for other in cluster:
-        other.pause()
-    for other in cluster:
-        other.kill()
-    put_back(node, copy)
+    wait_equal(cluster, "t")
+    behind.stop()
+    cluster.wait_brokers()
+    copy = copy_folder(node)
+    cluster.produce("t", [b"new"])
+    for end in Broker.pause, Broker.kill:
+        end(node)
+        end(complete)
+    shutil.rmtree(node.data / "log")
+    shutil.copytree(copy / "log", node.data / "log")
+    cluster.start(node, behind)
+    return complete
+
+
+@pytest.mark.parametrize(("role", "before"), (
+    ("leader", [b"old"]),
+    pytest.param("leader", [], marks=pytest.mark.slow),
+    pytest.param("follower", [b"old"], marks=pytest.mark.slow)))
+def test_a_running_broker_is_rolled_back_and_all_crash(cluster, role, before):
+    roll_back_and_crash(cluster, role, before)
     wait_equal(cluster.start(), "t")
-    assert values(cluster, "t")[:2] == BOTH
+    assert values(cluster, "t") == [*before, b"new"]
+
+
+@pytest.mark.slow
+def test_records_that_a_rolled_back_leader_has_replaced_are_kept(cluster):
+    complete = roll_back_and_crash(cluster, "leader", [b"old"])
+    tail = next(complete.data.glob("log/t-0/*.log")).read_bytes()[-30:]
+    cluster.produce("t", [b"other"])
+    cluster.start()
+    # It defends the record instead, if it has stored its high watermark.
+    until("the record is safe", lambda: any(
+        words in said(node) for node in cluster
+        for words in ("and kept in", "both keep their records")))
+    assert any(tail in file.read_bytes()
+               for file in complete.data.glob("log/t-0/*"))
 
 
 @pytest.mark.parametrize("taken", (

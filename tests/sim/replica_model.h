@@ -295,8 +295,8 @@ static void command_take_proposal(const struct message *message)
     struct election election = command_begin(NULL);
     int8_t conflict = message->proposal.conflict;
 
-    expect(conflict == CONFLICT_NONE || w.may_fork ||
-               (conflict == CONFLICT_STALE && w.is_rolled_back),
+    expect(conflict == CONFLICT_NONE || conflict == CONFLICT_SHORTER ||
+               w.may_fork || (conflict == CONFLICT_STALE && w.is_rolled_back),
            &w.nodes[message->from], "reports a false conflict");
     command_end(conflict != CONFLICT_NONE ? "conflict of" : "proposal of",
                 message->from,

@@ -153,7 +153,8 @@ static void node_take_report(const struct message *message)
 }
 
 /* A cut of committed records needs a cause, and they must be saved. */
-static void node_check_cut(const struct node *node, struct replica_step step)
+static void node_check_cut(const struct node *node, struct replica_step step,
+                           const struct copy_reply_update *update)
 {
     const struct topic_partition *p = &node->known->partition;
 
@@ -164,7 +165,8 @@ static void node_check_cut(const struct node *node, struct replica_step step)
         expect(step.keeps && step.keep_from <= MAX(step.offset, node->start),
                node, "does not save committed records");
     } else {
-        expect(w.may_fork || !step.keeps, node, "saves records for nothing");
+        expect(w.may_fork || update->is_unproven || !step.keeps, node,
+               "saves records for nothing");
     }
 }
 
@@ -176,7 +178,7 @@ static void node_take_update(const struct message *message)
     struct replica_step step = follower_core_take(&node->core, update, &ends);
 
     if (step.kind == STEP_TRUNCATE || step.kind == STEP_RESTART) {
-        node_check_cut(node, step);
+        node_check_cut(node, step, update);
     }
     if (step.kind == STEP_APPEND && now_ms() < node->full_ms) {
         follower_core_end_session(&node->core);
@@ -250,11 +252,12 @@ static void node_start(struct node *node)
 
     election_restart(&election, node->id, node->loss);
     command_end("start of", node->id, ERR_NONE);
-    node->loss = ELECTION_LOST_NOTHING;
     node->broker_epoch = broker.epoch;
     node->last_session = 0;
     node->known = w.last;
     node_open(node);
+    node->core.is_unproven = node->loss != ELECTION_LOST_NOTHING;
+    node->loss = ELECTION_LOST_NOTHING;
 }
 
 static void node_stop(struct node *node, enum election_loss loss)

@@ -117,6 +117,21 @@ static void an_ended_epoch_leaves_nothing_behind(void **state)
     finish(&one);
 }
 
+static void a_late_visible_end_is_stored_too(void **state)
+{
+    struct one_log one;
+
+    start(&one);
+    (void)one_put(&one, (struct one_batch){.count = 2});
+    simclock_run_for_ms(&one.clock, 1500);
+    one_show(&one);
+    simclock_run_for_ms(&one.clock, 1500);
+    one_kill(&one);
+    one_open(&one, false);
+    assert_int_equal(one.report.visible_end, 2);
+    finish(&one);
+}
+
 static void the_visible_end_outlasts_a_crash_but_not_a_cut(void **state)
 {
     struct one_log one;
@@ -145,6 +160,7 @@ int main(void)
         cmocka_unit_test(a_batch_that_cannot_follow_is_refused),
         cmocka_unit_test(a_follower_leaves_the_reserve_free),
         cmocka_unit_test(an_ended_epoch_leaves_nothing_behind),
+        cmocka_unit_test(a_late_visible_end_is_stored_too),
         cmocka_unit_test(the_visible_end_outlasts_a_crash_but_not_a_cut),
     };
 

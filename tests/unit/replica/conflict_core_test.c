@@ -222,6 +222,32 @@ static void a_leader_that_forgot_its_own_records_cuts_its_tail(void **unused)
     assert_int_equal(report.end_offset, 20);
 }
 
+static void an_unproven_leader_hands_over_to_a_longer_log(void **unused)
+{
+    follower.core.high_watermark = 15;
+    leader.core.is_unproven = true;
+    assert_int_equal(begin().kind, STEP_RETRY);
+    proposes(CONFLICT_SHORTER, 20, 30);
+    commit(25);
+    assert_int_equal(leader.core.high_watermark, 20);
+    assign(); /* the controller has declined */
+    commit(25);
+    assert_int_equal(leader.core.high_watermark, 25);
+    cuts(STEP_TRUNCATE, 20, 20);
+}
+
+static void the_longer_log_may_end_in_a_later_epoch(void **unused)
+{
+    follower.core.high_watermark = 15;
+    leader.core.is_unproven = true;
+    (void)epochs_assign(&follower.epochs, 4, 19);
+    cuts(STEP_TRUNCATE, 19, 19);
+    (void)epochs_cut_end(&follower.epochs, 19);
+    (void)epochs_assign(&follower.epochs, 4, 20);
+    assert_int_equal(begin().kind, STEP_RETRY);
+    proposes(CONFLICT_SHORTER, 20, 30);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -238,6 +264,8 @@ int main(void)
         TEST(an_async_fork_is_cut_and_saved),
         TEST(the_follower_refuses_a_leader_that_does_not_check),
         TEST(a_leader_that_forgot_its_own_records_cuts_its_tail),
+        TEST(an_unproven_leader_hands_over_to_a_longer_log),
+        TEST(the_longer_log_may_end_in_a_later_epoch),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
