@@ -60,3 +60,15 @@ def test_an_only_replica_without_its_oldest_segments_gains_another(
     two.cli("cluster", "accept-loss", "t", "--yes")
     until("the loss is accepted", lambda: "lost" not in status(two))
     assert one.on_disk("t") == two.on_disk("t")
+
+
+def test_it_gains_another_at_level_7_too(new_cluster):
+    cluster = new_cluster(**{"cluster.max_feature_level": 7}).start()
+    fill(cluster, "t", [1])
+    one, two, _ = cluster
+    restart(cluster, lambda: segments(one, "t")[0].unlink(), one)
+    assert reassign(one, "t", [1, 2]) == 0
+    until("the move has ended", lambda: not moves(one))
+    assert consume(cluster, "t", 250) == ALL[100:]
+    assert one.on_disk("t") == two.on_disk("t")
+    assert "offsets 0 to 99 of t-0" in status(two)
