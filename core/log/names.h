@@ -35,6 +35,7 @@ enum {
 #define NAMES_SEGMENTS "segments"
 #define NAMES_JOURNAL  "has-journal" /* see replica/replica_folder.c */
 #define NAMES_LOST     "lost-folder" /* see replica/replica_manager_lost.c */
+#define NAMES_EMPTIED  "emptied"     /* the same */
 #define NAMES_METADATA "partition.metadata"
 #define NAMES_EPOCHS   "leader-epoch-checkpoint"
 

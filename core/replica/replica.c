@@ -91,10 +91,9 @@ enum err replica_open(const struct replica_options *options,
     atomic_store(&replica->open, true);
     replica->marker =
         options->marker == NULL ? NULL : str_dup(str_of(options->marker));
-    replica->only_copy_marker =
-        options->only_copy_marker == NULL
-            ? NULL
-            : str_dup(str_of(options->only_copy_marker));
+    replica->records_marker = options->records_marker == NULL
+                                  ? NULL
+                                  : str_dup(str_of(options->records_marker));
     replica->opened_end = log_end_offset(replica->log);
     replica_core_init(&replica->core, options->node_id, report->visible_end);
     replica->core.is_unproven = !options->clean;
@@ -118,7 +117,7 @@ static void replica_free(struct env_fence *fence)
 
     mem_free(replica->copy);
     mem_free(replica->marker);
-    mem_free(replica->only_copy_marker);
+    mem_free(replica->records_marker);
     mem_free(replica->topic_name);
     replica_core_fini(&replica->core);
     producer_state_fini(&replica->producers);

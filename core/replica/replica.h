@@ -42,8 +42,8 @@ struct replica_options {
     void *failed_arg;
     /* Of a journal: an empty file to create once it has records; copied. */
     const char *marker;
-    /* The same, once it has records and is the only replica. May be NULL. */
-    const char *only_copy_marker;
+    /* The same for any replica, once it has committed records. May be NULL. */
+    const char *records_marker;
     /* Owner loop: replica_damage() or replica_has_lost_folder() has changed
      * since the open. May be NULL. */
     void (*damage_changed)(void *arg);

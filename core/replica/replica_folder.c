@@ -24,10 +24,10 @@ static void replica_write_marker(struct replica *replica)
 }
 
 /* After a failure, the next advance of the log tries again. */
-void replica_mark_only_copy(struct replica *replica)
+void replica_mark_records(struct replica *replica)
 {
     struct disk *disk = replica->env->disk;
-    char *path = replica->only_copy_marker;
+    char *path = replica->records_marker;
     struct file *file = NULL;
     enum err err = file_open(disk, path, FILE_WRITE, &file, NULL);
 
@@ -41,7 +41,7 @@ void replica_mark_only_copy(struct replica *replica)
     if (!err) {
         file_close(file);
         mem_free(path);
-        replica->only_copy_marker = NULL;
+        replica->records_marker = NULL;
     }
 }
 

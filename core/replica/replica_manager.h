@@ -44,8 +44,8 @@ void replica_manager_watch_damage(struct replica_manager *manager,
 /* The number of replicas that are open. */
 int32_t replica_manager_open_count(const struct replica_manager *manager);
 
-/* A partition that began again at offset 0, because its only replica lost its
- * folder. */
+/* A partition that began again at offset 0, because all its replicas lost
+ * their folders. */
 struct replica_loss {
     const struct topic *topic;
     int32_t partition;

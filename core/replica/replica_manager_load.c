@@ -94,11 +94,11 @@ static void load_run(struct call *call)
                          part->topic->name.ptr + TOPIC_LANES_PREFIX_BYTES,
                          (int)part->partition)
             : NULL;
-    char *only_copy_marker =
+    char *records_marker =
         replica_manager_marker(part->manager, part->topic, part->partition);
     struct replica_options replica = {
         .marker = marker,
-        .only_copy_marker = only_copy_marker,
+        .records_marker = records_marker,
         .replication = part->manager->replication,
         .node_id = part->manager->node_id,
         .loops = options->loops,
@@ -127,7 +127,7 @@ static void load_run(struct call *call)
         replica_assign(part->replica, part->takes_role ? part->topic : NULL);
     }
     mem_free(marker);
-    mem_free(only_copy_marker);
+    mem_free(records_marker);
     call_return(call);
 }
 
@@ -196,6 +196,7 @@ static void load_done(struct call *call)
         local->states[part->partition] = LOCAL_PARTITION_OPEN;
         local->manager->open_count++;
         load_report(part->manager, part);
+        replica_manager_review_lost(local, part->partition);
     }
     if (part->topic != local->topic ||
         part->takes_role !=

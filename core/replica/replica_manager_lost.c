@@ -1,11 +1,15 @@
-/* replica_manager_lost.c - finds partitions whose only replica has lost its
- * folder while the broker was stopped.
+/* replica_manager_lost.c - finds partitions that begin again at offset 0,
+ * because their folders were deleted while the brokers were stopped.
  *
- * Such a partition opens empty, like a new one. To tell the two apart, the only
+ * Such a partition opens empty, like a new one. To tell the two apart, each
  * replica creates an empty marker file in has-records/, outside log/, once it
  * has acknowledged records. The marker needs no sync: without it there is only
  * no report. The report is a file in the new folder, so it ends when somebody
- * puts the former folder back. */
+ * puts the former folder back.
+ *
+ * If there are other replicas, the report is pending at first, under another
+ * name. It is dropped when this copy gets records or follows in the ISR, and
+ * published when this copy leads while it is still empty. */
 #include "replica/replica_manager_private.h"
 
 #include "base/bytes.h"
@@ -30,6 +34,7 @@ struct lost_folder {
     struct lost_key key;
     int64_t found_at_ms;
     int64_t end_offset; /* the log reached at least so far; 0: unknown */
+    bool is_pending;    /* other replicas may have the records */
 };
 
 char *replica_manager_marker(const struct replica_manager *manager,
@@ -69,6 +74,7 @@ static struct replica_loss lost_describe(const struct lost_folder *lost,
 {
     const char *name =
         topic->name.ptr + (topic->is_lanes ? TOPIC_LANES_PREFIX_BYTES : 0);
+    bool is_alone = topic->partitions[lost->key.index].replicas_count == 1;
     time_t seconds = (time_t)(lost->found_at_ms / 1000);
     char when[32] = "this start";
     struct tm utc;
@@ -82,24 +88,36 @@ static struct replica_loss lost_describe(const struct lost_folder *lost,
         .end_offset = lost->end_offset,
         .text = arena_printf(
             arena,
-            "all records of %s%s-%d before %s are lost%s: the folder of its "
-            "only replica was missing, and it began again at offset 0",
+            "all records of %s%s-%d before %s are lost%s: %s, and it began "
+            "again at offset 0",
             topic->is_lanes ? "the journal of " : "", name, lost->key.index,
             when,
             lost->end_offset > 0
                 ? arena_printf(arena, " (at least offsets 0 to %lld)",
                                (long long)lost->end_offset - 1)
                       .ptr
-                : ""),
+                : "",
+            is_alone ? "the folder of its only replica was missing"
+                     : "its folder was missing, no replica supplied them"),
         .remedy = arena_printf(
             arena,
-            "if you have the former log/%s-%d, stop its broker, move the new "
-            "folder out of log/ and put the former one back; otherwise run "
+            "if you have the former log/%s-%d, %s; otherwise run "
             "`tidemark cluster accept-loss %s --partition %d`",
-            topic->name.ptr, lost->key.index, name, lost->key.index)};
+            topic->name.ptr, lost->key.index,
+            is_alone ? "stop its broker, move the new folder out of log/ and "
+                       "put the former one back"
+                     : "stop all its brokers, and on each move the new folder "
+                       "out of log/ and put a copy of the former one there",
+            name, lost->key.index)};
 }
 
-/* A partition without an eligible replica is offline, and reported as that. */
+static bool lost_is_replicated(const struct topic_partition *p)
+{
+    return p->replicas_count - p->adding_count > 1;
+}
+
+/* An only replica that is not eligible is offline, and reported as that. So is
+ * a replicated partition that has lost nothing but its journals. */
 static bool lost_is_new(const struct local_topic *local, int32_t partition,
                         const char *folder)
 {
@@ -110,8 +128,8 @@ static bool lost_is_new(const struct local_topic *local, int32_t partition,
     bool is_lost;
 
     names_join(path, folder, NAMES_POINT);
-    if (p->replicas_count - p->adding_count > 1 ||
-        (p->leader < 0 && p->elr_count == 0) ||
+    if ((lost_is_replicated(p) ? local->topic->is_lanes
+                               : p->leader < 0 && p->elr_count == 0) ||
         broker_ids_have(p->adding, p->adding_count, local->manager->node_id) ||
         disk_exists(disk, path)) {
         return false;
@@ -131,7 +149,10 @@ static enum err lost_store(const struct local_topic *local, struct lost_key key,
     uint8_t bytes[LOST_REPORT_BYTES];
     enum err err = disk_make_folder(manager->env->disk, folder, why);
 
-    names_join(path, folder, NAMES_LOST);
+    names_join(path, folder,
+               lost_is_replicated(&local->topic->partitions[key.index])
+                   ? NAMES_EMPTIED
+                   : NAMES_LOST);
     bytes_put_i64(bytes, env_wall_ms(manager->env));
     bytes_put_i64(bytes + sizeof(int64_t), lost_known_end(manager, key));
     return err ? err
@@ -139,18 +160,26 @@ static enum err lost_store(const struct local_topic *local, struct lost_key key,
                               why);
 }
 
+static void lost_warn(const struct lost_folder *lost, const struct topic *topic)
+{
+    struct arena arena = {0};
+    struct replica_loss loss = lost_describe(lost, topic, &arena);
+
+    trace(TRACE_WARN, "%s; %s", loss.text.ptr, loss.remedy.ptr);
+    arena_reset(&arena);
+}
+
 /* A report that cannot be read still counts. */
 static void lost_load(struct local_topic *local, struct lost_key key,
-                      const char *path)
+                      const char *path, bool is_pending)
 {
     struct replica_manager *manager = local->manager;
     struct lost_folder *lost = MEM_NEW(struct lost_folder);
-    struct replica_loss loss;
-    struct arena arena = {0};
     char *bytes = NULL;
     size_t count = 0;
 
     lost->key = key;
+    lost->is_pending = is_pending;
     lost->found_at_ms = env_wall_ms(manager->env);
     if (!disk_read_all(manager->env->disk, path, LOST_REPORT_BYTES, &bytes,
                        &count, NULL) &&
@@ -160,9 +189,9 @@ static void lost_load(struct local_topic *local, struct lost_key key,
             MAX(bytes_get_i64(bytes + sizeof(int64_t)), (int64_t)0);
     }
     map_put(&manager->losses, str_sub(&key, sizeof(key)), lost);
-    loss = lost_describe(lost, local->topic, &arena);
-    trace(TRACE_WARN, "%s; %s", loss.text.ptr, loss.remedy.ptr);
-    arena_reset(&arena);
+    if (!is_pending) {
+        lost_warn(lost, local->topic);
+    }
     mem_free(bytes);
 }
 
@@ -189,12 +218,69 @@ enum err replica_manager_check_lost(struct local_topic *local,
     if (lost_is_new(local, partition, folder)) {
         err = lost_store(local, key, folder, why);
     }
-    names_join(path, folder, NAMES_LOST);
-    if (!err && lost_find(local->manager, key) == NULL &&
-        disk_exists(local->manager->env->disk, path)) {
-        lost_load(local, key, path);
+    for (int is_pending = 0; !err && is_pending <= 1; is_pending++) {
+        names_join(path, folder, is_pending ? NAMES_EMPTIED : NAMES_LOST);
+        if (lost_find(local->manager, key) == NULL &&
+            disk_exists(local->manager->env->disk, path)) {
+            lost_load(local, key, path, is_pending);
+        }
     }
     return err;
+}
+
+bool replica_manager_was_emptied(const struct replica_manager *manager,
+                                 struct uuid topic_id, int32_t partition)
+{
+    return lost_find(manager, (struct lost_key){topic_id, partition}) != NULL;
+}
+
+/* Publishes or drops a pending report. After a disk error, the outcome holds
+ * only for this run. */
+static void lost_decide(struct local_topic *local, struct lost_folder *lost,
+                        bool is_lost)
+{
+    struct disk *disk = local->manager->env->disk;
+    char *folder = replica_manager_folder(local, lost->key.index);
+    char pending[NAMES_PATH_BYTES];
+    char report[NAMES_PATH_BYTES];
+    struct why why;
+    enum err err;
+
+    names_join(pending, folder, NAMES_EMPTIED);
+    names_join(report, folder, NAMES_LOST);
+    err = is_lost ? disk_rename(disk, pending, report, &why)
+                  : disk_remove(disk, pending, &why);
+    if (!err && is_lost) {
+        err = disk_sync_folder(disk, folder, &why);
+    }
+    if (err) {
+        trace(TRACE_WARN, "%s", why.text);
+    }
+    if (is_lost) {
+        lost->is_pending = false;
+        lost_warn(lost, local->topic);
+    } else {
+        lost_forget(local->manager, lost->key);
+    }
+    mem_free(folder);
+}
+
+void replica_manager_review_lost(struct local_topic *local, int32_t partition)
+{
+    const struct topic_partition *p = &local->topic->partitions[partition];
+    struct replica *replica = local->replicas[partition];
+    struct lost_folder *lost = lost_find(
+        local->manager, (struct lost_key){local->topic->id, partition});
+    int32_t self = local->manager->node_id;
+    bool is_empty;
+
+    if (lost == NULL || !lost->is_pending || replica == NULL) {
+        return;
+    }
+    is_empty = log_end_offset(replica_log(replica)) == 0;
+    if (!is_empty || broker_ids_have(p->isr, p->isr_count, self)) {
+        lost_decide(local, lost, is_empty && p->leader == self);
+    }
 }
 
 void replica_manager_forget_partition(struct local_topic *local,
@@ -274,7 +360,7 @@ void replica_manager_list_losses(
         const struct topic *topic =
             lost_topic(manager, lost->key.topic_id, lost->key.index);
 
-        if (topic != NULL) {
+        if (topic != NULL && !lost->is_pending) {
             struct replica_loss loss = lost_describe(lost, topic, arena);
 
             each(arg, &loss);
@@ -289,7 +375,7 @@ bool replica_manager_has_loss(const struct replica_manager *manager,
     const struct lost_folder *lost =
         lost_find(manager, (struct lost_key){topic_id, partition});
 
-    return lost != NULL && lost->end_offset == end_offset;
+    return lost != NULL && !lost->is_pending && lost->end_offset == end_offset;
 }
 
 enum err replica_manager_accept_loss(struct replica_manager *manager,

@@ -25,7 +25,12 @@ enum {
 };
 
 /* Of copies that end alike, the one with the highest trust leads. */
-enum rescue_trust { RESCUE_LOST_DATA, RESCUE_DAMAGED, RESCUE_WHOLE };
+enum rescue_trust {
+    RESCUE_LOST_DATA,
+    RESCUE_DAMAGED,
+    RESCUE_WHOLE,
+    RESCUE_REPORTS_LOSS, /* empty, and knows that it had records */
+};
 
 static bool rescue_is_orphan(const struct local_topic *local, int32_t index)
 {
@@ -205,7 +210,11 @@ static void rescue_compare(const struct replica_manager *manager,
         own.best_journal_epoch =
             log_epoch_of(journal, own.best_journal_end - 1);
     }
-    if (topic->partitions[own.index].awaited.broker_id == manager->node_id) {
+    if (own.best_end == 0 &&
+        replica_manager_was_emptied(manager, topic->id, own.index)) {
+        own.best_trust = RESCUE_REPORTS_LOSS;
+    } else if (topic->partitions[own.index].awaited.broker_id ==
+               manager->node_id) {
         own.best_trust = RESCUE_LOST_DATA;
     } else if (log_is_damaged(log) ||
                (journal != NULL && log_is_damaged(journal))) {
@@ -256,8 +265,14 @@ static int32_t rescue_count(const struct replica_manager *manager,
         rescue_is_empty(manager, topic, orphan->index) &&
         (lanes == NULL || rescue_is_empty(manager, lanes, orphan->index))) {
         orphan->empty_copies++;
+        if (replica_manager_was_emptied(manager, topic->id, orphan->index)) {
+            rescue_compare(manager, topic, lanes, orphan);
+        }
     }
-    return orphan->empty_copies == p->replicas_count ? p->replicas[0] : -1;
+    if (orphan->empty_copies < p->replicas_count) {
+        return -1;
+    }
+    return orphan->seen_copies > 0 ? orphan->best_broker : p->replicas[0];
 }
 
 /* Counts this node's copies. Then passes the list on, or elects. */

@@ -129,6 +129,12 @@ MUST_USE enum err replica_manager_check_lost(struct local_topic *local,
                                              int32_t partition,
                                              const char *folder,
                                              struct why *why);
+/* Whether this node had records of the partition in a folder that is lost. */
+bool replica_manager_was_emptied(const struct replica_manager *manager,
+                                 struct uuid topic_id, int32_t partition);
+/* Before an open replica serves in a new role: reports its lost folder if it
+ * leads without records. */
+void replica_manager_review_lost(struct local_topic *local, int32_t partition);
 /* After a partition was removed from this node. */
 void replica_manager_forget_partition(struct local_topic *local,
                                       int32_t partition);

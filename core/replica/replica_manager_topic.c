@@ -188,6 +188,9 @@ void replica_manager_reconcile(struct local_topic *local)
         int32_t count = local->topic->partitions_count;
         struct topic *before = local_topic_set(local, wanted, count);
 
+        for (int32_t i = 0; i < count; i++) {
+            replica_manager_review_lost(local, i);
+        }
         replica_manager_assign(local, before, 0, count);
         topic_unref(before);
         replica_manager_touch(local);

@@ -64,8 +64,8 @@ struct replica {
     _Atomic int64_t skipped_end; /* see replica_start_offset() */
     _Atomic bool has_lost_folder;
     int64_t folder_check_at_ms;
-    char *marker;           /* NULL: none is due */
-    char *only_copy_marker; /* the same */
+    char *marker;         /* NULL: none is due */
+    char *records_marker; /* the same */
     void (*failed)(void *arg, const struct why *why);
     void *failed_arg;
     void (*damage_changed)(void *arg);
@@ -146,8 +146,8 @@ void replica_skip_oldest(struct replica *replica);
 /* replica_folder.c */
 /* For log_options.failed. The loss of the folder does not end the process. */
 void replica_log_failed(void *arg, const struct why *why);
-/* Creates the file only_copy_marker. */
-void replica_mark_only_copy(struct replica *replica);
+/* Creates the file records_marker. */
+void replica_mark_records(struct replica *replica);
 void replica_check_folder(struct replica *replica);
 /* The same, unless the last check was a moment ago. Writes a due marker. */
 void replica_check_folder_maybe(struct replica *replica);

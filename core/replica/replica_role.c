@@ -53,11 +53,12 @@ void replica_advance(struct replica *replica)
         return;
     }
     ends = replica_ends(replica);
-    if (replica->only_copy_marker != NULL && replica->is_only_copy &&
-        ends.durable > 0) {
-        replica_mark_only_copy(replica);
-    }
     replica_core_advance(&replica->core, &ends);
+    if (replica->records_marker != NULL &&
+        (replica->is_only_copy ? ends.durable : replica->core.high_watermark) >
+            0) {
+        replica_mark_records(replica);
+    }
     replica_publish(replica);
     if (replica->copy != NULL) {
         copy_changed(replica->copy, &ends);

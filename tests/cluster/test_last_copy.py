@@ -187,3 +187,47 @@ def test_a_copy_that_is_known_to_be_complete_leads(new_cluster):
     cluster.start().wait_in_sync()
     assert cluster.read("t") == [(0, b"a"), (1, b"b")]
     assert leader.on_disk("t") == follower.on_disk("t")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("level", [7, 8])
+def test_a_folder_that_is_deleted_on_all_replicas_is_reported(
+        new_cluster, level):
+    cluster = new_cluster(**{"cluster.max_feature_level": level}).start()
+    one, two, three = cluster
+    for topic in "gone", "found", "partly", "new", "late":
+        create_on(one, topic, [3, 2, 1] if topic == "late" else [1, 2, 3])
+    for topic in "gone", "found", "partly":
+        cluster.produce(topic, [b"a", b"b"])
+    commit(cluster.controller(), "gone", 2)
+    three.stop()
+    cluster.produce("late", [b"a"])
+
+    def damage():
+        shutil.copytree(one.data / "log/found-0", one.disk / "kept")
+        for node in cluster:
+            for topic in "gone", "found", "new", "late":
+                delete_folder(node, topic)
+        delete_folder(three, "partly")
+
+    def lost():
+        return sorted(row[1] for row in problems(one, "lost"))
+
+    def put_back():
+        for node in cluster:
+            delete_folder(node, "found")
+            shutil.copytree(one.disk / "kept", node.data / "log/found-0")
+    restart(cluster, damage, one, two)
+    cluster.wait_in_sync()
+    assert lost() == ["found", "gone", "late"]
+    assert "accept-loss gone --partition 0" in status(two, 1)
+    assert cluster.produce("gone", [b"again"]) == 0
+    restart(cluster, put_back)
+    cluster.wait_in_sync()
+    assert lost() == ["gone", "late"]
+    assert len(cluster.read("found")) == len(cluster.read("partly")) == 2
+    for topic in "gone", "late":
+        two.cli("cluster", "accept-loss", topic, "--yes")
+    restart(cluster, lambda: None)
+    cluster.wait_in_sync()
+    assert lost() == []
