@@ -15,8 +15,58 @@
 #include "client/client_topic.h"
 #include "meta/db_copy.h"
 #include <inttypes.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <time.h>
+
+/* The real path of the nearest folder that exists; the caller frees it. */
+static char *backup_resolve(const char *path)
+{
+    char real[PATH_MAX];
+    char *at = str_dup(str_of(path));
+
+    while (realpath(at, real) == NULL) {
+        char *parent = disk_parent(at);
+        bool is_top = strcmp(parent, at) == 0;
+
+        mem_free(at);
+        at = parent;
+        if (is_top) {
+            return at;
+        }
+    }
+    mem_free(at);
+    return str_dup(str_of(real));
+}
+
+static bool backup_is_inside(const char *path, const char *folder)
+{
+    char real[PATH_MAX];
+    char *inner = backup_resolve(path);
+    size_t length = realpath(folder, real) == NULL ? 0 : strlen(real);
+    bool is_inside = length > 0 && strncmp(inner, real, length) == 0 &&
+                     (inner[length] == '/' || inner[length] == '\0');
+
+    mem_free(inner);
+    return is_inside;
+}
+
+/* log/ may be a link to another volume. */
+static enum err backup_check_place(const struct backup_options *options,
+                                   struct why *why)
+{
+    char log[NAMES_PATH_BYTES];
+
+    names_join(log, options->data_folder, "log");
+    if (backup_is_inside(options->folder, options->data_folder) ||
+        backup_is_inside(options->folder, log)) {
+        return why_set(why, ERR_INVALID,
+                       "\"%s\" is inside the broker's data folder \"%s\": "
+                       "name a folder outside it, on another volume",
+                       options->folder, options->data_folder);
+    }
+    return ERR_NONE;
+}
 
 static enum err backup_open(struct backup *b, struct why *why)
 {
@@ -28,7 +78,8 @@ static enum err backup_open(struct backup *b, struct why *why)
 
     clock_gettime(CLOCK_REALTIME, &now);
     b->run.began_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-    err = origin_refresh(&b->origin, why);
+    err = backup_check_place(b->options, why);
+    err = err ? err : origin_refresh(&b->origin, why);
     if (!err && (state->cluster_id[0] == '\0' || state->brokers == NULL)) {
         err = why_set(why, ERR_NOT_FOUND, "the cluster has not formed yet");
     }

@@ -3,6 +3,7 @@ of it."""
 import threading
 
 import confluent_kafka
+import pytest
 
 import records
 from backups import backup, files, read, refused, restored, run, spawn
@@ -165,3 +166,14 @@ def test_an_offline_partition_fails_and_an_election_is_followed(new_cluster,
                                      "--records").stdout
     with restored(folder) as copy:
         assert read(copy, "t") == [(0, b"shared"), (1, b"b"), (2, b"c")]
+
+
+@pytest.mark.slow
+def test_a_folder_inside_the_data_folder_is_refused(new_cluster):
+    node = new_cluster(1).start()[1]
+    link = node.disk / "link"
+    link.symlink_to(node.data)
+    for folder in node.data / "log/x", link / "x/y", f"{node.data}/x/", link:
+        assert "inside the broker's data folder" in refused(node, folder)
+    assert not list(node.data.rglob("x"))
+    backup(node, f"{node.data}-backup")
