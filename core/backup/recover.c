@@ -126,7 +126,7 @@ static enum err recover_choose_node(struct recovery *r, struct why *why)
     if (r->node_id < 0 && count > 1) {
         return why_set(why, ERR_INVALID,
                        "the data folder \"%s\" no longer says which broker it "
-                       "belongs to: pass its node.id with --node",
+                       "belongs to: pass its node.id with --node-id",
                        r->options.folder);
     }
     r->node_id = r->node_id < 0 ? r->options.default_id : r->node_id;

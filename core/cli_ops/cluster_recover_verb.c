@@ -318,7 +318,7 @@ int cluster_verb_recover(const struct args *args)
     enum err err;
     int64_t node_id;
 
-    if (!args_number(args, "node", 0, INT32_MAX, -1, &node_id)) {
+    if (!args_number(args, "node-id", 0, INT32_MAX, -1, &node_id)) {
         return ARGS_MISUSED;
     }
     if (options.folder == NULL) {

@@ -93,7 +93,7 @@ static const struct args_option cluster_elect_options[] = {
 
 static const struct args_option cluster_recover_options[] = {
     {"data", "FOLDER", "the data folder of the stopped broker; required"},
-    {"node", "ID", "its node.id, if the folder no longer says it"},
+    {"node-id", "ID", "its node.id, if the folder no longer says it"},
     CLI_CHANGE,
     CLI_JSON,
 };

@@ -211,8 +211,8 @@ def test_lanes_and_their_producers_go_on_without_peers(new_cluster):
         cluster[3].on_disk(TOPIC, index) for index in (0, 1)))
     kill_all(cluster)
     shutil.rmtree(cluster[3].data / "quorum")
-    assert "--node" in recover(cluster[3], "--yes", status=1).stderr
-    recover(cluster[3], "--yes", "--node", 3)
+    assert "--node-id" in recover(cluster[3], "--yes", status=1).stderr
+    recover(cluster[3], "--yes", "--node-id", 3)
     cluster.configure(peers=[])
     cluster.start(cluster[3])
     client.send((b"1", b"c"), (b"0", b"d"))
@@ -288,7 +288,8 @@ def test_a_single_broker_gets_its_metadata_back(new_cluster, lost, source, how):
 def test_it_refuses_a_folder_without_data_and_a_wrong_node(new_cluster):
     _, node = start_single(new_cluster)
     node.stop()
-    assert "belongs to broker 1" in recover(node, "--node", 2, status=1).stderr
+    assert "belongs to broker 1" in recover(
+        node, "--node-id", 2, status=1).stderr
     done = node.cli("cluster", "recover", "--data", node.disk, status=1)
     assert "no metadata and no partitions" in done.stderr
     assert [path.name for path in node.disk.iterdir()] == ["data"]
