@@ -4,6 +4,8 @@
 #include "cli_ops/cluster_health.h"
 #include "cli_ops/cluster_job.h"
 #include "cli_ops/cluster_levels.h"
+#include "meta/db.h"
+#include "run/file.h"
 
 enum { STATUS_PARTITIONS_SHOWN = 20, STATUS_BAR = 10 };
 
@@ -255,6 +257,30 @@ static bool status_print_problems(const struct status *s)
     return is_fatal;
 }
 
+/* No broker answers, and its meta.db did not give the last state either. */
+static enum err status_explain_silence(struct cluster_job *job)
+{
+    const char *folder = job->view.folder;
+    struct str path = arena_printf(&job->view.arena, "%s/meta.db", folder);
+    struct why cause;
+    enum err err = disk_exists(disk_real(), path.ptr)
+                       ? db_check_file(path.ptr, 0, &cause)
+                       : ERR_NOT_FOUND;
+
+    if (err && err != ERR_NOT_FOUND) {
+        return why_set(&job->why, ERR_CLOSED,
+                       "no broker answers in the data folder \"%s\", and its "
+                       "meta.db cannot be read. Keep log/, and start the "
+                       "broker: it prints the remedy. The cause: %s",
+                       folder, cause.text);
+    }
+    return why_set(&job->why, ERR_CLOSED,
+                   "no broker answers in the data folder \"%s\": start it, or "
+                   "name another folder with --data. If it runs, it has not "
+                   "joined a cluster yet, and its log says why",
+                   folder);
+}
+
 static enum err status_run(struct cluster_job *job)
 {
     struct status s = {
@@ -262,11 +288,7 @@ static enum err status_run(struct cluster_job *job)
     enum err err = cluster_view_read(&job->view, &job->why);
 
     if (!job->view.is_loaded && err == ERR_CLOSED) {
-        return why_set(&job->why, err,
-                       "no broker answers in the data folder \"%s\": start it, "
-                       "or name another folder with --data. If it runs, it has "
-                       "not joined a cluster yet, and its log says why",
-                       job->view.folder);
+        return status_explain_silence(job);
     }
     if (!job->view.is_loaded) {
         return err;

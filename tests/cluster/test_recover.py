@@ -324,3 +324,16 @@ def test_it_can_be_interrupted_at_any_step(new_cluster, call, fault):
         assert values(cluster.start(), "t") == FIRST
         assert committed(node) == [("t", 2)]
     assert 3 < step < 99
+
+
+@pytest.mark.slow
+def test_the_status_of_a_stopped_broker_names_a_damaged_meta_db(new_cluster):
+    def complaint():
+        return node.cli("cluster", "status", "--data", node.data,
+                        status=1).stderr
+    _, node = start_single(new_cluster)
+    node.stop()
+    (node.data / "meta.db").write_bytes(b"x" * 8192)
+    assert "meta.db cannot be read" in complaint()
+    (node.data / "meta.db").unlink()
+    assert "start it, or name another folder" in complaint()
