@@ -60,6 +60,11 @@ static void problems_add_candidate(struct problems *problems,
                                 "%s ends with offset %lld, of leader epoch %d",
                                 copy.ptr, (long long)last,
                                 log_epoch_of(replica_log(replica), last));
+    if (last < 0) {
+        problem.remedy = STR_LIT(
+            "elect this copy only if no other broker has records of it, not "
+            "even in an old data folder; all its records are then lost");
+    }
     problems_add(problems, &problem);
 }
 

@@ -133,6 +133,16 @@ static struct str health_offline_cause(struct health *h,
                             "that the newest copy can lead",
                             name, p->index);
     }
+    /* `cluster recover` leaves a move away from the former replicas. */
+    if (p->is->elr_count == 0 && p->is->removing_count > 0) {
+        return arena_printf(
+            h->arena,
+            "no replica of %s-%d is known to be complete. After `cluster "
+            "recover`, the old data folder of broker %d may have its records: "
+            "keep it, and let it join before you elect an empty copy (see "
+            "\"Too many lost disks\" in the page Recovery)",
+            name, p->index, p->is->removing[0]);
+    }
     if (p->is->elr_count == 0) {
         return arena_printf(h->arena,
                             "no replica of %s-%d is known to be complete", name,

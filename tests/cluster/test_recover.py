@@ -195,7 +195,10 @@ def test_a_partition_without_a_copy_waits_for_the_operator(cluster):
     one.stop()
     assert "no copy here" in recover(one, "--yes").stdout
     cluster.start().wait_in_sync("t", copies=3)
-    assert "elect away" in one.cli("cluster", "status", status=1).stdout
+    status = one.cli("cluster", "status", status=1).stdout
+    assert "elect away" in status
+    assert "the old data folder of broker 2 may have its records" in status
+    assert "elect this copy only if no other broker has records" in status
     assert cluster.partition("away")["LeaderId"] == -1
     one.cli("cluster", "elect", "away", "--partition", 0, "--broker", 1,
             "--yes")
