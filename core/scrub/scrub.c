@@ -119,6 +119,7 @@ void scrub_close(struct scrub *scrub, void (*done)(void *arg), void *arg)
     scrub->is_closing = true;
     scrub->closed = done;
     scrub->closed_arg = arg;
+    env_timer_stop(scrub->env, &scrub->metadata.recheck);
     if (scrub->running != NULL) {
         atomic_store(&scrub->running->verify.stops, true);
     }

@@ -4,13 +4,20 @@
  *    does. The broker may write them meanwhile, so they must only be as new as
  *    they were before.
  * 2. Slices verify the quorum's log. Its indexes and small files are rebuilt as
- *    those of a partition are, but damage is only reported. */
+ *    those of a partition are, but damage is only reported.
+ *
+ * A start does not read old entries, so it may succeed despite the damage. An
+ * empty file makes that run check again. */
 #include "scrub/scrub_private.h"
 
 #include "base/mem.h"
 #include "base/trace.h"
 #include "cluster/metadata_files.h"
 #include "quorum/stable.h"
+
+#define METADATA_NOTE_PATH "%s/metadata-damaged"
+
+enum { METADATA_RECHECK_MS = 1000 };
 
 static const char *const metadata_names[SCRUB_METADATA_FILES] = {"meta.db",
                                                                  "meta.db-wal"};
@@ -26,8 +33,35 @@ static uint64_t metadata_inode(const struct scrub *scrub, size_t file)
     return inode;
 }
 
+static void metadata_rechecked(struct scrub_slice *slice)
+{
+    struct scrub *scrub = slice->scrub;
+
+    if (slice->verify.err && slice->verify.err != ERR_DAMAGED &&
+        !scrub->is_closing) {
+        env_timer_set(scrub->env, &scrub->metadata.recheck,
+                      METADATA_RECHECK_MS);
+    }
+}
+
+static void metadata_recheck(struct env_timer *timer)
+{
+    struct scrub *scrub = container_of(timer, struct scrub, metadata.recheck);
+
+    scrub->metadata.slice = (struct scrub_slice){.done = metadata_rechecked};
+    scrub_submit(scrub, &scrub->metadata.slice);
+}
+
 void scrub_metadata_open(struct scrub *scrub)
 {
+    char *note = mem_printf(METADATA_NOTE_PATH, scrub->options.data_folder);
+
+    scrub->metadata.recheck.fire = metadata_recheck;
+    scrub->metadata.is_noted = disk_exists(scrub->env->disk, note);
+    if (scrub->metadata.is_noted) {
+        env_timer_set(scrub->env, &scrub->metadata.recheck, 0);
+    }
+    mem_free(note);
     for (size_t i = 0; i < SCRUB_METADATA_FILES; i++) {
         scrub->metadata.inodes[i] = metadata_inode(scrub, i);
     }
@@ -127,6 +161,25 @@ static const char *metadata_remedy(struct scrub *scrub)
         .ptr;
 }
 
+/* Creates or removes the file. After a failure, the next check tries again. */
+static void metadata_note(struct scrub *scrub, bool is_damaged)
+{
+    struct disk *disk = scrub->env->disk;
+    char *path;
+    enum err err;
+
+    if (is_damaged == scrub->metadata.is_noted) {
+        return;
+    }
+    path = mem_printf(METADATA_NOTE_PATH, scrub->options.data_folder);
+    err = is_damaged ? disk_replace(disk, path, "", 0, NULL)
+                     : disk_remove(disk, path, NULL);
+    if (!err || err == ERR_NOT_FOUND) {
+        scrub->metadata.is_noted = is_damaged;
+    }
+    mem_free(path);
+}
+
 static void metadata_end(struct scrub *scrub)
 {
     struct scrub_metadata *m = &scrub->metadata;
@@ -142,6 +195,7 @@ static void metadata_end(struct scrub *scrub)
     if (!metadata_err_passes(err)) {
         arena_reset(&m->arena);
         m->fault = (struct scrub_fault){0};
+        metadata_note(scrub, err != ERR_NONE);
     }
     if (err && !metadata_err_passes(err)) {
         m->fault.text = arena_str(&m->arena, str_of(m->verify.why.text)).ptr;

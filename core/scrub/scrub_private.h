@@ -27,7 +27,10 @@ struct scrub_slice {
 struct scrub_metadata {
     uint64_t inodes[SCRUB_METADATA_FILES]; /* at the start; 0: unknown */
     struct scrub_fault fault;
-    struct arena arena;        /* of its texts */
+    struct arena arena;       /* of its texts */
+    bool is_noted;            /* the file metadata-damaged exists */
+    struct env_timer recheck; /* after a start with that file */
+    struct scrub_slice slice;
     struct quorum_files files; /* from here on: while a check runs */
     uint64_t index_min;        /* a start cannot use a meta.db below this */
     bool is_of_tables;         /* only meta.db is damaged */
@@ -62,7 +65,8 @@ void scrub_finish(struct scrub_slice *slice);
 void scrub_close_step(struct scrub *scrub);
 
 /* scrub_metadata.c */
-/* Notes which files the broker has open. */
+/* Notes which files the broker has open, and checks them at once if the last
+ * run has found damage. */
 void scrub_metadata_open(struct scrub *scrub);
 /* Runs scrub->running. ERR_DAMAGED: scrub_metadata_fault() has a text. */
 void scrub_metadata_check(struct scrub *scrub);

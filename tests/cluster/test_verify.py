@@ -315,6 +315,30 @@ def test_damaged_metadata_shows_with_a_remedy_that_works(new_cluster, name,
 
 
 @pytest.mark.slow
+def test_damaged_metadata_shows_again_after_a_restart(new_cluster):
+    cluster = new_cluster(**{"storage.scan_rate": 0}).start()
+    cluster.create("t")
+    victim, other = cluster.others(cluster.controller())
+    victim.stop()
+    cluster.start().wait_in_sync()
+    flip(victim.data / f"quorum/log/{1:020}.log", 70)
+    verify(other, status=1)
+    victim.stop()
+    cluster.start()
+    problem, = until("the report is back", lambda: problems(victim))
+    assert problem["problem"] == "metadata"
+
+    victim.stop()
+    for line in problem["remedy"].splitlines():
+        if line.startswith("    "):
+            subprocess.run(["sh", "-c", line], check=True)
+    cluster.start().wait_in_sync()
+    until("the check passes",
+          lambda: not (victim.data / "metadata-damaged").exists())
+    assert problems(victim) == []
+
+
+@pytest.mark.slow
 def test_ctrl_c_ends_a_slow_run(shared):
     node = shared[1]
     fill(shared, "slow")
