@@ -98,7 +98,7 @@ static void args_print_line(FILE *to, const struct args_command *command)
 {
     struct str sentence = args_sentence(command);
 
-    fprintf(to, "  tidemark %-16s ", command->name);
+    fprintf(to, "  tidemark %-15s  ", command->name);
     for (size_t i = 0; i < sentence.len; i++) {
         fputc(sentence.ptr[i] == '\n' ? ' ' : sentence.ptr[i], to);
     }

@@ -190,7 +190,7 @@ def test_the_man_page_has_all_commands_and_options(staged, commands):
     page = staged.share / "man/man1/tidemark.1"
     text = re.sub(r"\\f\w|\\(?=-)", "", page.read_text())
     sections = re.split(r"^\.SS ", text.split("\n.SH EXIT")[0], flags=re.M)
-    assert {re.match("[a-z ]*[a-z]", section)[0]: re.findall(
+    assert {re.match("[a-z -]*[a-z]", section)[0]: re.findall(
         r"^\.TP\n(--\S+)", section, re.M) for section in sections[1:]
     } == commands
 
