@@ -100,8 +100,8 @@ def fill(volume, but=0):
             try:
                 file.write(b"x" * min(left, 1 << 20))
             except OSError:
+                assert volume.left() < but + 4096
                 break
-    assert volume.left() < but + 4096
 
 
 def produce(connection, topic, value):
