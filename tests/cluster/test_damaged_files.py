@@ -54,6 +54,7 @@ RECORD_FILES = {
     "journal-segment": ("log/__lanes.moved-0/*.log", FIRST),
     "journal-folder": ("log/__lanes.moved-0", FIRST),
     "partition-folder": ("log/plain-0", FIRST),
+    "markers-folder": ("has-records", FIRST),
     "log-folder": ("log", FIRST),
 }
 # With these, a broker may refuse to start if it prints a remedy.
@@ -306,4 +307,5 @@ def test_every_file_has_a_kind(past):
     patterns = {os.path.basename(pattern) for pattern, _ in KINDS.values()}
     assert [str(path) for path in folder.rglob("*") if path.is_file() and not
             any(fnmatch.fnmatch(path.name, p) for p in patterns)
-            and not path.name.endswith(".deleted")] == []
+            and path.suffix != ".deleted" and path.parent.name != "has-records"
+            ] == []
