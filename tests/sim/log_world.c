@@ -908,7 +908,7 @@ static void run(uint64_t seed, bool loud)
 {
     w.seed = seed;
     w.loud = loud;
-    trace_level_set(loud ? TRACE_DEBUG : TRACE_ERROR);
+    trace_level_set(loud ? TRACE_DEBUG : (enum trace_level) - 1);
     simclock_init(&w.clock, seed);
     w.clock.wall_start_ms = 1000;
     w.sim = simdisk_open();
