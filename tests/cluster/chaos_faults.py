@@ -170,7 +170,7 @@ class Faults:
                 self.damage_metadata, self.roll_back, self.unmount))(node)
 
     def damage(self, node, pattern):
-        """Injures a file that matches, unless the broker has just removed it."""
+        """Injures a file that matches, unless the broker just removed it."""
         with contextlib.suppress(FileNotFoundError, IndexError):
             path = self.chance.choice(sorted(
                 p for p in node.data.glob(pattern) if p.is_file()))

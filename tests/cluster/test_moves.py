@@ -94,8 +94,8 @@ def test_bad_throttles_are_refused(shared):
     for name in ("", "9"):
         assert alter(shared[1], BROKER, name, rate, "5") == INVALID_REQUEST
         assert alter(shared[1], BROKER, name, rate, None) == 0
-    assert alter(shared[1], TOPIC, "bad",
-                 "leader.replication.throttled.replicas", "0-1") == INVALID_CONFIG
+    listed = "leader.replication.throttled.replicas"
+    assert alter(shared[1], TOPIC, "bad", listed, "0-1") == INVALID_CONFIG
 
 
 def test_kafkas_tool_throttles_a_move_and_clears_the_throttle(

@@ -20,7 +20,8 @@ def commit_all(raw, offset):
         "OffsetCommit", 8, GroupId="g", GenerationIdOrMemberEpoch=-1, Topics=[{
             "Name": "t", "Partitions": [{
                 "PartitionIndex": i, "CommittedOffset": offset,
-                "CommittedMetadata": f"{offset:4}" * 1000} for i in range(50)]}])
+                "CommittedMetadata": f"{offset:4}" * 1000}
+                for i in range(50)]}])
     assert {p["ErrorCode"] for p in answer["Topics"][0]["Partitions"]} == {0}
 
 
