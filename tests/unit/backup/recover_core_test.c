@@ -55,7 +55,8 @@ static void an_offline_partition_moves_here_after_an_election(void **unused)
     world_init(&w, 3);
     world_create(&w, 1, "12", 2);
     (void)recover(&w, NULL, 0);
-    START(&w, 3, .disk_id = 9);
+    /* cppcheck-suppress unknownMacro */
+    assert_int_equal(START(&w, 3, .disk_id = 9), ERR_NONE);
     assert_int_equal(START(&w, 1), ERR_NONE);
     SHOWS(&w, "-1 of 312 isr  min 2 +3 -12");
     assert_int_equal(world_elect(&w, 3, true), ERR_NONE);
