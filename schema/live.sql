@@ -73,14 +73,19 @@ create temp table plugin_stats (
     left_alone integer
 );
 
+-- The join puts the columns of newer feature levels behind the live ones, so
+-- that `select *` keeps its order.
 create temp view partitions as
-select *,
-    live_log_start(topic, partition) as log_start,
-    live_high_watermark(topic, partition) as high_watermark,
-    live_bytes(topic, partition) as bytes,
-    live_newest_at(topic, partition) as newest_at,
-    live_last_read_at(topic, partition) as last_read_at
-from main.partitions;
+select * from (
+    select topic, partition, leader, leader_epoch, partition_epoch, replicas,
+        isr, min_insync, elr, adding, removing, move_bytes_per_second,
+        live_log_start(topic, partition) as log_start,
+        live_high_watermark(topic, partition) as high_watermark,
+        live_bytes(topic, partition) as bytes,
+        live_newest_at(topic, partition) as newest_at,
+        live_last_read_at(topic, partition) as last_read_at
+    from main.partitions)
+natural join main.partitions;
 
 create temp view lag as
 select group_id, topic, partition, "offset",

@@ -186,7 +186,8 @@ static void stored_and_live_tables_join(void **state)
     check(w, "select a.key, a.value from members, json_each(assignment) a",
           "orders|[0,1]\n");
     check(w, "select * from partitions where bytes is not null",
-          "orders|0|1|0|0|[1]|[1]|1|[]|[]|[]|0|1|10|500||\n");
+          "orders|0|1|0|0|[1]|[1]|1|[]|[]|[]|0|1|10|500||"
+          "|[]|[]|0|0|0|||\n");
     check(w, "select behind_ms from lag where lag = 0", "0\n");
 }
 
