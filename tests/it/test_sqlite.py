@@ -30,7 +30,13 @@ def select(broker, query, *values):
 
 def wait_rows(broker, query, expected):
     deadline = time.monotonic() + 30
-    while (rows := select(broker, query)) != expected:
+    while True:
+        try:
+            if (rows := select(broker, query)) == expected:
+                return
+        except sqlite3.OperationalError as error:
+            rows = str(error)  # the tables follow a moment after the start
+            assert rows.startswith("no such"), rows
         assert time.monotonic() < deadline, rows
         time.sleep(0.01)
 
