@@ -231,7 +231,10 @@ def test_an_interrupted_run_is_continued(node, folder, how):
 def test_other_folders_and_other_clusters_are_refused(node, folder, tmp_path):
     create(node, "t")
     write(node, "t", b"a")
-    assert "is not a backup" in refused(node, node.data)
+    assert "inside the broker's data" in refused(node, node.data)
+    (tmp_path / "other").mkdir()
+    (tmp_path / "other" / "notes.txt").touch()
+    assert "is not a backup" in refused(node, tmp_path / "other")
     assert "is not a backup" in run("restore", node.data, "--check",
                                     status=1).stderr
     assert "--data" in run("restore", folder, status=2).stderr

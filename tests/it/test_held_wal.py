@@ -5,7 +5,7 @@ import time
 import pytest
 
 import clients
-from calls import create
+from calls import ask, create
 from test_doctor import problems
 from test_http import LISTENER, Pages, value
 from test_sqlite import database, wait_rows
@@ -28,6 +28,7 @@ def commit_all(raw, offset):
 def test_a_held_wal_is_reported_until_its_reader_ends(start_broker):
     broker = start_broker(**LISTENER)
     pages = Pages(broker)
+    ask(f"{broker.dir()}/admin.sock", {"verb": "sync"})
 
     def is_held():
         return value(pages.metrics(), "problems", kind="wal") == 1

@@ -9,13 +9,23 @@ import time
 import pytest
 
 import clients
-from calls import append, commit, committed, create, delete
+from calls import append, ask, commit, committed, create, delete
 from records import batch
 from test_group_admin import delete_groups, delete_offsets
 from test_members import beat, enter, sync
 from wire import Connection
 
 pytestmark = pytest.mark.ours
+
+
+@pytest.fixture
+def start_broker(start_broker):
+    """Waits for the tables, which follow a moment after the first start."""
+    def start(**settings):
+        broker = start_broker(**settings)
+        ask(f"{broker.dir()}/admin.sock", {"verb": "sync"})
+        return broker
+    return start
 
 
 def database(broker, mode="ro", **options):
@@ -30,13 +40,7 @@ def select(broker, query, *values):
 
 def wait_rows(broker, query, expected):
     deadline = time.monotonic() + 30
-    while True:
-        try:
-            if (rows := select(broker, query)) == expected:
-                return
-        except sqlite3.OperationalError as error:
-            rows = str(error)  # the tables follow a moment after the start
-            assert rows.startswith("no such"), rows
+    while (rows := select(broker, query)) != expected:
         assert time.monotonic() < deadline, rows
         time.sleep(0.01)
 
