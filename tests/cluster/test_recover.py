@@ -109,7 +109,8 @@ def test_one_disk_of_three_serves_and_gets_its_replicas_back(cluster):
     kept = rows_of(recover(one, "--yes", "--json"))["recovered"][0]
     assert kept["old_metadata"] == str(one.data / "before-recover.1")
     assert files_of(one.data / "before-recover.1") == {
-        path: data for path, data in before.items() if path.parts[0] != "log"}
+        path: data for path, data in before.items()
+        if path.parts[0] not in ("log", "has-records")}
     two.kill()
     cluster.start(one)
     assert cluster.produce("t", LATER) == 3
