@@ -141,9 +141,11 @@ static enum err log_check_end(struct log *log, const struct log_place *place,
         log_damage_in(log, segment->base, place->high, NULL)) {
         return ERR_NONE;
     }
+    /* The file `compacted` may be older too, but a closed file never grows. */
     differs = is_resized
-                  ? small_files_load_clean(log->env->disk, log->folder) >
-                        segment->base
+                  ? info->bytes > place->limit ||
+                        small_files_load_clean(log->env->disk, log->folder) >
+                            segment->base
                   : !segment_end_before(segment, place->limit, &end, NULL) &&
                         end < wanted;
     if (!differs || !log_is_sound(log, place, info->bytes)) {

@@ -407,6 +407,8 @@ static void put_older_segment(uint64_t seed, int kept_keys, bool is_stopped)
     if (is_stopped) {
         one_open(one, true);
         one_show(one);
+    } else if (kept_keys == 3) { /* the whole folder is older */
+        copy_unlink(one, ONE_FOLDER "/" NAMES_CLEAN);
     }
     assert_int_equal(log_read(one->log, 0, 100, true, &range), ERR_DAMAGED);
     one_settle(one);
