@@ -7,7 +7,7 @@
 
 enum { BACKUP_SEGMENT_BYTES = 64 << 20 };
 
-/* What a leader says about its log. */
+/* A leader's report on its log. */
 struct backup_leader {
     int32_t leader_epoch;
     int64_t start;

@@ -13,7 +13,7 @@ struct report {
     void *arg;
 };
 
-/* What a backup holds. */
+/* The contents of a backup. */
 struct report_summary {
     int64_t began_ms;
     int64_t partitions; /* without journals */

@@ -244,43 +244,43 @@ static char *folder_find_log(const char *path)
                       realpath(path, absolute) == NULL ? path : absolute);
 }
 
+static bool folder_has(const char *path, const char *name)
+{
+    char *file = mem_printf("%s/%s", path, name);
+    bool is_there = disk_exists(disk_real(), file);
+
+    mem_free(file);
+    return is_there;
+}
+
 static enum err folder_check_recovery(const char *path, struct why *why)
 {
-    char *unfinished = mem_printf("%s/" RECOVER_UNFINISHED, path);
-    bool is_there = disk_exists(disk_real(), unfinished);
-
-    mem_free(unfinished);
-    return is_there ? why_set(why, ERR_INVALID,
-                              "a recovery was interrupted; complete it with "
-                              "`tidemark cluster recover --data %s`",
-                              path)
-                    : ERR_NONE;
+    return folder_has(path, RECOVER_UNFINISHED)
+               ? why_set(why, ERR_INVALID,
+                         "a recovery was interrupted; complete it with "
+                         "`tidemark cluster recover --data %s`",
+                         path)
+               : ERR_NONE;
 }
 
 static enum err folder_check_restore(const char *path, struct why *why)
 {
-    char *unfinished = mem_printf("%s/" RESTORE_UNFINISHED, path);
-    bool is_there = disk_exists(disk_real(), unfinished);
-
-    mem_free(unfinished);
-    return is_there ? why_set(why, ERR_INVALID,
-                              "a restore was interrupted; repeat it with "
-                              "`tidemark restore BACKUP --data %s`",
-                              path)
-                    : ERR_NONE;
+    return folder_has(path, RESTORE_UNFINISHED)
+               ? why_set(why, ERR_INVALID,
+                         "a restore was interrupted; repeat it with "
+                         "`tidemark restore BACKUP --data %s`",
+                         path)
+               : ERR_NONE;
 }
 
 static enum err folder_check_backup(const char *path, struct why *why)
 {
-    char *lock = mem_printf("%s/" RESTORE_BACKUP_LOCK, path);
-    bool is_there = disk_exists(disk_real(), lock);
-
-    mem_free(lock);
-    return is_there ? why_set(why, ERR_INVALID,
-                              "\"%s\" is a backup, not a data folder; make a "
-                              "data folder of it with `tidemark restore`",
-                              path)
-                    : ERR_NONE;
+    return folder_has(path, RESTORE_BACKUP_LOCK)
+               ? why_set(why, ERR_INVALID,
+                         "\"%s\" is a backup, not a data folder; make a "
+                         "data folder of it with `tidemark restore`",
+                         path)
+               : ERR_NONE;
 }
 
 enum err folder_open(const char *path, struct folder **out,

@@ -74,7 +74,7 @@ static void side_load(const struct walk *walk, struct side *side,
     }
 }
 
-/* What the copy has at offset. *end sinks to where that changes. */
+/* The copy's state at offset. Lowers *end to where that changes. */
 static struct compare_view side_view(struct side *side, int64_t offset,
                                      int64_t *end)
 {

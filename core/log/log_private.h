@@ -53,7 +53,7 @@ struct producer_state;
 
 enum log_state { LOG_OPEN, LOG_CLOSING, LOG_FENCED };
 
-/* What a log knows of its running repair. */
+/* The state of a log's running repair. */
 struct log_repair_hooks {
     /* Cancels it, unless its swap is due. If the log closes, log_close_step()
      * follows when the repair has ended. */
@@ -81,7 +81,7 @@ struct log_damage_state {
 
 struct log_segments_job;
 
-/* What the folder records of the segments. */
+/* The folder's record of the segments. */
 struct log_listed {
     pthread_mutex_t lock;         /* held while the list is written */
     _Atomic uint32_t version;     /* a job with an older list writes nothing */

@@ -252,6 +252,7 @@ static void db_free(struct db *db)
 static void db_turn(struct env_task *task);
 static void db_retry(struct env_timer *timer);
 static void db_pause_over(struct env_timer *timer);
+static void db_check_wal(struct env_timer *timer);
 static void db_run(struct work *work);
 static void db_ran(struct work *work);
 
@@ -279,6 +280,7 @@ enum err db_open(struct env *env, const struct db_options *options,
     db->soon.run = db_turn;
     db->retry.fire = db_retry;
     db->pause.fire = db_pause_over;
+    db->wal_check.fire = db_check_wal;
     db->work = (struct work){.run = db_run, .done = db_ran};
     db->work.key = (uint64_t)(uintptr_t)db;
     rc = sqlite3_open_v2(
@@ -588,7 +590,6 @@ static void db_note_wal(struct db *db)
               db->path);
     }
     if (wal.is_held) {
-        db->wal_check.fire = db_check_wal;
         env_timer_set(db->env, &db->wal_check, DB_HELD_PAUSE_MS);
     }
     db->wal = wal;

@@ -208,7 +208,7 @@ int32_t quorum_term(const struct quorum *quorum);
  * on disk before it changes anything there. */
 uint64_t quorum_starts(const struct quorum *quorum);
 
-/* What its files hold at least, for a check while it runs. Borrowed. */
+/* The least contents of its files, for a check while it runs. Borrowed. */
 struct quorum_files {
     const char *folder;
     struct log *log;

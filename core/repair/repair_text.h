@@ -25,7 +25,7 @@ struct str repair_text_progress(const struct repair_finding *finding,
 /* A sentence without a full stop, which names partition, offsets and state. */
 struct str repair_text_state(const struct repair_finding *finding,
                              struct arena *arena);
-/* What an operator can do about it. */
+/* The remedy for an operator. */
 struct str repair_text_remedy(const struct repair_finding *finding,
                               struct arena *arena);
 

@@ -32,7 +32,7 @@ struct compare_batch compare_describe(const struct batch_header *header,
 /* Adds two hashes, or sums of hashes. */
 int64_t compare_add(int64_t a, int64_t b);
 
-/* What one copy has at an offset. */
+/* One copy's state at an offset. */
 struct compare_view {
     bool is_known;    /* false: it is down, behind, damaged or starts later */
     bool is_repaired; /* just now, so it repeats another copy: it has no vote */

@@ -30,7 +30,7 @@ struct scrub_stats {
 
 struct scrub_stats scrub_stats(const struct scrub *scrub);
 
-/* What is wrong with quorum/ or meta.db. Valid for this turn. */
+/* The fault of quorum/ or meta.db. Valid for this turn. */
 struct scrub_fault {
     const char *text; /* NULL: the last check found nothing */
     const char *remedy;

@@ -4,6 +4,7 @@ import os
 import shutil
 import subprocess
 
+import placing
 from cluster import until
 
 
@@ -74,9 +75,6 @@ def wait_equal(cluster, topic):
 
 def create_on(cluster, topic, node):
     """A topic whose only replica is on this broker."""
-    made = node.call("CreateTopics", 7, timeoutMs=15000, Topics=[{
-        "Name": topic, "NumPartitions": -1, "ReplicationFactor": -1,
-        "Assignments": [{"PartitionIndex": 0, "BrokerIds": [node.id]}]}])
-    assert made["Topics"][0]["ErrorCode"] == 0, made
+    placing.create_on(node, topic, [node.id])
     cluster.leader(topic)
     return topic
