@@ -77,13 +77,15 @@ async function group (bootstrap, topic, groupId, options) {
       .flatMap(a => a.partitions)
     lines.say('assigned', ours.sort((a, b) => a - b).join(','))
   })
+  // The member reports its partitions before consume() returns the stream.
+  const stopped = new Promise(resolve => process.on('SIGTERM', resolve))
   const stream = await consumer.consume({
     topics: [topic],
     autocommit: false,
     mode: 'committed',
     fallbackMode: 'earliest'
   })
-  process.on('SIGTERM', () => stream.close())
+  stopped.then(() => stream.close())
   let left = Number(options.count ?? Infinity)
   for await (const m of stream) {
     lines.say('record', m.partition, m.offset, lines.pack(m.value))
