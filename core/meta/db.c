@@ -283,6 +283,7 @@ enum err db_open(struct env *env, const struct db_options *options,
     db->wal_check.fire = db_check_wal;
     db->work = (struct work){.run = db_run, .done = db_ran};
     db->work.key = (uint64_t)(uintptr_t)db;
+    db->work.client = WORK_URGENT;
     rc = sqlite3_open_v2(
         db->path, &db->sql,
         SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, NULL);

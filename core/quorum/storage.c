@@ -398,6 +398,7 @@ static void storage_job_append(struct storage_job *job)
     job->started = true;
     job->storage->under_way++;
     job->append.done = storage_job_written;
+    job->append.client = WORK_URGENT;
     log_append(job->storage->log, &job->append);
 }
 
@@ -595,6 +596,7 @@ void storage_save(struct storage *storage, struct storage_save *save)
     save->work.run = storage_save_run;
     save->work.done = storage_saved;
     save->work.key = (uint64_t)(uintptr_t)storage;
+    save->work.client = WORK_URGENT;
     env_work(storage->env, &save->work);
 }
 

@@ -45,6 +45,11 @@ struct work {
     struct mail mail;
 };
 
+/* The client of the few jobs that others depend on, such as the quorum's syncs.
+ * Such a job waits only for earlier jobs of its key: it goes before all other
+ * clients, and gets an extra thread if they occupy all. Only for env_work(). */
+#define WORK_URGENT UINT64_MAX
+
 /* Ends once every loop of the process has come through a turn that began after
  * the call: whoever saw, within one turn, what was unpublished before it, has
  * let go of it. A turn ends when what was put off with env_soon() has run.

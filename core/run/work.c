@@ -16,7 +16,11 @@
  * clients may share a queue, and then wait for each other (stochastic fairness
  * queueing, McKenney 1990).
  *
- * One lock, held for a few instructions; condition: a lane is ready, or the
+ * Urgent lanes (WORK_URGENT) have a queue of their own, which is served first.
+ * They do not count against the limit of threads, so they never wait for a job
+ * that is running.
+ *
+ * One lock, held for a few instructions; condition: a lane may run, or the
  * pool closes.
  *
  * Failure modes:
@@ -30,7 +34,8 @@
  * 3. The mail is sent before the lane goes on: jobs of one loop and one key
  *    come home in order.
  * 4. An idle process has started no thread.
- * 5. A queue is in `turns` while it has lanes. */
+ * 5. A queue is in `turns` while it has lanes.
+ * 6. At most threads_max jobs run that are not urgent. */
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/must.h"
@@ -40,9 +45,10 @@
 #include <unistd.h>
 
 enum {
-    WORK_BUCKETS = 256,
-    WORK_QUEUES = 256,
+    WORK_BUCKET_BITS = 12,
+    WORK_QUEUE_BITS = 8,
     WORK_THREADS_MAX = 64,
+    WORK_URGENT_THREADS_MAX = 32,  /* beside these */
     WORK_STACK_BYTES = 512 * 1024, /* of address space; touched pages count */
 };
 
@@ -65,16 +71,19 @@ struct work_queue {
 struct work_pool {
     pthread_mutex_t lock; /* guards all below */
     pthread_cond_t change;
-    struct work_queue queues[WORK_QUEUES];
+    struct work_queue queues[1 << WORK_QUEUE_BITS];
     struct list turns;
     size_t ready_count; /* lanes in all queues */
-    struct work_lane *buckets[WORK_BUCKETS];
-    pthread_t threads[WORK_THREADS_MAX];
+    struct list urgent; /* ready lanes that are in none of them */
+    size_t urgent_count;
+    unsigned running_count; /* jobs that are not urgent */
+    unsigned running_urgent_count;
+    struct work_lane *buckets[1 << WORK_BUCKET_BITS];
+    pthread_t threads[WORK_THREADS_MAX + WORK_URGENT_THREADS_MAX];
     unsigned thread_count;
     unsigned started_count; /* of them */
     unsigned threads_max;
     const char *name; /* of the threads */
-    unsigned waiting_count;
     bool is_closing;
 };
 
@@ -96,18 +105,15 @@ static void work_unlock(struct work_pool *pool)
     must(pthread_mutex_unlock(&pool->lock) == 0);
 }
 
-/* Spreads numbers that are near each other over 0 to 255. */
-static uint8_t work_hash(uint64_t number)
+/* Spreads numbers that are near each other over so many bits. */
+static size_t work_hash(uint64_t number, unsigned bits)
 {
-    return (uint8_t)((number * 0x9e3779b97f4a7c15u) >> 56);
+    return (size_t)((number * 0x9e3779b97f4a7c15u) >> (64 - bits));
 }
-
-_Static_assert(WORK_BUCKETS == UINT8_MAX + 1 && WORK_QUEUES == UINT8_MAX + 1,
-               "work_hash() gives 8 bits");
 
 static struct work_lane **work_bucket(struct work_pool *pool, uint64_t key)
 {
-    return &pool->buckets[work_hash(key)];
+    return &pool->buckets[work_hash(key, WORK_BUCKET_BITS)];
 }
 
 /* The lane of the key, made where there is none. */
@@ -144,9 +150,15 @@ static void work_lane_free(struct work_pool *pool, struct work_lane *lane)
 static void work_lane_ready(struct work_pool *pool, struct work_lane *lane)
 {
     const struct work *next = lane->first;
-    struct work_queue *queue =
-        &pool->queues[work_hash(next->client == 0 ? next->key : next->client)];
+    uint64_t client = next->client == 0 ? next->key : next->client;
+    struct work_queue *queue;
 
+    if (next->client == WORK_URGENT) {
+        list_push(&pool->urgent, &lane->ready);
+        pool->urgent_count++;
+        return;
+    }
+    queue = &pool->queues[work_hash(client, WORK_QUEUE_BITS)];
     if (list_is_empty(&queue->lanes)) {
         list_push(&pool->turns, &queue->turn);
     }
@@ -154,25 +166,32 @@ static void work_lane_ready(struct work_pool *pool, struct work_lane *lane)
     pool->ready_count++;
 }
 
-/* Takes a job of the queue whose turn it is; its lane runs from now on. */
-static struct work *work_take(struct work_pool *pool, struct work_lane **lane)
+/* How many of the ready lanes may run now. */
+static size_t work_runnable(const struct work_pool *pool)
 {
-    struct list *turn = list_pop(&pool->turns);
-    struct work_queue *queue;
-    struct work *work;
+    size_t room = pool->threads_max - pool->running_count;
 
-    must(turn != NULL);
-    queue = container_of(turn, struct work_queue, turn);
-    *lane = container_of(list_pop(&queue->lanes), struct work_lane, ready);
+    return pool->urgent_count + MIN(pool->ready_count, room);
+}
+
+/* Takes an urgent lane, or else one of the queue whose turn it is. */
+static struct work_lane *work_lane_take(struct work_pool *pool)
+{
+    struct work_queue *queue;
+    struct list *ready;
+
+    if (pool->urgent_count > 0) {
+        pool->urgent_count--;
+        return container_of(list_pop(&pool->urgent), struct work_lane, ready);
+    }
+    must(!list_is_empty(&pool->turns));
+    queue = container_of(list_pop(&pool->turns), struct work_queue, turn);
+    ready = list_pop(&queue->lanes);
     pool->ready_count--;
     if (!list_is_empty(&queue->lanes)) {
-        list_push(&pool->turns, turn);
+        list_push(&pool->turns, &queue->turn);
     }
-    must(!(*lane)->is_running && (*lane)->first != NULL); /* invariant 2 */
-    work = (*lane)->first;
-    (*lane)->first = work->next;
-    (*lane)->is_running = true;
-    return work;
+    return container_of(ready, struct work_lane, ready);
 }
 
 static void work_delivered(struct mail *mail)
@@ -186,6 +205,36 @@ static void work_delivered(struct mail *mail)
     loop_end_maybe(home);
 }
 
+/* Runs the lane's next job. Releases the lock meanwhile. */
+static void work_run(struct work_pool *pool, struct work_lane *lane)
+{
+    struct work *work = lane->first;
+    unsigned *running;
+
+    must(!lane->is_running && work != NULL); /* invariant 2 */
+    running = work->client == WORK_URGENT ? &pool->running_urgent_count
+                                          : &pool->running_count;
+    lane->first = work->next;
+    lane->is_running = true;
+    ++*running;
+    work_unlock(pool);
+    work->run(work);
+    work->mail.deliver = work_delivered;
+    mail_send(work->home, &work->mail);
+    work_lock(pool);
+    --*running;
+    lane->is_running = false;
+    if (lane->first == NULL) {
+        work_lane_free(pool, lane);
+        return;
+    }
+    work_lane_ready(pool, lane);
+    /* An urgent job after an ordinary one leaves room for a second thread. */
+    if (lane->first->client == WORK_URGENT && work_runnable(pool) > 1) {
+        pthread_cond_signal(&pool->change);
+    }
+}
+
 /* A thread of the pool, until the pool closes and is empty. */
 static void *work_thread(void *arg)
 {
@@ -195,29 +244,13 @@ static void *work_thread(void *arg)
     work_lock(pool);
     work_thread_index = pool->started_count++;
     for (;;) {
-        struct work_lane *lane;
-        struct work *work;
-
-        while (pool->ready_count == 0 && !pool->is_closing) {
-            pool->waiting_count++;
+        while (work_runnable(pool) == 0 && !pool->is_closing) {
             must(pthread_cond_wait(&pool->change, &pool->lock) == 0);
-            pool->waiting_count--;
         }
-        if (pool->ready_count == 0) {
+        if (work_runnable(pool) == 0) {
             break;
         }
-        work = work_take(pool, &lane);
-        work_unlock(pool);
-        work->run(work);
-        work->mail.deliver = work_delivered;
-        mail_send(work->home, &work->mail);
-        work_lock(pool);
-        lane->is_running = false;
-        if (lane->first != NULL) {
-            work_lane_ready(pool, lane);
-        } else {
-            work_lane_free(pool, lane);
-        }
+        work_run(pool, work_lane_take(pool));
     }
     work_unlock(pool);
     return NULL;
@@ -228,10 +261,11 @@ static void *work_thread(void *arg)
  * run: the process ends, as it does when a disk fails. */
 static void work_thread_maybe(struct work_pool *pool)
 {
+    size_t needed =
+        work_runnable(pool) + pool->running_count + pool->running_urgent_count;
     int status;
 
-    if (pool->ready_count <= pool->waiting_count ||
-        pool->thread_count == pool->threads_max) {
+    if (pool->thread_count >= MIN(needed, ARRAY_COUNT(pool->threads))) {
         return;
     }
     status = loop_thread_start(&pool->threads[pool->thread_count],
@@ -272,7 +306,7 @@ void work_submit(struct work_pool *pool, struct work *work)
         if (!lane->is_running) {
             work_lane_ready(pool, lane);
             work_thread_maybe(pool);
-            is_ready = true;
+            is_ready = work_runnable(pool) > 0;
         }
     }
     work_unlock(pool);
@@ -289,7 +323,8 @@ struct work_pool *work_pool_open(const char *name, unsigned threads_max)
     must(pthread_mutex_init(&pool->lock, NULL) == 0);
     must(pthread_cond_init(&pool->change, NULL) == 0);
     list_init(&pool->turns);
-    for (size_t i = 0; i < WORK_QUEUES; i++) {
+    list_init(&pool->urgent);
+    for (size_t i = 0; i < ARRAY_COUNT(pool->queues); i++) {
         list_init(&pool->queues[i].turn);
         list_init(&pool->queues[i].lanes);
     }
@@ -316,7 +351,7 @@ void work_pool_close(struct work_pool *pool)
     for (unsigned i = 0; i < pool->thread_count; i++) {
         must(pthread_join(pool->threads[i], NULL) == 0);
     }
-    must(pool->ready_count == 0);
+    must(pool->ready_count == 0 && pool->urgent_count == 0);
     must(pthread_cond_destroy(&pool->change) == 0);
     must(pthread_mutex_destroy(&pool->lock) == 0);
     mem_free(pool);
