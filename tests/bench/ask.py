@@ -45,14 +45,14 @@ def first_answer(port, started, limit_s=60):
             time.sleep(0.0002)
 
 
-def wait_for(what, ready, limit_s=400):
+def wait_for(what, ready, limit_s=400, pause_s=0.01):
     """A request that fails counts as not ready."""
     deadline = time.monotonic() + limit_s
     while time.monotonic() < deadline:
         with contextlib.suppress(OSError, RuntimeError):
             if ready():
                 return
-        time.sleep(0.01)
+        time.sleep(pause_s)
     raise TimeoutError(f"not within {limit_s} s: {what}")
 
 
@@ -89,14 +89,14 @@ def quorum_leader(port):
     return leader
 
 
-def create_topic(port, topic, configs, partitions=1, replicas=()):
+def create_topic(port, topic, configs, partitions=1, replicas=(), copies=1):
     """With replicas, it has one partition on these brokers."""
     body = struct.pack(">i", 1) + text(topic)
     if replicas:
         body += struct.pack(f">ihiii{len(replicas)}i", -1, -1, 1, 0,
                             len(replicas), *replicas)
     else:
-        body += struct.pack(">ihi", partitions, 1, 0)
+        body += struct.pack(">ihi", partitions, copies, 0)
     body += struct.pack(">i", len(configs))
     for name, value in configs.items():
         body += text(name) + text(value)

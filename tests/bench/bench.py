@@ -17,19 +17,25 @@ import growth
 import machine
 import operator_goals
 import options
+import partitions
 import plugins
 import records
 import results
 import scrub
+import splitting
 import validators
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 SINGLES, TRIOS = compare.Singles(), cluster.Trios()
+SINGLE_CASES = {**cases.CASES, **partitions.SINGLE_CASES}
 # Each function gives the rows of its case. They run in this order.
 CASES = {
-    **{name: partial(SINGLES.run, case) for name, case in cases.CASES.items()},
+    **{name: partial(SINGLES.run, case) for name, case in SINGLE_CASES.items()},
     **{name: partial(TRIOS.run, case) for name, case in cluster.CASES.items()},
     "plugins": plugins.run,
+    "murmur2": partial(splitting.run, 1, 100),
+    "cluster_murmur2": partial(splitting.run, 3, 100),
+    "murmur2_growth": partial(splitting.run, 1, 10, 100, 300),
     "validators": validators.run,
     "assignors": assignors.run,
     "records": records.run,
@@ -54,7 +60,7 @@ def conditions():
 
 def stop_brokers(but_for=None):
     """Stops the shared brokers, except those that the named case uses."""
-    if but_for not in cases.CASES:
+    if but_for not in SINGLE_CASES:
         SINGLES.close()
     if but_for not in cluster.CASES:
         TRIOS.close()

@@ -135,6 +135,10 @@ class Process:
             self.dir = None
 
     @property
+    def pids(self):
+        return [self.pid]
+
+    @property
     def boot(self):
         return f"127.0.0.1:{self.port}"
 

@@ -54,7 +54,7 @@ def client(broker, units, program, *words):
     """Runs a load program. Returns its rate, the broker's CPU time for a unit,
     and the share of that time which a JVM spent compiling."""
     pin = ["chrt", "-f", "10"] if FIFO else []
-    pids = getattr(broker, "pids", None) or [broker.pid]
+    pids = broker.pids
     with contextlib.ExitStack() as stack:
         for pid in pids:
             stack.enter_context(brokers.real_time(pid))
@@ -113,31 +113,6 @@ class Produce(Case):
                         *(IDEMPOTENT if self.sync else ("acks=1",)))
 
 
-class Partitions(Case):
-    """Bursts of records with random keys. Both brokers have their defaults, so
-    Tidemark syncs each partition and Kafka does not."""
-    sync = True
-    floor = False
-    keeps = True
-
-    def __init__(self, partitions, count):
-        self.partitions, self.count = partitions, count
-        self.title = f"produce to {partitions} partitions"
-        self.seeded = set()
-
-    def run(self, broker, scale):
-        count = int(self.count * scale)
-        if broker not in self.seeded:
-            self.seeded.add(broker)
-            broker.begin(partitions=self.partitions)
-            # The first write creates a partition's files.
-            ask.produce_to_all(broker.port, broker.topic, self.partitions)
-        brokers.touch_memory(100 * count)
-        with storing(broker, count, range(self.partitions)):
-            return load(broker, "bursts", count, 100, *IDEMPOTENT,
-                        "compression.type=lz4", "linger.ms=20")
-
-
 class Consume(Case):
     keeps = True
 
@@ -159,6 +134,7 @@ class Consume(Case):
 class Tiny(Case):
     """One record a request, 50 requests a write, 200 on their way."""
     title = "produce one record a request"
+    goals = (Goal("rate", "floor", least=0.6),)
 
     def run(self, broker, scale):
         # Kafka is far slower here; its run is still the longest.
@@ -258,16 +234,14 @@ def produce_goals(cpu):
 
 CASES = {
     "start": Start(),
-    "produce100": Produce(100, 2_000_000, goals=produce_goals(1.36)),
-    "produce1k": Produce(1024, 500_000, goals=produce_goals(1.25)),
+    "produce100": Produce(100, 2_000_000, goals=produce_goals(1.2)),
+    "produce1k": Produce(1024, 500_000, goals=produce_goals(1.2)),
     "consume100": Consume(100, 3_000_000, path_goals(1.3)),
     "consume1k": Consume(1024, 700_000, path_goals(1.3)),
     "durable100": Produce(100, 1_000_000, idempotent=True,
                           goals=(Goal("rate", "floor", least=0.8),
                                  Goal("rate", None, least=1e6,
                                       where="floor"))),
-    "partitions12": Partitions(12, 1_000_000),
-    "partitions100": Partitions(100, 250_000),
     "tiny": Tiny(),
     "commit16": Commit(),
 }

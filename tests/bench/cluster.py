@@ -8,6 +8,7 @@ from collections.abc import Iterator
 import ask
 import brokers
 import compare
+import partitions
 import warmup
 from ask import wait_for
 from cases import IDEMPOTENT, Case, Goal, load, small_batches, storing
@@ -31,7 +32,7 @@ class Start(Case):
         trio.start()
         trio.wait_serving()
         start_ms = (time.monotonic() - began) * 1e3
-        trio.begin(leader=1)
+        trio.begin_at(leader=1)
         write(trio, asked=1)
         memory = brokers.idle_memory(trio.pids)
         trio.end()
@@ -45,7 +46,7 @@ class Produce(Case):
 
     def run(self, trio: Trio, scale: float) -> Figures:
         count = int(1_000_000 * scale)
-        trio.begin(leader=1)
+        trio.begin_at(leader=1)
         brokers.touch_memory(len(NODES) * 150 * count)
         with storing(trio, count):
             figures = load(trio, "produce", count, 100, *IDEMPOTENT)
@@ -78,7 +79,7 @@ class Failure(Case):
         controller = ask.quorum_leader(trio.ports[1])
         other, asked = (node for node in NODES if node != controller)
         leader = controller if self.is_controller else other
-        trio.begin(leader)
+        trio.begin_at(leader)
         write(trio, asked)
         began = time.monotonic()
         os.kill(trio.running[leader], self.how)
@@ -97,6 +98,7 @@ class Failure(Case):
 CASES = {
     "cluster_start": Start(),
     "cluster_produce": Produce(),
+    **partitions.TRIO_CASES,
     "cluster_kill": Failure(signal.SIGKILL, False, 1000),
     "cluster_kill_controller": Failure(signal.SIGKILL, True, 4000),
     "cluster_silent": Failure(signal.SIGSTOP, True, 5000),
@@ -109,6 +111,7 @@ class Trios:
     def __init__(self) -> None:
         self.trios: list[Trio] = []
         self.started: compare.Turn = {}
+        self.had_small_batches = False
 
     def start(self) -> None:
         for kind in (TidemarkTrio, *[KafkaTrio] * WITH_KAFKA):
@@ -116,14 +119,17 @@ class Trios:
             self.trios.append(kind())
             self.started[kind.name] = Start().run(self.trios[-1])
 
-    def warm_kafka(self, case: Produce) -> bool:
+    def warm_kafka(self, case: Case) -> bool:
         kafka = self.trios[1]
-        kafka.begin(leader=1, syncs=False)
-        warmup.after_start(kafka.pids, lambda: small_batches(kafka, SCALE / 2))
-        kafka.end()
+        if not self.had_small_batches:
+            self.had_small_batches = True
+            kafka.begin_at(leader=1, syncs=False)
+            warmup.after_start(kafka.pids,
+                               lambda: small_batches(kafka, SCALE / 2))
+            kafka.end()
         return warmup.until_steady("this case", lambda: case.run(kafka, SCALE))
 
-    def run(self, case: Start | Produce | Failure) -> Iterator[Row]:
+    def run(self, case: Case) -> Iterator[Row]:
         if not self.trios:
             self.start()
         if isinstance(case, Start):
@@ -137,8 +143,11 @@ class Trios:
             # pause is a fixed time-out, so it fails only in the last turn.
             trios = self.trios[:1] if fails and i + 1 < PAIRS else self.trios
             turns.append({trio.name: case.run(trio, SCALE) for trio in trios})
+        for trio in self.trios:
+            trio.end()
         return compare.rows(case, turns, is_warm)
 
     def close(self) -> None:
         while self.trios:
             self.trios.pop().close()
+        self.had_small_batches = False

@@ -77,13 +77,18 @@ class Producer:
     def answered(self) -> bool:
         return bool(select.select([self.socket], [], [], 0)[0])
 
-    def receive(self) -> None:
-        """Waits for the answer to the oldest request."""
+    def errors(self) -> list[tuple[int, int]]:
+        """Waits for the answer to the oldest request. Returns each partition
+        with its error code."""
         answer = self.read(*struct.unpack(">i", self.read(4)))
         at = 10 + struct.unpack_from(">h", answer, 8)[0]
         count, = struct.unpack_from(">i", answer, at)
-        for i in range(count):
-            index, error = struct.unpack_from(">ih", answer, at + 4 + 22 * i)
+        return [struct.unpack_from(">ih", answer, at + 4 + 22 * i)
+                for i in range(count)]
+
+    def receive(self) -> None:
+        """Waits for the answer to the oldest request, which must succeed."""
+        for index, error in self.errors():
             if error:
                 raise RuntimeError(f"partition {index}: error {error}")
 

@@ -31,7 +31,7 @@ class Trio:
         self.running: dict[int, int] = {}  # process ids
         self.children: list[subprocess.Popen] = []
         self.topic, self.topics = "", 0
-        self.port = 0  # of the first leader of the topic
+        self.port = self.ports[1]  # or that of the topic's chosen leader
 
     @property
     def pids(self) -> list[int]:
@@ -58,11 +58,20 @@ class Trio:
             ask.leader_and_in_sync(port, self.topic)[1] == len(NODES)
             for port in self.ports.values()))
 
-    def begin(self, leader: int, syncs: bool = True) -> None:
-        """Creates a topic. With `syncs`, Kafka too has its records on three
-        disks before the answer."""
+    def name_topic(self) -> None:
         self.topics += 1
         self.topic = f"t{self.topics}"
+
+    def begin(self, partitions: int) -> None:
+        """Creates a topic with three replicas and default settings."""
+        self.name_topic()
+        ask.create_topic(self.port, self.topic, {}, partitions,
+                         copies=len(NODES))
+
+    def begin_at(self, leader: int, syncs: bool = True) -> None:
+        """Creates a topic with one partition. With `syncs`, Kafka too has its
+        records on three disks before the answer."""
+        self.name_topic()
         ask.create_topic(
             self.ports[leader], self.topic,
             {"flush.messages": "1"} if syncs else {},
@@ -72,7 +81,12 @@ class Trio:
         ask.wait_for_leader(self.port, self.topic)
 
     def end(self) -> None:
-        ask.delete_topic(self.ports[1], self.topic)
+        """Waits for the files to go, so that the next run does not pay."""
+        topic, self.topic = self.topic, ""
+        if topic:
+            ask.delete_topic(self.ports[1], topic)
+            wait_for(f"{self.name} deletes {topic}", lambda: not any(
+                pathlib.Path(self.dir).glob(f"*/{topic}-*")), pause_s=0.1)
 
     def close(self) -> None:
         for child in self.children:
@@ -84,16 +98,16 @@ class Trio:
 class TidemarkTrio(Trio):
     name = "tidemark"
 
-    def prepare(self) -> None:
+    def prepare(self, *flags: str) -> None:
         pathlib.Path(self.dir, "secret").write_text(secrets.token_hex())
         peers = ",".join(f"127.0.0.1:{p}" for p in self.peer_ports.values())
         for node, port in self.ports.items():
             self.commands[node] = [
                 brokers.TIDEMARK, "serve", "--set", f"node.id={node}",
-                "--set", f"node.data_dir={node}",
+                "--set", f"node.data_dir={self.dir}/{node}",
                 "--set", f"listeners.1.bind=127.0.0.1:{port}",
                 "--set", f"cluster.peers={peers}",
-                "--set", "cluster.secret=file:secret"]
+                "--set", f"cluster.secret=file:{self.dir}/secret", *flags]
 
 
 class KafkaTrio(Trio):

@@ -1,0 +1,109 @@
+"""Producing to many partitions, on one broker or on three."""
+import contextlib
+import time
+from collections.abc import Iterator
+
+import brokers
+import layout
+import produce
+from cases import IDEMPOTENT, Case, Goal, load
+from results import expect
+from trios import Trio
+
+Brokers = brokers.Process | Trio
+RETRY_S = 0.1
+WRITE_LIMIT_S = 400
+
+
+def write_to_all(port: int, topic: str) -> None:
+    """Writes a record to each partition, with one request to each leader at
+    the same time. Like a client, it retries the partitions that fail."""
+    data = produce.batch(b"x")
+    deadline = time.monotonic() + WRITE_LIMIT_S
+    written: set[int] = set()
+    while time.monotonic() < deadline:
+        partitions = layout.partitions(port, topic)
+        due: dict[int, list[int]] = {}
+        for partition in partitions:
+            if partition.port and partition.index not in written:
+                due.setdefault(partition.port, []).append(partition.index)
+        producers = [produce.Producer(leader) for leader in due]
+        for producer, indexes in zip(producers, due.values(), strict=True):
+            producer.send(topic, data, indexes)
+        for producer in producers:
+            with producer.socket:
+                written.update(index for index, error in producer.errors()
+                               if not error)
+        if len(written) == len(partitions):
+            return
+        time.sleep(RETRY_S)
+    raise TimeoutError(f"only {len(written)} partitions of {topic} were "
+                       f"written within {WRITE_LIMIT_S} s")
+
+
+def open_topic(broker: Brokers) -> None:
+    """The first write creates a partition's files, so it is not measured."""
+    layout.wait_ready(broker.port, broker.topic)
+    write_to_all(broker.port, broker.topic)
+
+
+@contextlib.contextmanager
+def storing(broker: Brokers, count: int) -> Iterator[None]:
+    """Checks that the topic grows by exactly so many records."""
+    before = layout.record_count(broker.port, broker.topic)
+    yield
+    expect(layout.record_count(broker.port, broker.topic) - before, count,
+           f"records stored by {broker.name}")
+
+
+def bursts(broker: Brokers, count: int) -> dict[str, float]:
+    brokers.touch_memory(100 * count * len(broker.pids))
+    with storing(broker, count):
+        return load(broker, "bursts", count, 100, *IDEMPOTENT,
+                    "compression.type=lz4", "linger.ms=20")
+
+
+class WideCase(Case):
+    """All runs on a broker use one topic. Both brokers have their defaults, so
+    Tidemark syncs before it answers and Kafka does not."""
+    sync = True
+    floor = False
+    keeps = True
+
+    def __init__(self, partitions: int) -> None:
+        self.partitions = partitions
+        self.opened: set[Brokers] = set()
+
+    def prepare(self, broker: Brokers) -> None:
+        if broker not in self.opened:
+            self.opened.add(broker)
+            broker.begin(partitions=self.partitions)
+            open_topic(broker)
+
+
+class Bursts(WideCase):
+    """Bursts of records with random keys."""
+
+    def __init__(self, partitions: int, count: int, rate: float = 1) -> None:
+        """rate: the goal, as a ratio to Kafka's."""
+        super().__init__(partitions)
+        self.count = count
+        self.title = f"produce to {partitions:,} partitions"
+        self.goals = (Goal("rate", "kafka", least=rate),
+                      Goal("cpu_ns", "kafka", most=0.5))
+
+    def run(self, broker: Brokers, scale: float) -> dict[str, float]:
+        self.prepare(broker)
+        return bursts(broker, int(self.count * scale))
+
+
+SINGLE_CASES = {
+    "partitions12": Bursts(12, 700_000),
+    "partitions100": Bursts(100, 400_000),
+    "partitions1000": Bursts(1000, 100_000, rate=1.5),
+}
+TRIO_CASES = {
+    "cluster_partitions12": Bursts(12, 400_000),
+    "cluster_partitions100": Bursts(100, 200_000),
+    "cluster_partitions1000": Bursts(1000, 50_000, rate=1.5),
+}
