@@ -190,9 +190,9 @@ upgrade-test: $(BIN) $(SHIMS) $(RELEASED) ## a rolling upgrade from the released
 .PHONY: bench bench-programs
 bench: ## figures beside Apache Kafka; T="CASE ...": these, SHORT=1: a quick look
 	+@scripts/deps build bench && scripts/build all && tests/bench/run $(T)
-bench-programs: $(filter $(OUT)/bench/%,$(PROGRAMS)) $(OUT)/bench/load
-$(OUT)/bench/load: $(OBJ)/tests/bench/librdkafka/load.o
-	$(call say,ld $@) $(CC) $(LDFLAGS) -o $@ $< -lrdkafka
+bench-programs: $(filter $(OUT)/bench/%,$(PROGRAMS)) $(OUT)/bench/load $(OUT)/bench/latency
+$(OUT)/bench/load $(OUT)/bench/latency: $(OUT)/bench/%: $(OBJ)/tests/bench/librdkafka/%.o
+	$(call say,ld $@) $(CC) $(LDFLAGS) -o $@ $< -lrdkafka -pthread
 it-san: ## the end-to-end tests under both pairs of sanitizers
 	+@$(MAKE) it SAN=address,undefined && $(MAKE) it SAN=thread
 fuzz: ## libFuzzer on what parses, one after another; T=name S=seconds

@@ -46,12 +46,12 @@ def first_answer(port, started, limit_s=60):
 
 
 def wait_for(what, ready, limit_s=400, pause_s=0.01):
-    """A request that fails counts as not ready."""
+    """Returns the first true result. A request that fails counts as false."""
     deadline = time.monotonic() + limit_s
     while time.monotonic() < deadline:
         with contextlib.suppress(OSError, RuntimeError):
-            if ready():
-                return
+            if result := ready():
+                return result
         time.sleep(pause_s)
     raise TimeoutError(f"not within {limit_s} s: {what}")
 
@@ -78,15 +78,17 @@ def leader_and_in_sync(port, topic):
     return leader, struct.unpack_from(">i", rest, 14 + 4 * replicas)[0]
 
 
-def quorum_leader(port):
-    """The controller. Kafka's Metadata names a random broker in its place."""
+def describe_quorum(port):
+    """The controller and its term. Kafka's Metadata names a random broker in
+    the controller's place."""
     # Compact arrays of one topic and one partition; the zeros are empty tags.
     partition = b"\x02\x13__cluster_metadata\x02" + struct.pack(">i", 0)
     answer = ask(port, DESCRIBE_QUORUM, 0, b"\0" + partition + b"\0\0\0")
-    code, leader = struct.unpack_from(">hi", answer.partition(partition)[2])
+    code, leader, term = struct.unpack_from(">hii",
+                                            answer.partition(partition)[2])
     if code:
         raise RuntimeError(f"no controller: error {code}")
-    return leader
+    return leader, term
 
 
 def create_topic(port, topic, configs, partitions=1, replicas=(), copies=1):

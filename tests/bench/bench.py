@@ -24,6 +24,7 @@ import results
 import scrub
 import splitting
 import validators
+import wide_cluster
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 SINGLES, TRIOS = compare.Singles(), cluster.Trios()
@@ -32,6 +33,7 @@ SINGLE_CASES = {**cases.CASES, **partitions.SINGLE_CASES}
 CASES = {
     **{name: partial(SINGLES.run, case) for name, case in SINGLE_CASES.items()},
     **{name: partial(TRIOS.run, case) for name, case in cluster.CASES.items()},
+    "cluster_wide": wide_cluster.run,
     "plugins": plugins.run,
     "murmur2": partial(splitting.run, 1, 100),
     "cluster_murmur2": partial(splitting.run, 3, 100),

@@ -49,10 +49,14 @@ class Case:
     keeps = False  # data and broker are used for all runs
     goals = ()
 
+    def warm(self, kafka, scale):
+        """One run of Kafka's warm-up."""
+        return self.run(kafka, scale)
 
-def client(broker, units, program, *words):
-    """Runs a load program. Returns its rate, the broker's CPU time for a unit,
-    and the share of that time which a JVM spent compiling."""
+
+def client(broker, units, program, *words, prints=("rate",)):
+    """Runs a load program. Returns the figures that it prints, the broker's CPU
+    time for a unit, and the share of that time which a JVM spent compiling."""
     pin = ["chrt", "-f", "10"] if FIFO else []
     pids = broker.pids
     with contextlib.ExitStack() as stack:
@@ -68,8 +72,8 @@ def client(broker, units, program, *words):
         compiled = sum(map(warmup.compiler_s, pids)) - compiled
     if done.returncode:
         raise RuntimeError(f"{broker.name}: {done.stderr.strip()[-300:]}")
-    return {"rate": float(done.stdout), "cpu_ns": spent / units * 1e9,
-            "compiling": compiled / spent}
+    return {**dict(zip(prints, map(float, done.stdout.split()))),
+            "cpu_ns": spent / units * 1e9, "compiling": compiled / spent}
 
 
 def load(broker, mode, count, size, *properties):

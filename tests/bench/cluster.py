@@ -11,7 +11,7 @@ import compare
 import partitions
 import warmup
 from ask import wait_for
-from cases import IDEMPOTENT, Case, Goal, load, small_batches, storing
+from cases import IDEMPOTENT, Case, Goal, load, storing
 from options import PAIRS, SCALE, WITH_KAFKA
 from results import Row, progress
 from trios import NODES, KafkaTrio, TidemarkTrio, Trio
@@ -76,7 +76,7 @@ class Failure(Case):
                       + ", which is also the controller" * is_controller)
 
     def run(self, trio: Trio, _scale: float) -> Figures:
-        controller = ask.quorum_leader(trio.ports[1])
+        controller, _ = ask.describe_quorum(trio.ports[1])
         other, asked = (node for node in NODES if node != controller)
         leader = controller if self.is_controller else other
         trio.begin_at(leader)
@@ -123,11 +123,14 @@ class Trios:
         kafka = self.trios[1]
         if not self.had_small_batches:
             self.had_small_batches = True
-            kafka.begin_at(leader=1, syncs=False)
-            warmup.after_start(kafka.pids,
-                               lambda: small_batches(kafka, SCALE / 2))
+            # With many partitions, each broker both leads and follows.
+            kafka.begin(partitions=12)
+            partitions.open_topic(kafka)
+            warmup.after_start(kafka.pids, lambda: load(
+                kafka, "bursts", int(100_000 * SCALE), 100, *IDEMPOTENT,
+                "compression.type=lz4", "batch.num.messages=20"))
             kafka.end()
-        return warmup.until_steady("this case", lambda: case.run(kafka, SCALE))
+        return warmup.until_steady("this case", lambda: case.warm(kafka, SCALE))
 
     def run(self, case: Case) -> Iterator[Row]:
         if not self.trios:

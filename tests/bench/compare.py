@@ -3,7 +3,7 @@
 Other work on the machine affects all brokers of a turn alike, so figures are
 compared only within a turn."""
 import statistics
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import warmup
 from brokers import Floor, Kafka, Tidemark
@@ -14,6 +14,7 @@ from results import Row, progress, short, spread
 Turn = dict[str, dict[str, float]]  # figures by broker
 FIGURES = {
     "rate": "a second", "cpu_ns": "CPU ns each", "start_ms": "start, ms",
+    "median_ms": "median, ms", "p99_ms": "p99, ms", "p999_ms": "p99.9, ms",
     "start_syncs": "syncs of a start", "sync_ms": "one sync of the disk, ms",
     "pause_ms": "until the next write, ms",
     "idle_private_mb": "idle memory, private, MiB",
@@ -24,6 +25,9 @@ BROKERS = {"tidemark": "Tidemark", "kafka": "Kafka", "floor": "floor"}
 
 def rows(case: Case, turns: list[Turn], is_warm: bool) -> Iterator[Row]:
     """A row for each figure."""
+    is_warm = is_warm and not warmup.is_compiling(
+        [turn["kafka"] for turn in turns
+         if "compiling" in turn.get("kafka", {})])
     title = case.title + ("" if is_warm else " (Kafka was still warming up)")
     for figure in (name for name in FIGURES if name in turns[0]["tidemark"]):
         runs = {name: [turn[name][figure] for turn in turns if name in turn]
@@ -37,7 +41,7 @@ def rows(case: Case, turns: list[Turn], is_warm: bool) -> Iterator[Row]:
                                     if some else "")
         for name, some in ratios.items():
             cells[f"ratio to {BROKERS[name]}"] = spread(some) if some else ""
-        yield Row(cells, {"runs": runs, "ratios": ratios},
+        yield Row(cells, {"figure": figure, "runs": runs, "ratios": ratios},
                   [f"{FIGURES[figure]} {goal}" for goal in case.goals
                    if goal.figure == figure and goal.is_missed(runs, ratios)])
         title = ""
@@ -59,8 +63,9 @@ class Singles:
         self.kafka.end()
 
     def run(self, case: Case) -> Iterator[Row]:
-        def once(broker: Floor | Kafka | Tidemark) -> dict[str, float]:
-            figures = case.run(broker, SCALE)
+        def once(broker: Floor | Kafka | Tidemark,
+                 run: Callable = case.run) -> dict[str, float]:
+            figures = run(broker, SCALE)
             if not case.keeps:
                 broker.end()
             return figures
@@ -72,8 +77,8 @@ class Singles:
                 if not self.kafka:
                     self.start_kafka()
                 members.append(self.kafka)
-                is_warm = warmup.until_steady("this case",
-                                              lambda: once(self.kafka))
+                is_warm = warmup.until_steady(
+                    "this case", lambda: once(self.kafka, case.warm))
             for i in range(PAIRS):
                 progress(f"turn {i + 1} of {PAIRS}")
                 turns.append({broker.name: once(broker) for broker in

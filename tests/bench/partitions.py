@@ -6,7 +6,7 @@ from collections.abc import Iterator
 import brokers
 import layout
 import produce
-from cases import IDEMPOTENT, Case, Goal, load
+from cases import IDEMPOTENT, Case, Goal, client, load
 from results import expect
 from trios import Trio
 
@@ -97,13 +97,44 @@ class Bursts(WideCase):
         return bursts(broker, int(self.count * scale))
 
 
+class Latency(WideCase):
+    """The time from produce to consume, at a fixed rate."""
+    CLIENTS, SECONDS = 16, 6
+    goals = (Goal("p99_ms", "kafka", most=1),)
+
+    def __init__(self, rate: int) -> None:
+        super().__init__(100)
+        self.rate = rate
+        self.title = f"produce and consume {rate:,} records a second"
+
+    def send(self, broker: Brokers, count: int, rate: int) -> dict[str, float]:
+        self.prepare(broker)
+        total = count + self.CLIENTS * self.partitions  # the first are untimed
+        with storing(broker, total):
+            return client(broker, total, "latency", broker.boot, broker.topic,
+                          count, rate, *IDEMPOTENT, "linger.ms=0",
+                          prints=("rate", "median_ms", "p99_ms", "p999_ms"))
+
+    def run(self, broker: Brokers, scale: float) -> dict[str, float]:
+        return self.send(broker, int(self.rate * self.SECONDS * scale),
+                         self.rate)
+
+    def warm(self, kafka: Brokers, scale: float) -> dict[str, float]:
+        """A JVM compiles after a number of calls, so a higher rate saves time.
+        """
+        return self.send(kafka, int(self.rate * self.SECONDS * scale),
+                         3 * self.rate)
+
+
 SINGLE_CASES = {
     "partitions12": Bursts(12, 700_000),
     "partitions100": Bursts(100, 400_000),
     "partitions1000": Bursts(1000, 100_000, rate=1.5),
+    "latency": Latency(1000),
 }
 TRIO_CASES = {
     "cluster_partitions12": Bursts(12, 400_000),
     "cluster_partitions100": Bursts(100, 200_000),
     "cluster_partitions1000": Bursts(1000, 50_000, rate=1.5),
+    "cluster_latency": Latency(500),
 }

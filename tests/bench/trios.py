@@ -68,13 +68,12 @@ class Trio:
         ask.create_topic(self.port, self.topic, {}, partitions,
                          copies=len(NODES))
 
-    def begin_at(self, leader: int, syncs: bool = True) -> None:
-        """Creates a topic with one partition. With `syncs`, Kafka too has its
-        records on three disks before the answer."""
+    def begin_at(self, leader: int) -> None:
+        """Creates a topic with one partition. Kafka too has its records on
+        three disks before the answer."""
         self.name_topic()
         ask.create_topic(
-            self.ports[leader], self.topic,
-            {"flush.messages": "1"} if syncs else {},
+            self.ports[leader], self.topic, {"flush.messages": "1"},
             replicas=(leader, *(node for node in NODES if node != leader)))
         self.port = self.ports[leader]
         self.wait_in_sync()

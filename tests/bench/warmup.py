@@ -28,6 +28,11 @@ def compiler_s(pid: int) -> float:
     return total_ns / 1e9
 
 
+def is_compiling(runs: list[dict[str, float]]) -> bool:
+    return bool(runs) and statistics.median(
+        run["compiling"] for run in runs) > TOLERANCE
+
+
 def is_steady(runs: list[dict[str, float]]) -> bool:
     if len(runs) < 2 * WINDOW:
         return False
@@ -36,7 +41,7 @@ def is_steady(runs: list[dict[str, float]]) -> bool:
     def median(some: list[dict[str, float]], figure: str) -> float:
         return statistics.median(run[figure] for run in some)
 
-    return (median(latest, "compiling") <= TOLERANCE
+    return (not is_compiling(latest)
             and median(latest, "cpu_ns")
             >= (1 - TOLERANCE) * median(earlier, "cpu_ns"))
 

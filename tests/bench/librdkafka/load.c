@@ -18,14 +18,13 @@
 #include <time.h>
 
 #if __has_include(<librdkafka/rdkafka.h>)
-#include <librdkafka/rdkafka.h>
+#include "client.h"
 
 enum {
     POOL_BYTES = 2 << 20, /* more than a batch, so none has a value twice */
     VALUE_BYTES_MIN = 80,
     BURST = 10000,
     CHUNK = 1000, /* records between two polls */
-    TIMEOUT_MS = 120000,
 };
 
 struct load {
@@ -37,21 +36,6 @@ struct load {
 };
 
 static char pool[POOL_BYTES];
-
-static void check(bool is_ok, const char *problem)
-{
-    if (!is_ok) {
-        fprintf(stderr, "load: %s\n", problem);
-        _Exit(1);
-    }
-}
-
-static void check_error(rd_kafka_resp_err_t error)
-{
-    if (error != RD_KAFKA_RESP_ERR_NO_ERROR) {
-        check(false, rd_kafka_err2str(error));
-    }
-}
 
 static double seconds_since(const struct timespec *began)
 {
@@ -80,12 +64,6 @@ static void write_value(char *value, size_t bytes)
     }
     value[bytes - 2] = '"';
     value[bytes - 1] = '}';
-}
-
-static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *record,
-                        void *arg)
-{
-    check_error(record->err);
 }
 
 static void send_record(const struct load *load, char *value)
@@ -157,52 +135,11 @@ static double consume(const struct load *load)
     return (double)(load->count - 1) / seconds_since(&began);
 }
 
-static void set(rd_kafka_conf_t *conf, const char *name, const char *value)
-{
-    char problem[256] = "";
-
-    check(rd_kafka_conf_set(conf, name, value, problem, sizeof(problem)) ==
-              RD_KAFKA_CONF_OK,
-          problem);
-}
-
-/* properties: ends with NULL. */
-static rd_kafka_t *open_client(bool consumes, const char *bootstrap,
-                               char **properties)
-{
-    rd_kafka_conf_t *conf = rd_kafka_conf_new();
-    char problem[256] = "";
-    rd_kafka_t *client;
-
-    set(conf, "bootstrap.servers", bootstrap);
-    /* The default differs between versions of librdkafka. */
-    set(conf, "socket.nagle.disable", "true");
-    if (consumes) {
-        /* A full queue would pause fetching for a second. */
-        set(conf, "queued.min.messages", "10000000");
-        set(conf, "queued.max.messages.kbytes", "2000000");
-    } else {
-        rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
-    }
-    for (; *properties != NULL; properties++) {
-        char *value = *properties;
-        const char *name = strsep(&value, "=");
-
-        check(value != NULL, "write each property as NAME=VALUE");
-        set(conf, name, value);
-    }
-    client = rd_kafka_new(consumes ? RD_KAFKA_CONSUMER : RD_KAFKA_PRODUCER,
-                          conf, problem, sizeof(problem));
-    check(client != NULL, problem);
-    return client;
-}
-
 int main(int count, char **words)
 {
     const char *mode = count >= 6 ? words[1] : "";
     bool consumes = strcmp(mode, "consume") == 0;
     struct load load = {.in_bursts = strcmp(mode, "bursts") == 0};
-    const struct rd_kafka_metadata *metadata = NULL;
 
     check(consumes || load.in_bursts || strcmp(mode, "produce") == 0,
           "usage: load produce|bursts|consume BOOTSTRAP TOPIC COUNT BYTES "
@@ -212,12 +149,7 @@ int main(int count, char **words)
     check(load.count >= 2, "COUNT must be at least 2");
     check(load.value_bytes >= VALUE_BYTES_MIN, "BYTES must be at least 80");
     load.client = open_client(consumes, words[2], words + 6);
-    load.topic = rd_kafka_topic_new(load.client, words[3], NULL);
-    check(load.topic != NULL, "TOPIC is not a valid name");
-    /* Otherwise the library may look for the leader only after a second. */
-    check_error(
-        rd_kafka_metadata(load.client, 0, load.topic, &metadata, TIMEOUT_MS));
-    rd_kafka_metadata_destroy(metadata);
+    load.topic = open_topic(load.client, words[3], NULL);
     printf("%.1f\n", consumes ? consume(&load) : produce(&load));
     (void)fflush(stdout);
     _Exit(0); /* closing the client would only add idle time to the run */

@@ -1,0 +1,112 @@
+"""Three brokers with 1,000 and with 10,000 written partitions: how the times
+grow, and whether the load causes elections.
+
+A topic is created, gets a record in each partition, and gets a second one. Then
+all brokers are stopped and started."""
+import contextlib
+import dataclasses
+import pathlib
+import time
+from collections.abc import Callable, Iterator
+
+import ask
+import layout
+from options import SHRINK
+from partitions import write_to_all
+from results import Row, above, expect, progress, short
+from trios import NODES, TidemarkTrio
+
+SIZES = (1000 // SHRINK, 10_000 // SHRINK)
+RATIO_MAX = 15
+STOP_LIMIT_S = 300
+
+
+@dataclasses.dataclass
+class Step:
+    seconds: float
+    # None if the step itself makes leaders change.
+    terms: int | None = None
+    leader_changes: int | None = None
+
+
+def count_elections(trio: TidemarkTrio) -> tuple[int, int]:
+    """The controller's term, and the sum of the partitions' leader epochs."""
+    _, term = ask.wait_for("a controller",
+                           lambda: ask.describe_quorum(trio.port))
+    return term, sum(partition.epoch for partition in
+                     layout.partitions(trio.port, trio.topic))
+
+
+def timed(work: Callable[[], None]) -> Step:
+    began = time.monotonic()
+    work()
+    return Step(time.monotonic() - began)
+
+
+def write(trio: TidemarkTrio) -> Step:
+    """Also counts the elections until all replicas are in sync again."""
+    terms, epochs = count_elections(trio)
+    step = timed(lambda: write_to_all(trio.port, trio.topic))
+    layout.wait_ready(trio.port, trio.topic)
+    terms_after, epochs_after = count_elections(trio)
+    return Step(step.seconds, terms_after - terms, epochs_after - epochs)
+
+
+def stop(trio: TidemarkTrio) -> None:
+    for child in trio.children:
+        child.terminate()
+    for child in trio.children:
+        child.wait(STOP_LIMIT_S)
+
+
+def start(trio: TidemarkTrio) -> None:
+    trio.start()
+    trio.wait_serving()
+    layout.wait_ready(trio.port, trio.topic)
+
+
+def measure(size: int) -> tuple[dict[str, Step], list[str]]:
+    """Returns the steps, and the goals that they missed besides times."""
+    progress(f"{size:,} partitions")
+    with contextlib.closing(TidemarkTrio()) as trio:
+        trio.prepare()
+        trio.start()
+        trio.wait_serving()
+        trio.begin(size)
+        layout.wait_ready(trio.port, trio.topic)
+        steps = {"a first record to each partition": write(trio),
+                 "a second record to each partition": write(trio)}
+        stored = layout.record_count(trio.port, trio.topic)
+        # The retry of a write without a producer id may store it twice.
+        expect(stored >= 2 * size, True, "whether all records are stored")
+        steps["an orderly stop of all brokers"] = timed(lambda: stop(trio))
+        missed = [f"an orderly stop of broker {node} with {size:,} partitions: "
+                  + pathlib.Path(trio.dir, f"{node}.log").read_text()[-200:]
+                  for node, child in zip(NODES, trio.children, strict=True)
+                  if child.returncode]
+        steps["a start, until all replicas are in sync"] = timed(
+            lambda: start(trio))
+        expect(layout.record_count(trio.port, trio.topic), stored,
+               "records after the start")
+    return steps, missed
+
+
+def run() -> Iterator[Row]:
+    (usual, missed), (large, missed_too) = map(measure, SIZES)
+    missed += missed_too
+    for title in usual:
+        steps = usual[title], large[title]
+        ratio = steps[1].seconds / steps[0].seconds
+        row = Row({"work": title, **{
+            f"{size:,} partitions, seconds": short(step.seconds)
+            for size, step in zip(SIZES, steps, strict=True)},
+            "ratio": short(ratio)}, list(map(dataclasses.asdict, steps)),
+            missed + above(ratio, RATIO_MAX, f"{title}: ratio"))
+        missed = []
+        for what, counts in (
+                ("controller elections", [s.terms for s in steps]),
+                ("leader changes", [s.leader_changes for s in steps])):
+            row.cells[what] = "" if None in counts else f"{sum(counts):,}"
+            row.missed += above(sum(filter(None, counts)), 0,
+                                f"{title}: {what}")
+        yield row
