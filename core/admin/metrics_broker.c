@@ -4,7 +4,9 @@
 #include "admin/problems.h"
 #include "base/must.h"
 #include "base/version.h"
+#include "replica/replica_manager.h"
 #include "scrub/scrub.h"
+#include "wal/wal.h"
 #include "net/net.h"
 #include "repair/repair.h"
 #include "wire/request_counts.h"
@@ -101,6 +103,20 @@ void metrics_gather_process(struct metrics *m)
     m->broker[BROKER_DISK_FULL] = free_bytes < m->options->reserve_bytes;
 }
 
+static void metrics_gather_wal(struct metrics *m)
+{
+    struct wal_counts counts = {0};
+
+    if (m->options->replica_manager != NULL) {
+        replica_manager_count_wals(m->options->replica_manager, &counts);
+    }
+    m->broker[BROKER_LOG_WAL_SYNCS] = (double)counter_get(&counts.syncs);
+    m->broker[BROKER_LOG_WAL_BATCHES] = (double)counter_get(&counts.appends);
+    m->broker[BROKER_LOG_WAL_BYTES] = (double)counter_get(&counts.bytes);
+    m->broker[BROKER_LOG_WAL_CHECKPOINTS] =
+        (double)counter_get(&counts.checkpoints);
+}
+
 bool metrics_gather_broker(struct metrics *m)
 {
     const struct controller *controller = m->options->controller;
@@ -125,6 +141,7 @@ bool metrics_gather_broker(struct metrics *m)
     m->broker[BROKER_SCAN_BYTES] = (double)scan.scanned_bytes;
     m->broker[BROKER_SCAN_REBUILT] = (double)scan.rebuilt_files;
     m->broker[BROKER_SCAN_ENDED] = (double)scan.round_ended_ms / 1000;
+    metrics_gather_wal(m);
     m->broker[BROKER_WAL_BYTES] = (double)controller_db_wal(controller).bytes;
     m->broker[BROKER_QUORUM_TERM] = quorum.term;
     m->broker[BROKER_QUORUM_COMMITTED] = (double)quorum.committed_end - 1;

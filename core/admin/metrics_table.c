@@ -67,6 +67,21 @@ static const struct metric broker[BROKER_VALUES] = {
                            "When the background scan last ended a whole round; "
                            "0: never, or not known yet.",
                            NULL},
+    [BROKER_LOG_WAL_SYNCS] = {"tidemark_log_wal_syncs_total", "counter",
+                              "Syncs of the write-ahead log that partitions "
+                              "share.",
+                              NULL},
+    [BROKER_LOG_WAL_BATCHES] = {"tidemark_log_wal_batches_total", "counter",
+                                "Batches that were copied to the write-ahead "
+                                "log.",
+                                NULL},
+    [BROKER_LOG_WAL_BYTES] = {"tidemark_log_wal_written_bytes_total", "counter",
+                              "Bytes that were written to the write-ahead log.",
+                              NULL},
+    [BROKER_LOG_WAL_CHECKPOINTS] = {"tidemark_log_wal_checkpoints_total",
+                                    "counter",
+                                    "Checkpoints of the write-ahead log.",
+                                    NULL},
     [BROKER_WAL_BYTES] = {"tidemark_metadata_wal_size_bytes", "gauge",
                           "Used size of the WAL of meta.db.", NULL},
     [BROKER_DAMAGED_RANGES] = {"tidemark_damaged_ranges_total", "counter",

@@ -20,6 +20,7 @@
 #include "base/trace.h"
 #include "broker/broker_private.h"
 #include "broker/shown.h"
+#include "redo/redo.h"
 #include "cluster/auto_balance.h"
 #include "cluster/digest_check.h"
 #include "settings/settings_create.h"
@@ -391,6 +392,9 @@ static void broker_start(void *arg)
     notify_starting(server->notify, "Starting: opening the data");
     reserve_watch(server->reserve, env);
     broker_listen_open(server);
+    if (redo_logs(env->disk, folder_log_path(server->folder), &why)) {
+        broker_failed(server, &why);
+    }
     if (settings->cluster.mesh.peer_count > 0) {
         server->start_timer.fire = broker_turn_away;
         env_timer_set(env, &server->start_timer, START_QUEUE_MS);

@@ -4,7 +4,7 @@
 #include "api/report.h"
 #include "base/mem.h"
 #include "base/trace.h"
-#include "log/open_files.h"
+#include "run/open_files.h"
 
 #include <sys/resource.h>
 

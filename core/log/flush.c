@@ -1,5 +1,5 @@
 /* flush.c - the sync job, the point job, and when each begins. */
-#include "log/flush.h"
+#include "log/flush_private.h"
 
 #include "base/mem.h"
 #include "base/must.h"
@@ -24,6 +24,15 @@ static void flush_fire(struct env_timer *timer)
     flush->timer_set = false;
     flush->point_due = true;
     flush_kick_point(flush);
+    flush_wal_add_visible(flush);
+}
+
+void flush_start_timer(struct flush *flush)
+{
+    if (!flush->timer_set) {
+        flush->timer_set = true;
+        env_timer_set(flush->env, &flush->timer, FLUSH_POINT_MS);
+    }
 }
 
 void flush_init(struct flush *flush, const struct flush_options *options)
@@ -36,10 +45,13 @@ void flush_init(struct flush *flush, const struct flush_options *options)
                             .arg = options->arg,
                             .written = options->mark,
                             .flushed = options->mark,
+                            .synced = options->mark,
                             .stored = {.offset = point->offset,
                                        .base = point->base,
                                        .position = point->position}};
     point_init(&flush->point, options->env->disk, options->folder, point);
+    must(pthread_mutex_init(&flush->sync_lock, NULL) == 0);
+    flush_wal_init(flush, options);
     flush->timer.fire = flush_fire;
     flush->retry.fire = flush_retry_fire;
     flush->job.work.key = options->key;
@@ -57,7 +69,8 @@ static void flush_items_free(struct flush_item *items, uint32_t count)
 
 void flush_fini(struct flush *flush)
 {
-    must(flush_is_idle(flush));
+    must(flush_is_idle(flush) && !wal_holds(&flush->wal.member));
+    (void)pthread_mutex_destroy(&flush->sync_lock);
     env_timer_stop(flush->env, &flush->timer);
     env_timer_stop(flush->env, &flush->retry);
     flush_items_free(flush->items, flush->item_count);
@@ -77,6 +90,7 @@ void flush_abandon(struct flush *flush)
     flush->job.item_count = 0;
     flush->busy = false;
     flush->point_busy = false;
+    flush_wal_abandon(flush);
     flush_stop(flush);
 }
 
@@ -87,7 +101,8 @@ bool flush_is_idle(const struct flush *flush)
 
 bool flush_is_at_rest(const struct flush *flush)
 {
-    return flush_is_idle(flush) && !flush->timer_set;
+    return flush_is_idle(flush) && !flush->timer_set &&
+           flush->synced.offset == flush->flushed.offset;
 }
 
 bool flush_is_clean(const struct flush *flush)
@@ -189,6 +204,12 @@ void flush_now(struct flush *flush)
     flush_kick(flush);
 }
 
+void flush_direct(struct flush *flush)
+{
+    flush->wants_direct = true;
+    flush_now(flush);
+}
+
 void flush_point_now(struct flush *flush)
 {
     flush->point_due = true;
@@ -203,6 +224,7 @@ void flush_shown(struct flush *flush, int64_t visible)
         flush->visible_lags = true;
         flush_kick_point(flush);
     }
+    flush_wal_shown(flush, visible);
 }
 
 bool flush_store_from(struct flush *flush, int64_t base)
@@ -210,7 +232,7 @@ bool flush_store_from(struct flush *flush, int64_t base)
     if (flush->stored.base >= base) {
         return true;
     }
-    if (flush->flushed.base >= base && !flush->point_busy) {
+    if (flush->synced.base >= base && !flush->point_busy) {
         flush->stored.offset = -1;
         flush_point_now(flush);
     }
@@ -239,9 +261,12 @@ enum err flush_lower(struct flush *flush, struct view_mark mark,
                                       .position = mark.position,
                                       .first_timestamp = -1};
     bool lowered = false;
-    enum err err = point_lower(&flush->point, &point, flush->flushed.offset,
-                               !flush_is_idle(flush), &lowered, why);
+    enum err err = flush_wal_forget(flush, why);
 
+    if (!err) {
+        err = point_lower(&flush->point, &point, flush->synced.offset,
+                          !flush_is_idle(flush), &lowered, why);
+    }
     if (!err && lowered) {
         flush->stored = mark;
     }
@@ -249,12 +274,21 @@ enum err flush_lower(struct flush *flush, struct view_mark mark,
     return err;
 }
 
+enum err flush_restart(struct flush *flush, struct view_mark mark,
+                       struct why *why)
+{
+    enum err err = flush_wal_forget(flush, why);
+
+    flush->flushed = mark; /* an empty log is wholly on disk */
+    return err ? err : flush_lower(flush, mark, why);
+}
+
 void flush_cut(struct flush *flush, struct view_mark mark)
 {
     flush->written = mark;
     /* At the same offset the segment may be another one. */
     if (flush->flushed.offset >= mark.offset) {
-        flush->flushed = mark;
+        flush->flushed = flush->synced = mark;
     }
     if (flush->job.mark.offset >= mark.offset) {
         flush->job.mark = mark;
@@ -269,7 +303,7 @@ static void flush_fail(struct flush *flush, const struct why *why)
     }
 }
 
-static void flush_tell_idle(struct flush *flush)
+void flush_tell_idle(struct flush *flush)
 {
     if (flush_is_idle(flush)) {
         flush->calls->idle(flush->arg);
@@ -289,6 +323,24 @@ static void flush_keep(struct why **kept, enum err err, const struct why *why)
     }
 }
 
+enum err flush_sync_logs(struct flush *flush, const struct flush_item *items,
+                         uint32_t count, struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    must(pthread_mutex_lock(&flush->sync_lock) == 0);
+    if (flush->has_failed_sync) {
+        err = why_set(why, ERR_DISK, "an earlier sync in \"%s\" has failed",
+                      flush->folder);
+    }
+    for (uint32_t i = 0; !err && i < count; i++) {
+        err = segment_sync(items[i].segment, false, why);
+    }
+    flush->has_failed_sync = err && err != ERR_LIMIT;
+    must(pthread_mutex_unlock(&flush->sync_lock) == 0);
+    return err;
+}
+
 /* On a disk thread. */
 static void flush_job_run(struct work *work)
 {
@@ -296,11 +348,13 @@ static void flush_job_run(struct work *work)
     struct flush *flush = container_of(job, struct flush, job);
     struct disk *disk = flush->env->disk;
     struct why why;
-    enum err err = ERR_NONE;
+    enum err err = flush_sync_logs(flush, job->items, job->item_count, &why);
 
     job->lacks_room = false; /* of an earlier try */
     for (uint32_t i = 0; !err && i < job->item_count; i++) {
-        err = segment_sync(job->items[i].segment, job->items[i].indexes, &why);
+        if (job->items[i].indexes) {
+            err = segment_sync_indexes(job->items[i].segment, &why);
+        }
     }
     if (!err) {
         err = point_save(&flush->point, job->cuts, job->files, &why);
@@ -326,9 +380,8 @@ static void flush_job_run(struct work *work)
  * than one likes to wait for. */
 static bool flush_is_far(const struct flush *flush)
 {
-    return flush->flushed.base == flush->stored.base &&
-           flush->flushed.position - flush->stored.position >=
-               FLUSH_POINT_BYTES;
+    return flush->synced.base == flush->stored.base &&
+           flush->synced.position - flush->stored.position >= FLUSH_POINT_BYTES;
 }
 
 static void flush_job_end(struct flush *flush)
@@ -345,6 +398,7 @@ static void flush_job_end(struct flush *flush)
     job->item_count = 0;
     job->files = NULL;
     flush->busy = false;
+    flush_wal_count(flush, -1);
     if (job->err) {
         flush_fail(flush, job->why);
     } else {
@@ -352,6 +406,10 @@ static void flush_job_end(struct flush *flush)
         if (job->mark.offset >= flush->flushed.offset) {
             flush->flushed = job->mark;
         }
+        if (job->mark.offset >= flush->synced.offset) {
+            flush->synced = job->mark;
+        }
+        flush_wal_synced(flush, sealed);
         if (job->seals && !flush->broken) {
             flush->sealed = true;
             flush->stored.offset = -1; /* it does not say so yet */
@@ -369,7 +427,7 @@ static void flush_give_up(struct flush *flush)
 {
     flush->broken = true;
     flush->job.err = ERR_NONE;
-    flush->job.mark = flush->flushed;
+    flush->job.mark = flush->synced;
     flush_job_end(flush);
 }
 
@@ -434,8 +492,8 @@ static void flush_capture(struct flush *flush)
     flush->parent_dirty = false;
 }
 
-static struct small_files_point flush_point_at(struct flush *flush,
-                                               struct view_mark mark)
+struct small_files_point flush_point_at(struct flush *flush,
+                                        struct view_mark mark)
 {
     struct small_files_point point = {.offset = mark.offset,
                                       .base = mark.base,
@@ -451,12 +509,13 @@ static struct small_files_point flush_point_at(struct flush *flush,
 static void flush_kick(struct flush *flush)
 {
     struct flush_job *job = &flush->job;
+    bool is_direct = flush->wants_direct || !flush_wal_has_all(flush);
 
     if (!flush->wanted || flush->busy || flush->broken) {
         return;
     }
-    flush->wanted = false;
-    if (flush_is_clean(flush)) {
+    flush->wanted = flush->wants_direct = false;
+    if (!is_direct || flush_is_clean(flush)) {
         return;
     }
     flush_capture(flush);
@@ -464,6 +523,7 @@ static void flush_kick(struct flush *flush)
     job->work.run = flush_job_run;
     job->work.done = flush_job_done;
     flush->busy = true;
+    flush_wal_count(flush, +1);
     env_work(flush->env, &job->work);
 }
 
@@ -520,22 +580,19 @@ static void flush_kick_point(struct flush *flush)
     if (flush->point_busy || flush->broken) {
         return;
     }
-    if (flush->flushed.offset == flush->stored.offset && !flush->visible_lags) {
+    if (flush->synced.offset == flush->stored.offset && !flush->visible_lags) {
         flush->point_due = false;
         return;
     }
     if (!flush->point_due) {
-        if (!flush->timer_set) {
-            flush->timer_set = true;
-            env_timer_set(flush->env, &flush->timer, FLUSH_POINT_MS);
-        }
+        flush_start_timer(flush);
         return;
     }
     flush->point_due = false;
     flush->visible_lags = false;
-    job->point = flush_point_at(flush, flush->flushed);
+    job->point = flush_point_at(flush, flush->synced);
     flush->calls->spill(flush->arg, job->point.base);
-    job->state = flush->calls->state(flush->arg, job->point.offset);
+    job->state = flush->calls->state(flush->arg, flush->flushed.offset);
     job->cuts = point_cuts(&flush->point);
     job->work.run = flush_point_run;
     job->work.done = flush_point_done;

@@ -7,6 +7,10 @@
  * 3. When it ends, everything below the captured end is on the disk: advanced()
  *    is called, and the next sync begins if there was another flush_now().
  *
+ * A small write may go to the write-ahead log instead of step 2 (flush_wal.c).
+ * The flushed end then runs ahead of what the segments have on disk, and so of
+ * the stored point, until the next direct sync.
+ *
  * The flushed point and the producers' state are stored beside, each second and
  * each 64 MiB while they change: an idle log sets no timer. Each sync notes the
  * point that it makes (point.h).
@@ -21,6 +25,7 @@
 
 #include "log/point.h"
 #include "log/view.h"
+#include "wal/wal.h"
 
 struct flush_calls {
     /* The flushed end has moved. */
@@ -67,13 +72,28 @@ struct flush_point_job {
     struct why *why; /* mem_; NULL when all went well */
 };
 
+/* A log's side of the write-ahead log. An offset of -1 means: none. */
+struct flush_wal {
+    struct wal_member member;
+    struct view_mark added;   /* all below it is flushed, or on its way there */
+    struct view_mark syncing; /* the end of the running sync */
+    int64_t added_end;        /* the same as added, but a refusal keeps it */
+    int64_t checkpoint_end;   /* a checkpoint waits for this synced end */
+    int64_t visible;          /* in the last record */
+    bool keeps_file_open;     /* has called open_files_reserve() */
+};
+
 struct flush {
     struct env *env; /* private from here on */
     const char *folder;
     const struct flush_calls *calls;
     void *arg;
     struct view_mark written;
-    struct view_mark flushed;
+    struct view_mark flushed; /* on disk: in segments or the write-ahead log */
+    struct view_mark synced;  /* on disk in segments */
+    struct flush_wal wal;
+    pthread_mutex_t sync_lock; /* held over a sync of .log files; guards: */
+    bool has_failed_sync;
     struct point point;
     struct view_mark stored;  /* the point, as far as jobs have ended */
     struct flush_item *items; /* dirty; taken by the next sync */
@@ -89,6 +109,7 @@ struct flush {
     bool folder_dirty;
     bool parent_dirty;
     bool wanted;
+    bool wants_direct; /* also if the write-ahead log has everything */
     bool busy;
     bool point_busy;
     bool point_due;
@@ -108,6 +129,8 @@ struct flush_options {
     uint64_t key;                   /* of the jobs on disk threads; even */
     struct view_mark mark;          /* all below it is on the disk */
     struct small_files_point point; /* as stored */
+    struct wal *wal;                /* borrowed; NULL: none */
+    struct uuid topic_id;
 };
 
 /* Nothing is pending. options: borrowed for the call; what they point to, for
@@ -137,6 +160,8 @@ const struct point_file *flush_pending_state(const struct flush *flush,
                                              int64_t offset);
 /* All that was written so far shall be on the disk. */
 void flush_now(struct flush *flush);
+/* The same, in the segments themselves. */
+void flush_direct(struct flush *flush);
 /* Stores the point now, if it is behind. */
 void flush_point_now(struct flush *flush);
 /* The visible end has risen. A point that was stored with a lower one is stored
@@ -150,6 +175,9 @@ bool flush_store_from(struct flush *flush, int64_t base);
  * it any more. Blocks. */
 MUST_USE enum err flush_lower(struct flush *flush, struct view_mark mark,
                               struct why *why);
+/* The same before all segments go, and the log begins again at mark. */
+MUST_USE enum err flush_restart(struct flush *flush, struct view_mark mark,
+                                struct why *why);
 /* The log ends at mark now; what is in flight counts up to it. */
 void flush_cut(struct flush *flush, struct view_mark mark);
 /* Whether nothing is to be synced. */
@@ -166,5 +194,15 @@ void flush_close(struct flush *flush, bool complete);
 void flush_stop(struct flush *flush);
 /* After a simulated crash: what jobs held is freed; flush_fini() follows. */
 void flush_abandon(struct flush *flush);
+
+/* ---- flush_wal.c ---- */
+
+/* After flush_wrote() of these batches, which begin at offset from. Copies them
+ * to the write-ahead log, if that spares a direct sync. */
+void flush_offer(struct flush *flush, int64_t from, const struct iovec *batches,
+                 int count);
+/* A log that closes leaves the write-ahead log, once its segments are synced.
+ * False: not yet; idle() follows. is_removed: its records do not matter. */
+bool flush_leave_wal(struct flush *flush, bool is_removed);
 
 #endif

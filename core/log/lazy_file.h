@@ -13,7 +13,7 @@
 #ifndef LOG_LAZY_FILE_H
 #define LOG_LAZY_FILE_H
 
-#include "log/open_files.h"
+#include "run/open_files.h"
 #include "run/file.h"
 #include <pthread.h>
 #include <stdatomic.h>

@@ -234,7 +234,9 @@ enum err log_open(struct env *env, const struct log_options *options,
                                        .arg = log,
                                        .key = (uint64_t)(uintptr_t)log,
                                        .mark = log_end_mark(log),
-                                       .point = log->loaded});
+                                       .point = log->loaded,
+                                       .wal = options->wal,
+                                       .topic_id = options->topic_id});
     if (log->loaded.offset < 0) {
         flush_created(&log->flush);
     }
@@ -440,15 +442,18 @@ void log_abandon(struct log *log)
 
 void log_close_step(struct log *log)
 {
+    bool has_left_wal;
+
     if (log->state == LOG_OPEN || !flush_is_idle(&log->flush) ||
         log_compact_is_busy(log) || log->repair != NULL) {
         return;
     }
+    has_left_wal = flush_leave_wal(&log->flush, log->removing);
     if (!log->broken && !log->removing && !log->unchanged) {
         flush_point_now(&log->flush);
-        if (!flush_is_idle(&log->flush)) {
-            return;
-        }
+    }
+    if (!has_left_wal || !flush_is_idle(&log->flush)) {
+        return;
     }
     log_segments_update(log);
     if (log->listed.job != NULL) {

@@ -27,6 +27,7 @@ struct log;
 struct log_piece_job;
 struct log_repair_job;
 struct view_list;
+struct wal;
 
 struct log_config {
     int64_t segment_bytes;
@@ -76,6 +77,9 @@ struct log_options {
     int64_t start_offset; /* of a new log: 0, the quorum's 1 */
     struct log_config config;
     struct log_producers *producers; /* borrowed until close; NULL: none */
+    /* Of the owner loop, in the parent of the folder. Borrowed until close;
+     * NULL: every sync is a direct one. */
+    struct wal *wal;
     bool clean;     /* the last stop was clean: trust the indexes */
     bool no_epochs; /* the owner knows them itself: no file of them is kept */
     /* A disk failure from which the log cannot go on: ends the process. */

@@ -366,6 +366,7 @@ static void log_wrote(struct log *log, struct log_append *append)
 static enum err log_write_gathered(struct log *log, struct log_gather *gather)
 {
     struct segment *active = log_active(log);
+    int64_t from = log->end_offset;
     struct why why;
     enum err err;
 
@@ -389,11 +390,14 @@ static enum err log_write_gathered(struct log *log, struct log_gather *gather)
     if (log->producers != NULL) {
         log->producers->settle(log->producers, log->end_offset);
     }
-    gather->count = 0;
-    gather->bytes = 0;
     segment_make_room(active, (uint64_t)log->config.room_bytes);
     flush_wrote(&log->flush, active, log_end_mark(log));
     log_flush_epochs(log);
+    if (log->config.flush_commit) {
+        flush_offer(&log->flush, from, gather->parts, gather->count);
+    }
+    gather->count = 0;
+    gather->bytes = 0;
     return ERR_NONE;
 }
 

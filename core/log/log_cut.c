@@ -231,10 +231,7 @@ enum err log_restart_at(struct log *log, int64_t offset, struct why *why)
     err =
         err ? err
             : small_files_save_start(log->env->disk, log->folder, offset, why);
-    if (!err) {
-        log->flush.flushed = mark; /* of nothing, all is on the disk */
-        err = flush_lower(&log->flush, mark, why);
-    }
+    err = err ? err : flush_restart(&log->flush, mark, why);
     if (err) {
         return log_cut_failed(log, err, why);
     }

@@ -23,7 +23,7 @@
 #ifndef LOG_POINT_H
 #define LOG_POINT_H
 
-#include "log/open_files.h"
+#include "run/open_files.h"
 #include "log/small_files.h"
 #include <pthread.h>
 #include <stdatomic.h>

@@ -338,17 +338,18 @@ static enum err segment_sync_log(struct segment *segment, struct why *why)
     return err;
 }
 
+enum err segment_sync_indexes(struct segment *segment, struct why *why)
+{
+    enum err err = index_sync(&segment->offsets, why);
+
+    return err ? err : index_sync(&segment->times, why);
+}
+
 enum err segment_sync(struct segment *segment, bool indexes, struct why *why)
 {
     enum err err = segment_sync_log(segment, why);
 
-    if (!err && indexes) {
-        err = index_sync(&segment->offsets, why);
-    }
-    if (!err && indexes) {
-        err = index_sync(&segment->times, why);
-    }
-    return err;
+    return err || !indexes ? err : segment_sync_indexes(segment, why);
 }
 
 static enum err segment_cut(struct segment *segment, uint64_t bytes,

@@ -118,6 +118,8 @@ MUST_USE enum err segment_spill(struct segment *segment, struct why *why);
 /* Any thread: what was written is on the disk. */
 MUST_USE enum err segment_sync(struct segment *segment, bool indexes,
                                struct why *why);
+MUST_USE enum err segment_sync_indexes(struct segment *segment,
+                                       struct why *why);
 /* Before readers know the segment, and before segment_activate(): cuts the
  * .log; the indexes are index_truncate()'s. */
 MUST_USE enum err segment_truncate(struct segment *segment, uint64_t bytes,

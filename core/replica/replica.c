@@ -74,6 +74,7 @@ enum err replica_open(const struct replica_options *options,
                                       .config = options->config,
                                       .producers =
                                           &replica->producers.producers,
+                                      .wal = options->wal,
                                       .clean = options->clean,
                                       .failed = replica_log_failed,
                                       .failed_arg = replica,

@@ -21,6 +21,24 @@ static void replica_manager_closed(void *arg)
     manager->closed(manager->controller);
 }
 
+static void replica_manager_close_replication(void *arg)
+{
+    struct replica_manager *manager = arg;
+
+    replication_close(manager->replication, replica_manager_closed, manager);
+}
+
+/* An older program would ignore write-ahead files. From this level on it
+ * refuses the data folder. */
+static void replica_manager_allow_wals(struct replica_manager *manager)
+{
+    if (!manager->is_closing &&
+        controller_state(manager->controller)->schema_version >=
+            STATE_SCHEMA_OF_FEATURES) {
+        wals_allow(manager->wals);
+    }
+}
+
 /* Ends the start or the stop, once all topics have been reconciled. */
 static void replica_manager_finish(struct replica_manager *manager)
 {
@@ -34,8 +52,7 @@ static void replica_manager_finish(struct replica_manager *manager)
     } else if (manager->is_closing && !manager->has_closed_logs &&
                map_count(&manager->topics) == 0) {
         manager->has_closed_logs = true;
-        replication_close(manager->replication, replica_manager_closed,
-                          manager);
+        wals_close(manager->wals, replica_manager_close_replication, manager);
     }
 }
 
@@ -76,6 +93,7 @@ static void replica_manager_follow(struct controller_replicas *calls,
 {
     struct replica_manager *manager = replica_manager_of(calls);
 
+    replica_manager_allow_wals(manager);
     for (uint32_t i = 0; i < result->changes_count; i++) {
         const struct state_change *change = &result->changes[i];
 
@@ -92,6 +110,7 @@ static void replica_manager_follow_all(struct controller_replicas *calls)
     struct str name;
     void *local;
 
+    replica_manager_allow_wals(manager);
     for (size_t at = 0; map_next(&manager->topics, &at, &name, &local);) {
         replica_manager_touch(local);
     }
@@ -195,6 +214,13 @@ replica_manager_open(struct controller *controller,
     manager->node_id = controller_node_id(controller);
     manager->log_folder = controller_log_folder(controller);
     manager->wall = wall_open(manager->env, options->data_folder);
+    manager->wals =
+        wals_open(options->loops,
+                  &(struct wal_options){.folder = manager->log_folder,
+                                        .limits = wal_limits_default(),
+                                        .reserve_bytes = options->reserve_bytes,
+                                        .failed = options->failed,
+                                        .arg = options->arg});
     manager->replication = replication_open(
         controller, &(struct replication_options){.loops = options->loops,
                                                   .replicas = options->replicas,
@@ -227,4 +253,12 @@ replica_manager_calls(struct replica_manager *manager)
 int32_t replica_manager_open_count(const struct replica_manager *manager)
 {
     return manager->open_count;
+}
+
+void replica_manager_count_wals(const struct replica_manager *manager,
+                                struct wal_counts *out)
+{
+    if (!manager->has_closed_logs) {
+        wals_count(manager->wals, out);
+    }
 }

@@ -13,6 +13,7 @@
 #include "replica/replicas.h"
 
 struct replica_manager;
+struct wal_counts;
 
 struct replica_manager_options {
     struct loops *loops;
@@ -43,6 +44,9 @@ void replica_manager_watch_damage(struct replica_manager *manager,
                                   void (*changed)(void *arg), void *arg);
 /* The number of replicas that are open. */
 int32_t replica_manager_open_count(const struct replica_manager *manager);
+/* Adds the counts of all write-ahead logs to out. */
+void replica_manager_count_wals(const struct replica_manager *manager,
+                                struct wal_counts *out);
 
 /* A partition that began again at offset 0, because all its replicas lost
  * their folders. */

@@ -112,6 +112,7 @@ static void load_run(struct call *call)
             replica_manager_log_config(part->manager, &part->topic->settings),
         .retention_check_ms = options->retention_check_ms,
         .wall = part->manager->wall,
+        .wal = wals_here(part->manager->wals),
         .producers_max = options->producers_max,
         .clean = controller_was_clean(part->manager->controller),
         .failed = options->failed,

@@ -4,6 +4,7 @@
 #define REPLICA_REPLICA_MANAGER_PRIVATE_H
 
 #include "replica/replica_manager.h"
+#include "wal/wals.h"
 
 struct replica_manager {
     /* Fixed after the open, so any loop may read these. */
@@ -12,6 +13,7 @@ struct replica_manager {
     struct env *env; /* of the control loop */
     const char *log_folder;
     struct wall *wall;
+    struct wals *wals;
     struct replication *replication;
     int32_t node_id;
 

@@ -1,6 +1,6 @@
 /* open_files.c - a ring of files; the hand goes round and closes what was not
  * used since it came by. */
-#include "log/open_files.h"
+#include "run/open_files.h"
 
 #include "base/must.h"
 #include <pthread.h>
@@ -15,6 +15,7 @@ static struct {
     struct list ring; /* the hand is at its head */
     _Atomic uint32_t count;
     _Atomic uint32_t most; /* 0: any number */
+    _Atomic uint32_t reserved;
 } files = {.lock = PTHREAD_MUTEX_INITIALIZER,
            .ring = {&files.ring, &files.ring}};
 
@@ -30,6 +31,22 @@ bool open_files_are_scarce(void)
     return most > 0 &&
            atomic_load_explicit(&files.count, memory_order_relaxed) >=
                most - most / 4;
+}
+
+bool open_files_reserve(void)
+{
+    uint32_t most = atomic_load_explicit(&files.most, memory_order_relaxed);
+
+    if (atomic_fetch_add(&files.reserved, 1) >= most / 2 && most > 0) {
+        open_files_unreserve();
+        return false;
+    }
+    return true;
+}
+
+void open_files_unreserve(void)
+{
+    must(atomic_fetch_sub(&files.reserved, 1) > 0);
 }
 
 /* Moves the hand on, until no more than most are open. Under the lock. Gives

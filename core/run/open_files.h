@@ -8,8 +8,8 @@
  *
  * One for the process, as its descriptors are. Any thread; no call waits for a
  * disk. The owner's lock may be held: of others only a trylock is taken. */
-#ifndef LOG_OPEN_FILES_H
-#define LOG_OPEN_FILES_H
+#ifndef RUN_OPEN_FILES_H
+#define RUN_OPEN_FILES_H
 
 #include "base/list.h"
 
@@ -25,6 +25,10 @@ struct open_file {
 void open_files_limit(uint32_t most);
 /* Whether the bound is near: what keeps a file open should be done with. */
 bool open_files_are_scarce(void);
+/* Asks to keep a file open for many seconds. False: half of the bound is kept
+ * open so already. Otherwise open_files_unreserve() follows. */
+bool open_files_reserve(void);
+void open_files_unreserve(void);
 
 /* file->close is set, and its file was opened. Closes others where there are
  * too many. */

@@ -1,0 +1,349 @@
+/* redo.c - replays the write-ahead files that a crash has left.
+ *
+ * 1. Read all files, oldest first, and note each log's last WAL_FORGET.
+ * 2. Read them again, and write each later append to its place in its segment.
+ *    That is done even if the segment seems to have it: after a failed sync,
+ *    only the page cache does.
+ * 3. Sync the segments, and note their flushed points.
+ * 4. Remove the files, oldest first.
+ *
+ * An append is skipped if it lies below the log's flushed point, or if its
+ * segment or folder is gone, or if the folder is another topic's. */
+#include "redo/redo.h"
+
+#include "base/map.h"
+#include "base/mem.h"
+#include "base/trace.h"
+#include "log/names.h"
+#include "log/small_files.h"
+#include "wal/wal_files.h"
+#include "wal/wal_record_core.h"
+#include <stdlib.h>
+
+enum {
+    REDO_FILE_BYTES_MAX = 256 << 20, /* three times what a broker writes */
+    REDO_CLAIM_BYTES_MAX = 4096,
+};
+
+struct redo_log {
+    char *folder;
+    uint64_t forget_number; /* of its last WAL_FORGET; 0: none */
+    bool is_loaded;
+    bool is_foreign;
+    struct small_files_point stored;
+    struct wal_point end; /* of the appends so far */
+    bool has_appends;
+    bool is_unsynced; /* the segment at end.base */
+};
+
+struct redo_file {
+    struct wal_name name;
+    size_t damaged_bytes;
+};
+
+struct redo {
+    struct disk *disk;
+    const char *folder;
+    struct redo_file *files;
+    size_t file_count;
+    struct map logs; /* struct redo_log, by topic id and name */
+    uint64_t number; /* of the current record, over all files, from 1 */
+    uint64_t written_bytes;
+};
+
+typedef enum err (*redo_pass)(struct redo *redo, struct redo_log *log,
+                              const struct wal_record *record, struct why *why);
+
+static void redo_see_name(void *arg, const char *name, bool is_folder)
+{
+    struct redo *redo = arg;
+    struct redo_file file = {0};
+
+    if (!is_folder && wal_name_parse(name, &file.name)) {
+        redo->files =
+            mem_realloc(redo->files, (redo->file_count + 1) * sizeof(file));
+        redo->files[redo->file_count++] = file;
+    }
+}
+
+static int redo_compare_files(const void *a, const void *b)
+{
+    uint64_t left = ((const struct redo_file *)a)->name.number;
+    uint64_t right = ((const struct redo_file *)b)->name.number;
+
+    return (left > right) - (left < right);
+}
+
+static struct redo_log *redo_find_or_create(struct redo *redo,
+                                            const struct wal_record *record)
+{
+    char bytes[sizeof(struct uuid) + WAL_NAME_BYTES_MAX];
+    struct str key = str_sub(bytes, sizeof(struct uuid) + record->name.len);
+    struct redo_log *log;
+
+    memcpy(bytes, &record->topic_id, sizeof(struct uuid));
+    memcpy(bytes + sizeof(struct uuid), record->name.ptr, record->name.len);
+    log = map_find(&redo->logs, key);
+    if (log == NULL) {
+        log = MEM_NEW(struct redo_log);
+        log->folder = mem_printf("%s/%.*s", redo->folder, (int)record->name.len,
+                                 record->name.ptr);
+        log->is_foreign = strlen(log->folder) > NAMES_FOLDER_BYTES_MAX;
+        log->is_loaded = log->is_foreign;
+        map_put(&redo->logs, key, log);
+    }
+    return log;
+}
+
+static enum err redo_read_file(struct redo *redo, struct redo_file *file,
+                               redo_pass pass, struct why *why)
+{
+    char *path = wal_name_path(redo->folder, file->name);
+    struct wal_reader reader;
+    struct wal_record record;
+    char *bytes = NULL;
+    size_t count = 0;
+    enum err err = disk_read_all(redo->disk, path, REDO_FILE_BYTES_MAX, &bytes,
+                                 &count, why);
+
+    mem_free(path);
+    if (err) {
+        return err;
+    }
+    wal_reader_init(&reader, str_sub(bytes, count), file->name.salt);
+    while (!err && wal_reader_next(&reader, &record)) {
+        redo->number++;
+        err = pass(redo, redo_find_or_create(redo, &record), &record, why);
+    }
+    file->damaged_bytes = reader.damaged_bytes;
+    mem_free(bytes);
+    return err;
+}
+
+static enum err redo_read_files(struct redo *redo, redo_pass pass,
+                                struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    redo->number = 0;
+    for (size_t i = 0; !err && i < redo->file_count; i++) {
+        err = redo_read_file(redo, &redo->files[i], pass, why);
+    }
+    return err;
+}
+
+static enum err redo_note_forget(struct redo *redo, struct redo_log *log,
+                                 const struct wal_record *record,
+                                 struct why *why)
+{
+    (void)why;
+    if (record->kind == WAL_FORGET) {
+        log->forget_number = redo->number;
+    }
+    return ERR_NONE;
+}
+
+/* Reads the folder's topic id and flushed point. */
+static enum err redo_load_log(struct redo *redo, struct redo_log *log,
+                              struct uuid topic_id, struct why *why)
+{
+    char path[NAMES_PATH_BYTES];
+    char *text = NULL;
+    size_t count = 0;
+    struct uuid id;
+    enum err err;
+
+    log->is_loaded = true;
+    names_join(path, log->folder, NAMES_METADATA);
+    err = disk_read_all(redo->disk, path, REDO_CLAIM_BYTES_MAX, &text, &count,
+                        why);
+    log->is_foreign =
+        !err && small_files_parse_claim(str_sub(text, count), &id) &&
+        !uuid_eq(id, topic_id) && !small_files_is_flipped_id(id, topic_id);
+    mem_free(text);
+    if (err && err != ERR_NOT_FOUND && err != ERR_TOO_LARGE) {
+        return err;
+    }
+    return small_files_load_point(redo->disk, log->folder, &log->stored, why);
+}
+
+/* *out stays NULL if the segment is gone: retention has deleted it, or recovery
+ * will report it. */
+static enum err redo_open_segment(struct redo *redo, const struct redo_log *log,
+                                  struct file **out, struct why *why)
+{
+    char path[NAMES_PATH_BYTES];
+
+    names_path(path, log->folder, log->end.base, NAMES_LOG);
+    return disk_exists(redo->disk, path)
+               ? file_open(redo->disk, path, FILE_WRITE, out, why)
+               : ERR_NONE;
+}
+
+static enum err redo_sync_segment(struct redo *redo, struct redo_log *log,
+                                  struct why *why)
+{
+    struct file *file = NULL;
+    enum err err =
+        log->is_unsynced ? redo_open_segment(redo, log, &file, why) : ERR_NONE;
+
+    if (file != NULL) {
+        err = file_sync(file, why);
+        file_close(file);
+    }
+    log->is_unsynced = false;
+    return err;
+}
+
+static enum err redo_write(struct redo *redo, struct redo_log *log,
+                           const struct wal_record *record, struct why *why)
+{
+    struct iovec part = {(void *)record->batches.ptr, record->batches.len};
+    struct file *file = NULL;
+    enum err err = redo_open_segment(redo, log, &file, why);
+
+    if (file != NULL) {
+        err = file_write(file, record->point.position - part.iov_len, &part, 1,
+                         why);
+        file_close(file);
+        log->is_unsynced = true;
+        redo->written_bytes += part.iov_len;
+    }
+    return err;
+}
+
+static enum err redo_append(struct redo *redo, struct redo_log *log,
+                            const struct wal_record *record, struct why *why)
+{
+    const struct wal_point *point = &record->point;
+    int64_t visible = MAX(log->end.visible, point->visible);
+    enum err err = ERR_NONE;
+
+    if (redo->number <= log->forget_number) {
+        return ERR_NONE;
+    }
+    if (!log->is_loaded) {
+        err = redo_load_log(redo, log, record->topic_id, why);
+    }
+    if (err || log->is_foreign || point->offset <= log->stored.offset) {
+        return err;
+    }
+    if (point->base != log->end.base) {
+        err = redo_sync_segment(redo, log, why);
+    }
+    if (point->offset > log->end.offset) {
+        log->end = *point;
+    }
+    log->end.visible = visible;
+    log->has_appends = true;
+    return err || record->batches.len == 0 ? err
+                                           : redo_write(redo, log, record, why);
+}
+
+/* From now on, recovery takes a bad batch below the last append for damage. */
+static enum err redo_note_point(struct redo *redo, const struct redo_log *log,
+                                struct why *why)
+{
+    struct small_files_point point = {
+        .offset = log->end.offset,
+        .base = log->end.base,
+        .position = log->end.position,
+        .first_timestamp = log->end.first_timestamp,
+        .created_ms = log->end.created_ms,
+        .seal = SMALL_FILES_OPEN,
+        .visible = MAX(log->end.visible, log->stored.visible),
+        .number = log->stored.number,
+        .epochs_crc = log->end.epochs_crc};
+    struct file *file = NULL;
+    enum err err =
+        small_files_note_point(redo->disk, log->folder, &file, &point, why);
+
+    file_close(file);
+    return err == ERR_NOT_FOUND || err == ERR_FULL ? ERR_NONE : err;
+}
+
+static enum err redo_sync_logs(struct redo *redo, struct why *why)
+{
+    enum err err = ERR_NONE;
+    size_t count = 0;
+    struct str key;
+    void *value;
+
+    for (size_t at = 0; !err && map_next(&redo->logs, &at, &key, &value);) {
+        struct redo_log *log = value;
+
+        if (log->has_appends) {
+            err = redo_sync_segment(redo, log, why);
+            err = err ? err : redo_note_point(redo, log, why);
+            count++;
+        }
+    }
+    if (!err && count > 0) {
+        trace(TRACE_INFO,
+              "replayed %llu bytes of the write-ahead log into %zu "
+              "partition%s",
+              (unsigned long long)redo->written_bytes, count,
+              count == 1 ? "" : "s");
+    }
+    return err;
+}
+
+/* A damaged file is kept under another name, for people. */
+static enum err redo_remove_file(struct redo *redo,
+                                 const struct redo_file *file, struct why *why)
+{
+    char *path = wal_name_path(redo->folder, file->name);
+    char *kept = mem_printf("%s.cut", path);
+    enum err err = file->damaged_bytes == 0
+                       ? disk_remove(redo->disk, path, why)
+                       : disk_rename(redo->disk, path, kept, why);
+
+    if (!err && file->damaged_bytes > 0) {
+        trace(TRACE_WARN,
+              "the write-ahead log had %zu damaged bytes; the rest was "
+              "replayed, and the file is kept as \"%s\". After a power cut, "
+              "this copy may lack the records in those bytes: run `tidemark "
+              "cluster verify`",
+              file->damaged_bytes, kept);
+    }
+    mem_free(kept);
+    mem_free(path);
+    return err ? err : disk_sync_folder(redo->disk, redo->folder, why);
+}
+
+static void redo_fini(struct redo *redo)
+{
+    struct str key;
+    void *value;
+
+    for (size_t at = 0; map_next(&redo->logs, &at, &key, &value);) {
+        mem_free(((struct redo_log *)value)->folder);
+        mem_free(value);
+    }
+    map_fini(&redo->logs);
+    mem_free(redo->files);
+}
+
+enum err redo_logs(struct disk *disk, const char *folder, struct why *why)
+{
+    struct redo redo = {.disk = disk, .folder = folder};
+    enum err err = disk_list(disk, folder, redo_see_name, &redo, why);
+
+    if (redo.file_count == 0) {
+        return err == ERR_NOT_FOUND ? ERR_NONE : err;
+    }
+    qsort(redo.files, redo.file_count, sizeof(redo.files[0]),
+          redo_compare_files);
+    err = err ? err : redo_read_files(&redo, redo_note_forget, why);
+    err = err ? err : redo_read_files(&redo, redo_append, why);
+    err = err ? err : redo_sync_logs(&redo, why);
+    for (size_t i = 0; !err && i < redo.file_count; i++) {
+        err = redo_remove_file(&redo, &redo.files[i], why);
+    }
+    redo_fini(&redo);
+    return err ? why_wrap(why, err,
+                          "could not replay the write-ahead log, which has "
+                          "acknowledged records; keep its files, remove the "
+                          "cause and start again")
+               : ERR_NONE;
+}

@@ -1,0 +1,61 @@
+/* wal_policy_core.h - which appends go to the write-ahead log, and when a
+ * checkpoint is due.
+ *
+ * The log is off until small appends have repeatedly met the sync of another
+ * partition. It is off again when a checkpoint finds it idle, or used by only
+ * one partition. So a quiet broker has no write-ahead file.
+ *
+ * Pure. */
+#ifndef WAL_WAL_POLICY_CORE_H
+#define WAL_WAL_POLICY_CORE_H
+
+#include "base/base.h"
+
+struct wal_limits {
+    /* So many small appends must meet another sync within a second. */
+    uint32_t overlaps_min;
+    uint32_t log_bytes_max;    /* of one log in one sync; more is not small */
+    uint32_t queue_bytes_max;  /* of all logs in one sync */
+    uint32_t checkpoint_bytes; /* a file takes twice as much, and no more */
+    uint32_t grow_bytes;       /* a file grows by so many zeros at a time */
+    int64_t idle_ms;           /* a checkpoint follows so long a silence, ... */
+    int64_t age_ms;            /* ... and so long after a file's first record */
+};
+
+/* The limits of a broker. */
+struct wal_limits wal_limits_default(void);
+
+/* Zero with limits set is valid. */
+struct wal_policy {
+    struct wal_limits limits;
+    bool is_on;
+    uint32_t overlaps; /* private from here on */
+    int64_t overlaps_since_ms;
+    int64_t paused_until_ms;
+    uint64_t file_bytes; /* written or queued */
+    int64_t file_since_ms;
+    int64_t last_record_ms;
+};
+
+/* An append that could go to the write-ahead log. */
+struct wal_offer {
+    size_t log_bytes;   /* queued for its log, with this append */
+    size_t queue_bytes; /* queued for all logs, with this append */
+    bool overlaps;      /* another log is being synced directly */
+    int64_t now_ms;
+};
+
+/* Whether the append goes to the write-ahead log. May turn the log on. */
+bool wal_policy_takes(struct wal_policy *policy, const struct wal_offer *offer);
+/* A record was queued. */
+void wal_policy_note(struct wal_policy *policy, size_t bytes, int64_t now_ms);
+bool wal_policy_wants_checkpoint(const struct wal_policy *policy,
+                                 int64_t now_ms);
+/* A checkpoint begins for a file with records of so many logs. The next file
+ * begins with queue_bytes. */
+void wal_policy_checkpoint(struct wal_policy *policy, uint32_t logs,
+                           size_t queue_bytes, int64_t now_ms);
+/* A write lacked space or descriptors: turns the log off for a while. */
+void wal_policy_pause(struct wal_policy *policy, int64_t now_ms);
+
+#endif
