@@ -8,7 +8,6 @@
 #include "meta/db.h"
 #include "quorum/offline.h"
 #include "quorum/quorum.h"
-#include "redo/redo.h"
 
 #include <sys/random.h>
 #include <time.h>
@@ -232,7 +231,6 @@ enum err recover_prepare(const struct recover_options *options,
         r->source = RECOVER_FROM_EARLIER;
         return ERR_NONE;
     }
-    err = err ? err : redo_logs(disk_real(), recover_path(r, "log"), why);
     err = err ? err : recover_load_db(r, why);
     err = err ? err : recover_load_entries(r, why);
     return err ? err : recover_rewrite(r, why);

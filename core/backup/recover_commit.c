@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "meta/db.h"
 #include "quorum/offline.h"
+#include "redo/redo.h"
 
 #define RECOVER_DRAFT "recover.tmp"
 
@@ -153,7 +154,8 @@ enum err recover_commit(struct recovery *r, struct why *why)
     enum err err = ERR_NONE;
 
     if (r->source != RECOVER_FROM_EARLIER) {
-        err = commit_write_draft(r, why);
+        err = redo_logs(disk_real(), recover_path(r, "log"), why);
+        err = err ? err : commit_write_draft(r, why);
         err = err ? err
                   : commit_move(recover_path(r, RECOVER_DRAFT),
                                 recover_path(r, RECOVER_UNFINISHED), why);

@@ -5,12 +5,14 @@
 #include "base/mem.h"
 #include "inspect/extent.h"
 #include "log/small_files.h"
+#include "redo/redo.h"
 
 #include <stdlib.h>
 
 struct listing {
     struct recovery *recovery;
     const char *folder;
+    struct redo *redo; /* recover_commit() replays the write-ahead log */
     struct recover_copy *copies;
     size_t count;
     size_t capacity;
@@ -67,7 +69,7 @@ static void listing_add(void *arg, const char *name, bool is_folder)
     if (!listing->err && extent.end >= 0) {
         copy.topic = arena_str(&listing->recovery->arena, copy.topic);
         copy.topic_id = listing_mend_id(listing, copy.topic, extent.topic_id);
-        copy.end = extent.end;
+        copy.end = MAX(extent.end, redo_end_of(listing->redo, str_of(name)));
         copy.last_epoch = extent.last_epoch;
         copy.is_damaged = extent.is_damaged;
         listing->copies[listing->count++] = copy;
@@ -89,7 +91,10 @@ enum err recover_list_copies(struct recovery *recovery,
     }
     listing.copies = arena_array(&recovery->arena, listing.capacity,
                                  sizeof(*listing.copies));
-    err = disk_list(disk, listing.folder, listing_add, &listing, why);
+    err = redo_preview(disk, listing.folder, &listing.redo, why);
+    err =
+        err ? err : disk_list(disk, listing.folder, listing_add, &listing, why);
+    redo_free(listing.redo);
     qsort(listing.copies, listing.count, sizeof(*listing.copies),
           recover_core_compare);
     input->copies = listing.copies;

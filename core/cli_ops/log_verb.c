@@ -4,11 +4,13 @@
  * (inspect/dump.h). The partitions of the topics __lanes.* are journals of
  * partitioners: their records are read as well, and shown as what they say. */
 #include "base/arena.h"
+#include "base/mem.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "cli_ops/ops_commands.h"
 #include "inspect/dump.h"
 #include "meta/topic_config_core.h"
+#include "redo/redo.h"
 #include "route/receipt_core.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,6 +26,9 @@ struct log_verb {
     struct arena arena; /* of one event */
     int64_t shown_ms;   /* when progress was last told */
     bool shown;
+    struct redo *redo; /* read at the first partition */
+    enum err redo_err;
+    struct why redo_why;
 };
 
 /* Long work on a terminal says how far it is, once a second. */
@@ -284,6 +289,24 @@ static void log_verb_each(void *arg, const struct dump_event *event)
     arena_reset(&verb->arena);
 }
 
+/* All partitions of a run are in one folder, beside the write-ahead files. */
+static int64_t log_verb_replay_end(void *arg, const char *folder)
+{
+    struct log_verb *verb = arg;
+    const char *slash = strrchr(folder, '/');
+
+    if (verb->redo == NULL) {
+        char *parent = slash == NULL
+                           ? mem_dupz(".")
+                           : mem_dup(folder, (size_t)(slash + 1 - folder));
+
+        verb->redo_err =
+            redo_preview(disk_real(), parent, &verb->redo, &verb->redo_why);
+        mem_free(parent);
+    }
+    return redo_end_of(verb->redo, str_of(slash == NULL ? folder : slash + 1));
+}
+
 static struct str log_verb_count(struct log_verb *verb, uint64_t count,
                                  const char *what)
 {
@@ -344,6 +367,7 @@ static int log_verb_run(const struct args *args, bool dump, bool records)
         .json = args_has(args, "json"), .dump = dump, .records = records};
     struct dump_options options = {.records = records,
                                    .wants_records = topic_name_is_lanes,
+                                   .replay_end = log_verb_replay_end,
                                    .each = log_verb_each,
                                    .arg = &verb};
     struct why why = {{0}};
@@ -351,6 +375,11 @@ static int log_verb_run(const struct args *args, bool dump, bool records)
                                &verb.counts, &why);
 
     log_verb_progress(&verb, true);
+    redo_free(verb.redo);
+    if (verb.redo_err) {
+        fprintf(stderr, "The write-ahead log was not checked: %s\n",
+                verb.redo_why.text);
+    }
     if (!err) {
         log_verb_summary(&verb);
         log_verb_remedy(&verb);

@@ -55,6 +55,7 @@ struct dump {
     int64_t mark;              /* the start in a file's name; -1: none */
     int64_t start;             /* of the log; -1: not stored */
     int64_t expected;          /* the lowest offset that may come */
+    int64_t replay_end;        /* of the write-ahead log; -1: none */
     int64_t swap;     /* the base of a segment that is replacing others ... */
     bool is_swapping; /* ... if there is one */
     enum err err;
@@ -363,8 +364,8 @@ static enum err dump_batch(struct dump *d, const char *file, struct scan *scan,
     return err;
 }
 
-/* A bad batch: a tail above the flushed point, else damage. Gives whether the
- * scan goes on. */
+/* A bad batch is a tail above the flushed point, and damage below it. Returns
+ * whether the scan goes on. */
 static bool dump_bad(struct dump *d, const char *file, int64_t base,
                      struct scan *scan, int64_t high, const struct why *why)
 {
@@ -375,6 +376,9 @@ static bool dump_bad(struct dump *d, const char *file, int64_t base,
                 (base < d->point.base ||
                  (base == d->point.base && position < d->point.position));
 
+    if (!sure && d->expected < d->replay_end) {
+        return false; /* dump_replay() reports it */
+    }
     if (!sure) {
         dump_tell(d, (struct dump_event){.kind = DUMP_TAIL,
                                          .file = file,
@@ -634,6 +638,23 @@ static void dump_end(struct dump *d)
     }
 }
 
+/* After a power cut, the last records may be only in the write-ahead log. */
+static void dump_replay(struct dump *d)
+{
+    int64_t from = MAX(d->expected, d->point.offset);
+    char text[DUMP_TEXT_BYTES];
+
+    if (from >= d->replay_end) {
+        return;
+    }
+    (void)snprintf(text, sizeof(text),
+                   "the next start of the broker replays offsets %" PRId64
+                   " to %" PRId64 " from the write-ahead log; keep log/*.wal",
+                   from, d->replay_end - 1);
+    dump_tell(d, (struct dump_event){
+                     .kind = DUMP_TAIL, .offset = from, .text = text});
+}
+
 static void dump_epochs(struct dump *d)
 {
     char path[NAMES_PATH_BYTES];
@@ -728,6 +749,9 @@ static void dump_begin(struct dump *d)
         qsort(d->logs.list, d->logs.count, sizeof(d->logs.list[0]),
               dump_compare);
     }
+    d->replay_end = d->options->replay_end == NULL
+                        ? -1
+                        : d->options->replay_end(d->options->arg, d->folder);
     dump_epochs(d);
     dump_start(d);
     dump_lists(d);
@@ -774,6 +798,7 @@ static enum err dump_partition(struct disk *disk, const char *folder,
     if (!err && *found && !d.is_swapping) {
         dump_states(&d);
         dump_end(&d);
+        dump_replay(&d);
     }
     epochs_fini(&d.epochs);
     damage_fini(&d.stored);

@@ -14,7 +14,7 @@ enum dump_kind {
     DUMP_SEGMENT,   /* a .log begins */
     DUMP_BATCH,
     DUMP_RECORD,  /* only when asked for */
-    DUMP_TAIL,    /* an unfinished write at the end: text */
+    DUMP_TAIL,    /* the next start completes or cuts something: text */
     DUMP_PROBLEM, /* damage, or a file that contradicts another: text */
 };
 
@@ -49,6 +49,9 @@ struct dump_options {
     bool records; /* tell each */
     /* Whether those of this partition are told in any case; may be NULL. */
     bool (*wants_records)(struct str partition);
+    /* The offset up to which a start replays the write-ahead log into the
+     * partition in this folder; -1: not at all. May be NULL. */
+    int64_t (*replay_end)(void *arg, const char *folder);
     void (*each)(void *arg, const struct dump_event *event);
     void *arg;
 };

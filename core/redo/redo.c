@@ -49,6 +49,8 @@ struct redo {
     struct map logs; /* struct redo_log, by topic id and name */
     uint64_t number; /* of the current record, over all files, from 1 */
     uint64_t written_bytes;
+    bool is_preview;     /* nothing is written */
+    struct map replayed; /* the logs with appends, by name */
 };
 
 typedef enum err (*redo_pass)(struct redo *redo, struct redo_log *log,
@@ -108,7 +110,8 @@ static enum err redo_read_file(struct redo *redo, struct redo_file *file,
 
     mem_free(path);
     if (err) {
-        return err;
+        /* A running broker removes files at each checkpoint. */
+        return redo->is_preview && err == ERR_NOT_FOUND ? ERR_NONE : err;
     }
     wal_reader_init(&reader, str_sub(bytes, count), file->name.salt);
     while (!err && wal_reader_next(&reader, &record)) {
@@ -235,9 +238,13 @@ static enum err redo_append(struct redo *redo, struct redo_log *log,
         log->end = *point;
     }
     log->end.visible = visible;
-    log->has_appends = true;
-    return err || record->batches.len == 0 ? err
-                                           : redo_write(redo, log, record, why);
+    if (!log->has_appends) {
+        log->has_appends = true;
+        map_put(&redo->replayed, record->name, log);
+    }
+    return err || redo->is_preview || record->batches.len == 0
+               ? err
+               : redo_write(redo, log, record, why);
 }
 
 /* From now on, recovery takes a bad batch below the last append for damage. */
@@ -321,21 +328,56 @@ static void redo_fini(struct redo *redo)
         mem_free(value);
     }
     map_fini(&redo->logs);
+    map_fini(&redo->replayed);
     mem_free(redo->files);
+}
+
+/* Steps 1 and 2. */
+static enum err redo_read(struct redo *redo, struct why *why)
+{
+    enum err err =
+        disk_list(redo->disk, redo->folder, redo_see_name, redo, why);
+
+    if (redo->file_count == 0) {
+        return err == ERR_NOT_FOUND ? ERR_NONE : err;
+    }
+    qsort(redo->files, redo->file_count, sizeof(redo->files[0]),
+          redo_compare_files);
+    err = err ? err : redo_read_files(redo, redo_note_forget, why);
+    return err ? err : redo_read_files(redo, redo_append, why);
+}
+
+enum err redo_preview(struct disk *disk, const char *folder, struct redo **out,
+                      struct why *why)
+{
+    *out = MEM_NEW(struct redo);
+    **out = (struct redo){.disk = disk, .folder = folder, .is_preview = true};
+    return redo_read(*out, why);
+}
+
+int64_t redo_end_of(const struct redo *redo, struct str name)
+{
+    const struct redo_log *log = map_find(&redo->replayed, name);
+
+    return log == NULL ? -1 : log->end.offset;
+}
+
+void redo_free(struct redo *redo)
+{
+    if (redo != NULL) {
+        redo_fini(redo);
+        mem_free(redo);
+    }
 }
 
 enum err redo_logs(struct disk *disk, const char *folder, struct why *why)
 {
     struct redo redo = {.disk = disk, .folder = folder};
-    enum err err = disk_list(disk, folder, redo_see_name, &redo, why);
+    enum err err = redo_read(&redo, why);
 
     if (redo.file_count == 0) {
-        return err == ERR_NOT_FOUND ? ERR_NONE : err;
+        return err;
     }
-    qsort(redo.files, redo.file_count, sizeof(redo.files[0]),
-          redo_compare_files);
-    err = err ? err : redo_read_files(&redo, redo_note_forget, why);
-    err = err ? err : redo_read_files(&redo, redo_append, why);
     err = err ? err : redo_sync_logs(&redo, why);
     for (size_t i = 0; !err && i < redo.file_count; i++) {
         err = redo_remove_file(&redo, &redo.files[i], why);

@@ -2,6 +2,7 @@
 #ifndef REDO_REDO_H
 #define REDO_REDO_H
 
+#include "base/str.h"
 #include "run/file.h"
 
 /* folder: that of all logs, none of which is open; it may be absent. Afterwards
@@ -10,5 +11,17 @@
  * Errors: ERR_DISK, ERR_FULL, ERR_LIMIT, ERR_TOO_LARGE. */
 MUST_USE enum err redo_logs(struct disk *disk, const char *folder,
                             struct why *why);
+
+/* What redo_logs() would do, for commands that change no file. */
+struct redo;
+
+/* Reads the write-ahead files, also beside a running broker. Blocks. *out is
+ * set also after an error. Errors: ERR_DISK, ERR_LIMIT, ERR_TOO_LARGE. */
+MUST_USE enum err redo_preview(struct disk *disk, const char *folder,
+                               struct redo **out, struct why *why);
+/* The offset up to which a replay fills the log with this folder name; -1: it
+ * has nothing for that log. */
+int64_t redo_end_of(const struct redo *redo, struct str name);
+void redo_free(struct redo *redo);
 
 #endif
