@@ -17,6 +17,8 @@ from test_levels import LIMIT, level, stored_levels, wait_holds
 from test_membership import commit_until_the_log_is_cut
 from test_partitioners import producing, write_plugin
 from test_verify import brief, fill, verify
+from test_wal_power import cut_with_records_only_in_wal
+from wide import Wide, wal_files
 from workload import Workload
 
 from cluster import SECRET, until
@@ -283,3 +285,35 @@ def test_a_folder_of_the_released_program_is_recovered(new_cluster):
     test_recover.rejoin(cluster, two)
     assert values(cluster, "t") == [*test_recover.FIRST, b"new"]
     assert test_recover.stored_anywhere(two) >= set(test_recover.LATER)
+
+
+@pytest.mark.parametrize("is_first_run", [False, True])
+def test_the_released_program_leaves_write_ahead_files_alone(
+        new_cluster, is_first_run):
+    """In the run that raised the level, a power cut may take that change from
+    meta.db. The quorum's log has it."""
+    cluster = new_cluster(1)
+    cluster.configure(peers=[])
+    node = cluster[1]
+    if is_first_run:
+        node.program = RELEASED
+        with node.start().connect() as connection:
+            wide = Wide.create(connection)
+        wide.run(node, 1)
+        node.stop()
+        node.program = PROGRAM
+        wide.fill_wal(node.start(journal=True))
+        node.restore(node.power_cut().left("nothing"))
+    else:
+        wide = cut_with_records_only_in_wal(node)
+    assert wal_files(node)
+    before = test_recover.files_of(node.data / "log")
+    node.program = RELEASED
+    for _ in range(2):
+        node.spawn()
+        assert not node.serves()
+        assert node.ended() > 0
+    node.cli("cluster", "recover", "--data", node.data, "--yes", status=1)
+    assert test_recover.files_of(node.data / "log") == before
+    node.program = PROGRAM
+    wide.finish(node.start())
