@@ -9,6 +9,7 @@ import letters
 import pytest
 import test_recover
 import test_secret
+import test_wal
 from node import PROGRAM
 from sifting import write_plugins
 from test_commands import rows, status
@@ -313,7 +314,37 @@ def test_the_released_program_leaves_write_ahead_files_alone(
         node.spawn()
         assert not node.serves()
         assert node.ended() > 0
-    node.cli("cluster", "recover", "--data", node.data, "--yes", status=1)
+    assert "this version knows" in node.told()
     assert test_recover.files_of(node.data / "log") == before
     node.program = PROGRAM
     wide.finish(node.start())
+
+
+def test_a_cluster_cannot_go_back_after_a_power_cut(new_cluster):
+    """The power goes right after the level has risen."""
+    cluster = released(new_cluster(**{"limits.loops": 1})).start()
+    wide = test_wal.create(cluster, [1, 2, 3])
+    wide.finish(cluster[1])
+    for node in reversed(cluster.nodes):
+        node.stop()
+    for node in cluster:
+        node.program = PROGRAM
+        node.spawn(journal=True)
+    cluster.wait_brokers()
+    until("broker 1 leads", lambda: all(
+        cluster[1].call("ElectLeaders", 2, TimeoutMs=15000,
+                        TopicPartitions=None) and
+        cluster.leader("wide", p).id == 1 for p in wide.partitions))
+    wide.fill_wal(cluster[1], *cluster)
+    test_wal.cut_power(*cluster)
+    before = [test_recover.files_of(node.data / "log") for node in cluster]
+    for node in cluster:
+        node.program = RELEASED
+        node.spawn()
+    until("a majority has ended", lambda: len(cluster.running()) < 2)
+    test_recover.kill_all(cluster)
+    assert "this version knows" in cluster.told()
+    assert [test_recover.files_of(n.data / "log") for n in cluster] == before
+    for node in cluster:
+        node.program = PROGRAM
+    test_wal.check(cluster.start(), wide)
