@@ -6,10 +6,11 @@
 
 enum { JSONSCAN_CHARACTER_BYTES = 4 }; /* of UTF-8 */
 
-static void jsonscan_space(struct jsonscan *s)
+static inline void jsonscan_space(struct jsonscan *s)
 {
-    while (s->at < s->end && (*s->at == ' ' || *s->at == '\t' ||
-                              *s->at == '\n' || *s->at == '\r')) {
+    while (
+        s->at < s->end && *s->at <= ' ' &&
+        (*s->at == ' ' || *s->at == '\t' || *s->at == '\n' || *s->at == '\r')) {
         s->at++;
     }
 }
@@ -49,22 +50,23 @@ static bool jsonscan_escape(struct jsonscan *s)
     return true;
 }
 
-/* Finds the next quote, backslash or control character, 8 bytes at a time. Only
- * these underflow in the subtractions, which sets their top bit. */
+typedef uint8_t jsonscan_block __attribute__((vector_size(16)));
+
+/* Finds the next quote, backslash or control character, 16 bytes at a time. */
 static const char *jsonscan_skip_letters(const char *at, const char *end)
 {
-    const uint64_t ones = UINT64_C(0x0101010101010101);
-    uint64_t word;
+    jsonscan_block block;
 
-    for (; (size_t)(end - at) >= sizeof(word); at += sizeof(word)) {
-        uint64_t found;
+    for (; (size_t)(end - at) >= sizeof(block); at += sizeof(block)) {
+        uint64_t found[2]; /* the first byte is the lowest */
 
-        memcpy(&word, at, sizeof(word)); /* the first byte is the lowest */
-        found = ((word - ones * 0x20) | ((word ^ ones * '"') - ones) |
-                 ((word ^ ones * '\\') - ones)) &
-                ~word & ones * 0x80;
-        if (found != 0) {
-            return at + __builtin_ctzll(found) / 8;
+        memcpy(&block, at, sizeof(block));
+        block =
+            (jsonscan_block)((block < 0x20) | (block == '"') | (block == '\\'));
+        memcpy(found, &block, sizeof(found));
+        if ((found[0] | found[1]) != 0) {
+            return found[0] != 0 ? at + __builtin_ctzll(found[0]) / 8
+                                 : at + 8 + __builtin_ctzll(found[1]) / 8;
         }
     }
     while (at < end && (unsigned char)*at >= 0x20 && *at != '"' &&
@@ -182,12 +184,22 @@ static bool jsonscan_name(struct jsonscan *s, struct jsonscan_value *out)
     return true;
 }
 
-/* At the bracket: reads to its end. */
+/* Returns the place for the size of the next object or array, or NULL. */
+static uint8_t *jsonscan_add_size(struct jsonscan_sizes *sizes)
+{
+    return sizes != NULL && sizes->count < JSONSCAN_SIZES_MAX
+               ? &sizes->members[sizes->count++]
+               : NULL;
+}
+
+/* Reads an object or an array, starting at its opening bracket. */
 static bool jsonscan_container(struct jsonscan *s, struct jsonscan_value *out)
 {
     const char *from = s->at;
     bool is_object = *s->at++ == '{';
     char close = is_object ? '}' : ']';
+    uint8_t *size = jsonscan_add_size(s->sizes);
+    size_t members = 0;
     struct jsonscan_value inner;
 
     if (++s->depth > JSONSCAN_DEPTH_MAX) {
@@ -204,6 +216,7 @@ static bool jsonscan_container(struct jsonscan *s, struct jsonscan_value *out)
                 !jsonscan_read(s, &inner)) {
                 return jsonscan_fail(s);
             }
+            members++;
             jsonscan_space(s);
             behind = s->at < s->end ? *s->at : '\0';
             s->at += s->at < s->end;
@@ -211,6 +224,9 @@ static bool jsonscan_container(struct jsonscan *s, struct jsonscan_value *out)
         if (behind != close) {
             return jsonscan_fail(s);
         }
+    }
+    if (size != NULL) {
+        *size = (uint8_t)MIN(members, (size_t)UINT8_MAX);
     }
     s->depth--;
     out->kind = is_object ? JSONSCAN_OBJECT : JSONSCAN_ARRAY;
@@ -257,6 +273,33 @@ bool jsonscan_next(struct jsonscan *s, struct jsonscan_value *key,
         return false;
     }
     return (key == NULL || jsonscan_name(s, key)) && jsonscan_read(s, out);
+}
+
+bool jsonscan_token(struct jsonscan *s, struct jsonscan_value *out)
+{
+    const char *at = s->at;
+
+    while (at < s->end && (*at <= ' ' || *at == ',' || *at == ':')) {
+        at++;
+    }
+    s->at = at;
+    *out = (struct jsonscan_value){0};
+    if (at == s->end) {
+        return false;
+    }
+    switch (*at) {
+    case '}':
+    case ']':
+        s->at++;
+        return false;
+    case '{':
+    case '[':
+        out->kind = *at == '{' ? JSONSCAN_OBJECT : JSONSCAN_ARRAY;
+        out->text = str_sub(s->at++, 1);
+        return true;
+    default:
+        return jsonscan_plain(s, out);
+    }
 }
 
 static size_t jsonscan_take(const char **at, const char *end, char *into);

@@ -8,7 +8,7 @@
 
 #include "base/str.h"
 
-enum { JSONSCAN_DEPTH_MAX = 128 };
+enum { JSONSCAN_DEPTH_MAX = 128, JSONSCAN_SIZES_MAX = 256 };
 
 enum jsonscan_kind {
     JSONSCAN_NULL,
@@ -28,12 +28,20 @@ struct jsonscan_value {
     bool is_integer; /* a NUMBER without a fraction or an exponent */
 };
 
+/* The number of members of the first objects and arrays of a text, in the order
+ * of their opening brackets. Larger numbers are stored as UINT8_MAX. */
+struct jsonscan_sizes {
+    size_t count;
+    uint8_t members[JSONSCAN_SIZES_MAX];
+};
+
 /* A place in a text. Start with the whole text, the rest zero. */
 struct jsonscan {
     const char *at;
     const char *end;
-    bool failed; /* what was read is not JSON, or too deep */
-    int depth;   /* private */
+    bool failed;                  /* what was read is not JSON, or too deep */
+    int depth;                    /* private */
+    struct jsonscan_sizes *sizes; /* optional; jsonscan_read() adds to it */
 };
 
 /* Reads a value, whole, and moves behind it. False: it is not JSON. */
@@ -45,6 +53,10 @@ bool jsonscan_ends(struct jsonscan *scan);
  */
 bool jsonscan_next(struct jsonscan *scan, struct jsonscan_value *key,
                    struct jsonscan_value *out);
+/* Reads the next name or value of a text that jsonscan_read() has accepted. Of
+ * an OBJECT or ARRAY, it reads only the opening bracket. Returns false for a
+ * closing bracket, and at the end. */
+bool jsonscan_token(struct jsonscan *scan, struct jsonscan_value *out);
 /* The value at "a.b.0.c"; an empty path is the whole text. Of a name that is
  * there twice the first counts. False: it is not there, or, with *failed, what
  * stands before it is not JSON. */

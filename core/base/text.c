@@ -205,26 +205,57 @@ size_t text_character(struct str text)
     return bytes;
 }
 
-size_t text_utf8(struct str text)
+/* Returns the position of the first byte from `at` on that is not ASCII. */
+static size_t text_skip_ascii(struct str text, size_t at)
 {
+    uint64_t words[2];
+
+    for (; text.len - at >= sizeof(words); at += sizeof(words)) {
+        memcpy(words, text.ptr + at, sizeof(words));
+        if (((words[0] | words[1]) & UINT64_C(0x8080808080808080)) != 0) {
+            break;
+        }
+    }
+    while (at < text.len && (uint8_t)text.ptr[at] < 0x80) {
+        at++;
+    }
+    return at;
+}
+
+/* Does text_utf8(), and counts the characters in the valid bytes. */
+static size_t text_measure(struct str text, size_t *count)
+{
+    size_t continuations = 0;
     size_t at = 0;
 
     while (at < text.len) {
-        uint64_t word = UINT64_MAX;
-        size_t bytes = sizeof(word);
+        size_t bytes;
 
-        if (text.len - at >= sizeof(word)) {
-            memcpy(&word, text.ptr + at, sizeof(word));
+        if ((uint8_t)text.ptr[at] < 0x80) {
+            at = text_skip_ascii(text, at);
+            continue;
         }
-        if ((word & UINT64_C(0x8080808080808080)) != 0) { /* not all ASCII */
-            bytes = text_character(str_sub(text.ptr + at, text.len - at));
-        }
+        bytes = text_character(str_sub(text.ptr + at, text.len - at));
         if (bytes == 0) {
             break;
         }
+        continuations += bytes - 1;
         at += bytes;
     }
+    *count = at - continuations;
     return at;
+}
+
+size_t text_utf8(struct str text)
+{
+    size_t count;
+
+    return text_measure(text, &count);
+}
+
+bool text_count(struct str text, size_t *count)
+{
+    return text_measure(text, count) == text.len;
 }
 
 struct str text_without_mark(struct str text)

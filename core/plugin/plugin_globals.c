@@ -5,12 +5,14 @@
  *   rawget rawset rawequal rawlen getmetatable, utf8, string.pack
  *                    harmless once metatables of the host are locked
  *   table            our own (tables.c): __len lets Lua's loop in C
+ *   type, utf8.len   faster than Lua's, with the same results
  *   tm, require, print
  *
  * All libraries are read-only. */
 #include "plugin/plugin_globals.h"
 
 #include "base/base.h"
+#include "base/text.h"
 #include "script/readonly.h"
 #include "script/tables.h"
 #include "tm/luajson.h"
@@ -118,6 +120,52 @@ static void globals_open_string(lua_State *lua)
     lua_settop(lua, globals);
 }
 
+/* type(), with the names as upvalues. Lua's own looks them up at each call. */
+static int globals_type(lua_State *lua)
+{
+    int type = lua_type(lua, 1);
+
+    luaL_argcheck(lua, type != LUA_TNONE, 1, "value expected");
+    lua_pushvalue(lua, lua_upvalueindex(type + 1));
+    return 1;
+}
+
+/* Replaces type() in the globals at the top. */
+static void globals_open_type(lua_State *lua)
+{
+    luaL_checkstack(lua, LUA_NUMTYPES, NULL);
+    for (int type = 0; type < LUA_NUMTYPES; type++) {
+        lua_pushstring(lua, lua_typename(lua, type));
+    }
+    lua_pushcclosure(lua, globals_type, LUA_NUMTYPES);
+    lua_setfield(lua, -2, "type");
+}
+
+/* utf8.len(), faster for a whole text that is valid. Lua's own function, the
+ * upvalue, handles all other calls. */
+static int globals_utf8_len(lua_State *lua)
+{
+    if (lua_gettop(lua) == 1 && lua_type(lua, 1) == LUA_TSTRING) {
+        size_t count;
+
+        if (text_count(tm_check_str(lua, 1), &count)) {
+            lua_pushinteger(lua, (lua_Integer)count);
+            return 1;
+        }
+    }
+    return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+}
+
+/* Pushes the library utf8. */
+static void globals_open_utf8(lua_State *lua)
+{
+    lua_pushcfunction(lua, luaopen_utf8);
+    lua_call(lua, 0, 1);
+    lua_getfield(lua, -1, "len");
+    lua_pushcclosure(lua, globals_utf8_len, 1);
+    lua_setfield(lua, -2, "len");
+}
+
 void plugin_globals_open(lua_State *lua)
 {
     static const luaL_Reg own[] = {
@@ -134,11 +182,11 @@ void plugin_globals_open(lua_State *lua)
 
     lua_pushglobaltable(lua);
     luaL_setfuncs(lua, own, 0);
+    globals_open_type(lua);
     globals_open_string(lua);
     tables_open(lua);
     lua_setfield(lua, -2, "table");
-    lua_pushcfunction(lua, luaopen_utf8);
-    lua_call(lua, 0, 1);
+    globals_open_utf8(lua);
     lua_setfield(lua, -2, "utf8");
     for (size_t i = 0; i < ARRAY_COUNT(libraries); i++) {
         lua_getfield(lua, -1, libraries[i]);

@@ -50,6 +50,32 @@ static struct decimal decimal_parse(struct str text)
     return out;
 }
 
+/* The digits and the power of ten are both exact as floats. So the division
+ * rounds only once, and gives the same float as strtod(). */
+bool decimal_read_short(struct str text, double *out)
+{
+    size_t sign = text.ptr[0] == '-';
+    bool is_fraction = false;
+    int64_t digits = 0;
+    int64_t scale = 1;
+
+    if (text.len - sign > DECIMAL_SAFE_DIGITS) {
+        return false;
+    }
+    for (size_t i = sign; i < text.len; i++) {
+        if (text.ptr[i] == '.') {
+            is_fraction = true;
+        } else if ((text.ptr[i] | 0x20) == 'e') {
+            return false;
+        } else {
+            digits = digits * 10 + (text.ptr[i] - '0');
+            scale *= is_fraction ? 10 : 1;
+        }
+    }
+    *out = (double)digits / (double)(sign != 0 ? -scale : scale);
+    return true;
+}
+
 bool decimal_equal(struct str a, struct str b)
 {
     struct decimal left = decimal_parse(a);

@@ -21,5 +21,8 @@ bool decimal_is_round(double number);
 /* Whether the text has a form that a printed float would not have, such as 1.50
  * or 1e3. May also be true for other texts of more than 15 characters. */
 bool decimal_is_unusual(struct str text);
+/* Converts a short number without an exponent, much faster than strtod().
+ * Returns false for other numbers. */
+bool decimal_read_short(struct str text, double *out);
 
 #endif

@@ -7,6 +7,9 @@
 #include <lauxlib.h>
 
 struct luajson_decoder {
+    struct jsonscan scan; /* over a text that is known to be JSON */
+    const struct jsonscan_sizes *sizes; /* NULL: they are not known */
+    size_t tables;                      /* created so far */
     bool is_big_text;
     /* Half a surrogate pair becomes U+FFFD, so its string needs a note. Then
      * strings that had this character all along need notes too. */
@@ -78,9 +81,14 @@ static void luajson_push_number(lua_State *lua,
 {
     char number[DECIMAL_BYTES_MAX];
     int64_t whole;
+    double fraction;
 
     if (value->is_integer && str_to_i64(value->text, &whole)) {
         lua_pushinteger(lua, whole);
+        return;
+    }
+    if (!value->is_integer && decimal_read_short(value->text, &fraction)) {
+        lua_pushnumber(lua, fraction);
         return;
     }
     if (!str_copy(value->text, number, sizeof(number)) ||
@@ -167,40 +175,94 @@ static void luajson_compare(lua_State *lua, struct str object,
     lua_pop(lua, 1);
 }
 
-/* The text was read once as a whole: it is JSON, and not too deep. */
-static void luajson_push_table(lua_State *lua, struct luajson_decoder *decoder,
-                               const struct jsonscan_value *value)
+/* Pushes a table with room for the members of the next object or array. */
+static void luajson_new_table(lua_State *lua, struct luajson_decoder *decoder,
+                              bool is_object)
 {
-    struct jsonscan scan = {.at = value->text.ptr,
-                            .end = value->text.ptr + value->text.len};
-    bool is_object = value->kind == JSONSCAN_OBJECT;
-    struct spelling_source source;
+    int size = 0;
+
+    if (decoder->sizes != NULL && decoder->tables < decoder->sizes->count) {
+        size = decoder->sizes->members[decoder->tables++];
+    }
+    lua_createtable(lua, is_object ? 0 : size, is_object ? size : 0);
+}
+
+/* Returns one of 64 bits. Names with different bits are different; a name with
+ * an escape has all bits. */
+static uint64_t luajson_name_bit(const struct jsonscan_value *name)
+{
+    const uint8_t *at = (const uint8_t *)name->text.ptr;
+    size_t bytes = name->text.len;
+
+    if (name->is_escaped || bytes == 0) {
+        return UINT64_MAX;
+    }
+    return UINT64_C(1) << (at[0] + at[bytes - 1] * 5u + bytes * 11) % 64;
+}
+
+/* Reads the members of an object into the table at the top. */
+static void luajson_fill_object(lua_State *lua, struct luajson_decoder *decoder,
+                                struct spelling_source *source)
+{
     struct jsonscan_value name;
+    struct jsonscan_value inner;
+    uint64_t seen = 0;
+
+    while (jsonscan_token(&decoder->scan, &name) &&
+           jsonscan_token(&decoder->scan, &inner)) {
+        uint64_t bit = luajson_name_bit(&name);
+
+        vm_check_deadline(lua);
+        luajson_push_text(lua, &name);
+        luajson_note_text(lua, decoder, &name, NULL, 0);
+        luajson_push(lua, decoder, &inner);
+        luajson_note(lua, decoder, &inner, source, 0);
+        if ((seen & bit) == 0) {
+            lua_rawset(lua, -3); /* the name is not repeated */
+        } else {
+            spelling_set(lua, source);
+        }
+        seen |= bit;
+    }
+}
+
+/* Reads the items of an array into the table at the top. */
+static void luajson_fill_array(lua_State *lua, struct luajson_decoder *decoder,
+                               struct spelling_source *source)
+{
     struct jsonscan_value inner;
     lua_Integer count = 0;
 
-    luaL_checkstack(lua, 8, "JSON");
-    lua_newtable(lua);
-    source = spelling_begin(lua);
-    while (jsonscan_next(&scan, is_object ? &name : NULL, &inner)) {
+    while (jsonscan_token(&decoder->scan, &inner)) {
         vm_check_deadline(lua);
-        if (is_object) {
-            luajson_push_text(lua, &name);
-            luajson_note_text(lua, decoder, &name, NULL, 0);
-            luajson_push(lua, decoder, &inner);
-            luajson_note(lua, decoder, &inner, &source, 0);
-            spelling_set(lua, &source);
-        } else {
-            luajson_push(lua, decoder, &inner);
-            luajson_note(lua, decoder, &inner, &source, ++count);
-            lua_rawseti(lua, -2, count);
-        }
+        luajson_push(lua, decoder, &inner);
+        luajson_note(lua, decoder, &inner, source, ++count);
+        lua_rawseti(lua, -2, count);
+    }
+    luajson_mark(lua, count == 0 ? LUAJSON_EMPTY_ARRAY : LUAJSON_ARRAY);
+}
+
+/* Pushes the object or array that begins at value, and moves the decoder's scan
+ * behind it. jsonscan_read() has already checked its syntax and depth. */
+static void luajson_push_table(lua_State *lua, struct luajson_decoder *decoder,
+                               const struct jsonscan_value *value)
+{
+    const char *from = value->text.ptr;
+    bool is_object = value->kind == JSONSCAN_OBJECT;
+    struct spelling_source source;
+
+    luaL_checkstack(lua, 8, "JSON");
+    luajson_new_table(lua, decoder, is_object);
+    source = spelling_begin(lua);
+    decoder->scan.at = from + 1;
+    if (is_object) {
+        luajson_fill_object(lua, decoder, &source);
+    } else {
+        luajson_fill_array(lua, decoder, &source);
     }
     if (source.must_compare) {
-        luajson_compare(lua, value->text, &source);
-    }
-    if (!is_object) {
-        luajson_mark(lua, count == 0 ? LUAJSON_EMPTY_ARRAY : LUAJSON_ARRAY);
+        luajson_compare(lua, str_sub(from, (size_t)(decoder->scan.at - from)),
+                        &source);
     }
     spelling_end(lua, &source, !is_object);
 }
@@ -229,16 +291,21 @@ static void luajson_push(lua_State *lua, struct luajson_decoder *decoder,
     }
 }
 
-/* Pushes a value that is decoded alone. */
+/* Pushes a value that is decoded alone. sizes: NULL is accepted. */
 static void luajson_push_root(lua_State *lua,
                               const struct jsonscan_value *value,
+                              const struct jsonscan_sizes *sizes,
                               bool is_big_text)
 {
-    struct luajson_decoder decoder = {.is_big_text = is_big_text};
+    struct luajson_decoder decoder = {.scan.end =
+                                          value->text.ptr + value->text.len,
+                                      .sizes = sizes,
+                                      .is_big_text = is_big_text};
 
     luajson_push(lua, &decoder, value);
     if (decoder.has_half_pair) {
         lua_pop(lua, 1);
+        decoder.tables = 0;
         decoder.notes_replacements = true;
         luajson_push(lua, &decoder, value);
     }
@@ -258,7 +325,7 @@ int luajson_push_at(lua_State *lua, struct str text, struct str path)
     bool failed = false;
 
     if (!str_is_null(text) && jsonscan_find(text, path, &value, &failed)) {
-        luajson_push_root(lua, &value, false);
+        luajson_push_root(lua, &value, NULL, false);
         return 1;
     }
     if (failed) {
@@ -270,12 +337,14 @@ int luajson_push_at(lua_State *lua, struct str text, struct str path)
 
 int luajson_decode(lua_State *lua, struct str text, bool is_big_text)
 {
-    struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
+    struct jsonscan_sizes sizes = {0};
+    struct jsonscan scan = {
+        .at = text.ptr, .end = text.ptr + text.len, .sizes = &sizes};
     struct jsonscan_value value;
 
     if (!jsonscan_read(&scan, &value) || !jsonscan_ends(&scan)) {
         return luajson_push_failed(lua);
     }
-    luajson_push_root(lua, &value, is_big_text);
+    luajson_push_root(lua, &value, &sizes, is_big_text);
     return 1;
 }

@@ -398,12 +398,65 @@ static void a_busy_line_of_log_does_not_silence_others(void **state)
     assert_int_equal(strspn(strstr(text, "xxx"), "x"), 1024);
 }
 
+static void fast_paths_agree_with_lua(void **state)
+{
+    static const char *const bodies[] = {
+        /* With a second argument, utf8.len() is Lua's own. */
+        "for _, c in ipairs { '', 'ä', '€', '\\u{10ffff}', '\\x80', '\\xc3',\n"
+        "    '\\xc0\\x80', '\\u{d800}', '\\u{110000}', '\\0' } do\n"
+        "  for i = 0, 35 do for j = 0, 18, 3 do\n"
+        "    local s = ('a'):rep(i) .. c .. ('b'):rep(j) .. c\n"
+        "    local count, at = utf8.len(s)\n"
+        "    local wanted, wanted_at = utf8.len(s, 1)\n"
+        "    assert(count == wanted and at == wanted_at, s)\n"
+        "  end end\n"
+        "end assert(utf8.len(123) == 3 and not pcall(utf8.len))",
+        "for i = 0, 3000 do\n"
+        "  local digits = tostring(tm.hash.xxh64('', i) >> 1)\n"
+        "  local s = (i % 2 == 0 and '-' or '') .. digits:sub(1, i % 7 + 1)\n"
+        "    .. '.' .. digits:sub(-(i % 13 + 1))\n"
+        "  assert(tm.json.decode(s) == tonumber(s), s)\n"
+        "end assert(1 / tm.json.decode('-0.0') < 0)",
+        "assert(type(nil) == 'nil' and type(false) == 'boolean')\n"
+        "assert(type(tm.NULL) == 'userdata' and type(tm.drop()) == 'userdata')"
+        "assert(type(1) == 'number' and type('') == 'string')\n"
+        "assert(type({}) == 'table' and type(type) == 'function')\n"
+        "assert(select(2, pcall(type)):find 'value expected')",
+    };
+
+    holds(bodies, ARRAY_COUNT(bodies));
+}
+
+static void json_of_any_size_and_spacing_is_decoded(void **state)
+{
+    static const char *const bodies[] = {
+        "local all = {}\n"
+        "for i = 1, 300 do all[i] = { ['n' .. i] = { i, { ']' } }, e = {} } end"
+        " local text = tm.json.encode({ all = all, z = 1 })\n"
+        "local spaced = text:gsub('[{},:]', ' %0\\t\\r\\n')\n"
+        "assert(tm.json.encode(tm.json.decode(spaced)) == text)\n"
+        "assert(tm.json.get(spaced, 'all')[300].n300[2][1] == ']')",
+    };
+    static const struct refused repeated[] = {
+        {"tm.json.encode(tm.json.decode[[{\"a\":1,\"\\u0061\":2}]])",
+         "repeats"},
+        {"tm.json.encode(tm.json.decode[[{\"\\u0061\":1,\"a\":2}]])",
+         "repeats"},
+        {"tm.json.encode(tm.json.decode[[{\"\":1,\"\":2}]])", "repeats"},
+    };
+
+    holds(bodies, ARRAY_COUNT(bodies));
+    refuses(repeated, ARRAY_COUNT(repeated));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(hashes_are_those_of_others),
         cmocka_unit_test(json_comes_back_as_it_went),
         cmocka_unit_test(json_edit_keeps_what_it_does_not_touch),
+        cmocka_unit_test(json_of_any_size_and_spacing_is_decoded),
+        cmocka_unit_test(fast_paths_agree_with_lua),
         cmocka_unit_test(tables_work_as_lua_s_do),
         cmocka_unit_test(other_formats_come_back_as_they_went),
         cmocka_unit_test(capabilities_work_where_they_are_asked_for),
