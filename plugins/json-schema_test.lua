@@ -28,6 +28,35 @@ t.test("messages name the field", function()
   end
 end)
 
+t.test("a message has the reasons of all choices, also of nested ones", function()
+  local p = t.plugin { schema = { items = { oneOf = {
+    { required = { "a" } },
+    { properties = { b = { anyOf = { { type = "null" }, { minimum = 2 } } } } },
+    { additionalProperties = false },
+  } } } }
+  t.eq(reason(p, '[{"b":2},{"b":1}]'), "[1]: fits no choice of oneOf (a: is \z
+    required; b: fits no choice of anyOf (expected null, got number; must be \z
+    at least 2); b: is not allowed)")
+  local long = ("n"):rep(300)
+  p = t.plugin { schema = { anyOf = { { additionalProperties = false } } } }
+  t.eq(reason(p, '{"' .. long .. '":1}'),
+    "the value: fits no choice of anyOf (" .. long:sub(1, 200) .. ")")
+end)
+
+t.test("a pattern sees each character of a text of any length", function()
+  local p = t.plugin { schema = { pattern = "^[aé]*$" } }
+  for size = 0, 18 do
+    for at = 0, size do
+      local text = '"' .. ("a"):rep(at) .. "%s" .. ("a"):rep(size - at) .. '"'
+      t.eq(reason(p, text:format ""), nil)
+      t.eq(reason(p, text:format "é"), nil)
+      for _, wrong in ipairs { "b", "Ã", "Ā", "\\u0000" } do
+        t.ok(reason(p, text:format(wrong)), text:format(wrong))
+      end
+    end
+  end
+end)
+
 -- A schema, values that fit, and values that do not.
 for _, case in ipairs {
   { '{"type":["integer","null"]}', "1 1.0 1e30 null", '1.5 "1" false 1e999' },
@@ -40,9 +69,14 @@ for _, case in ipairs {
   { '{"minLength":2,"maxLength":2}', '"éé" 1', '"é" "abc"' },
   { '{"minItems":1,"maxItems":2,"uniqueItems":true}', '[1,"1"] [[],{}] {}',
     "[] [1,2,3] [1,1.0]" },
+  { '{"uniqueItems":true}', '[true,false,null,"null",{},"object()"]',
+    '["a","a"] [null,null] [false,false] [0,-0.0] [{"a":1},{"a":1.0}]' },
   { '{"minProperties":1,"maxProperties":1}', '{"a":1} []', '{} {"a":1,"b":1}' },
   { '{"required":["a"],"properties":{"b":false}}', '{"a":false} {"a":null} []',
     '{} {"a":1,"b":false}' },
+  { '{"required":["a"],"properties":{"a":true,"b":true}}', '{"a":false} []',
+    '{} {"b":1}' },
+  { '{"minLength":2,"maxLength":3}', '"😀😀" "😀😀😀"', '"😀" "abcd"' },
   { '{"allOf":[{"minimum":1},{"not":{"const":2}}]}', "1 3", "0 2" },
   { '{"anyOf":[{"minimum":5},{"multipleOf":2}]}', "2 5 6", "3" },
   { '{"oneOf":[{"minimum":5},{"multipleOf":2}]}', "2 5", "3 6" },

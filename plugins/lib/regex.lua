@@ -6,6 +6,7 @@
 -- A pattern becomes a graph of nodes. Matching follows all paths at once, and
 -- caches each set of nodes as a state, so most characters cost one lookup.
 local NODES_MAX, CACHED_MAX = 5000, 4000
+local byte = string.byte
 
 ---@alias regex.Test fun(code: integer): boolean
 ---@alias regex.Part fun(after: table): table Builds nodes that lead to `after`.
@@ -171,22 +172,50 @@ local function reach(from, anchors)
   return nodes, set
 end
 
+-- A state's keys are the bytes of ASCII, the negated codes of other characters,
+-- and PAST for positions after the end of the text. Any other byte leads to the
+-- state WIDE, which no byte leaves.
+local PAST, WIDE = 256, {}
+for code = 0, PAST do WIDE[code] = WIDE end
+
+---Reads eight bytes with each call, because calls cost more than lookups.
+---@param state table
+---@param text string
+---@return table # WIDE if the text is not ASCII
+local function read_ascii(state, text)
+  for i = 1, #text, 8 do
+    local a, b, c, d, e, f, g, h = byte(text, i, i + 7)
+    if not h then
+      return state[a][b or PAST][c or PAST][d or PAST][e or PAST][f or PAST]
+        [g or PAST]
+    end
+    state = state[a][b][c][d][e][f][g][h]
+    if state == WIDE then break end
+  end
+  return state
+end
+
 ---@param first table
 ---@param goal table
 ---@return fun(text: string): boolean
 local function matcher(first, goal)
   local states, cached, start
+  local lazy = {} -- the metatable of states
   local function new_state(from, anchors)
     local nodes = reach(from, anchors)
     local _, at_end = reach(from, anchors .. "$")
     cached = cached + #nodes
-    return { nodes = nodes, matches = at_end[goal] or false }
+    local state = { nodes = nodes, matches = at_end[goal] or false }
+    state[PAST] = state
+    return setmetatable(state, lazy)
   end
   local function reset()
     states, cached = {}, 0
     start = new_state({ first }, "^")
   end
-  local function step(state, code)
+  function lazy.__index(state, input)
+    if input > 127 then return WIDE end
+    local code = math.abs(input)
     local from, ids = { first }, {} -- a match may begin anywhere
     for _, n in ipairs(state.nodes) do
       if n == goal then from, ids = { goal }, { 0 } break end
@@ -198,14 +227,17 @@ local function matcher(first, goal)
     table.sort(ids)
     local key = table.concat(ids, ",")
     states[key] = states[key] or new_state(from, "")
-    state[code], cached = states[key], cached + 1
-    return state[code]
+    state[input], cached = states[key], cached + 1
+    return states[key]
   end
   reset()
   return function(text)
-    local state = start
-    for _, code in utf8.codes(text) do
-      state = state[code] or step(state, code)
+    local state = read_ascii(start, text)
+    if state == WIDE then
+      state = start
+      for _, code in utf8.codes(text) do
+        state = state[code > 127 and -code or code]
+      end
     end
     return state.matches
   end
