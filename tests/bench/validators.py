@@ -14,14 +14,17 @@ from collections.abc import Iterator
 import brokers
 from cases import CLIENT_S
 from options import PAIRS, SCALE
-from plugins import CODECS, SIZE, cost_row
-from results import Row, expect, progress
+from plugins import CODECS, SIZE, added_us, cost_row
+from results import Row, above, expect, progress
 
 SHIPPED = pathlib.Path(__file__).resolve().parents[2] / "plugins"
 RECORDS = 50_000
 BAD_PERCENTS = (0, 1, 100)
 TITLES = {"header": "checks a header", "field": "checks a JSON field",
           "schema": "`json-schema`"}
+# The goal: json-schema adds at most this multiple of the time that the check of
+# one JSON field adds, for good records.
+SCHEMA_RATIO = 4.5
 SCRIPT = """return { api = 1, on_produce = function(record)
   if %s then return tm.reject("it is bad") end
 end }"""
@@ -114,11 +117,24 @@ def measure(codec: str, percent: int) -> dict[str, list[tuple[float, float]]]:
     return turns
 
 
+def schema_ratio(turns: list[dict[str, list[tuple[float, float]]]]) -> float:
+    """The time that json-schema adds, over the time that one field adds."""
+    schema, field = (added_us([turn for some in turns for turn in some[topic]])
+                     for topic in ("schema", "field"))
+    return schema / max(field, 0.01)  # noise can make a short run negative
+
+
 def run() -> Iterator[Row]:
     turns = {(codec, percent): measure(codec, percent)
              for codec in CODECS for percent in BAD_PERCENTS}
     for topic, title in TITLES.items():
         for percent in BAD_PERCENTS:
-            yield cost_row(
+            row = cost_row(
                 {"validator": title, "dead letters": f"{percent} %"},
                 {codec: turns[codec, percent][topic] for codec in CODECS})
+            if (topic, percent) == ("schema", 0):
+                ratio = schema_ratio([turns[codec, 0] for codec in CODECS])
+                progress(f"json-schema adds {ratio:.1f} times a field's time")
+                row.missed += above(ratio, SCHEMA_RATIO,
+                                    "json-schema over one JSON field: ratio")
+            yield row
