@@ -178,23 +178,6 @@ end
 local PAST, WIDE = 256, {}
 for code = 0, PAST do WIDE[code] = WIDE end
 
----Reads eight bytes with each call, because calls cost more than lookups.
----@param state table
----@param text string
----@return table # WIDE if the text is not ASCII
-local function read_ascii(state, text)
-  for i = 1, #text, 8 do
-    local a, b, c, d, e, f, g, h = byte(text, i, i + 7)
-    if not h then
-      return state[a][b or PAST][c or PAST][d or PAST][e or PAST][f or PAST]
-        [g or PAST]
-    end
-    state = state[a][b][c][d][e][f][g][h]
-    if state == WIDE then break end
-  end
-  return state
-end
-
 ---@param first table
 ---@param goal table
 ---@return fun(text: string): boolean
@@ -232,12 +215,19 @@ local function matcher(first, goal)
   end
   reset()
   return function(text)
-    local state = read_ascii(start, text)
-    if state == WIDE then
-      state = start
-      for _, code in utf8.codes(text) do
-        state = state[code > 127 and -code or code]
+    local state = start
+    for i = 1, #text, 8 do -- eight bytes a call: calls cost more than lookups
+      local a, b, c, d, e, f, g, h = byte(text, i, i + 7)
+      local after = h and state[a][b][c][d][e][f][g][h]
+        or state[a][b or PAST][c or PAST][d or PAST][e or PAST][f or PAST]
+          [g or PAST]
+      if after == WIDE then
+        for _, code in utf8.codes(text:sub(i)) do
+          state = state[code > 127 and -code or code]
+        end
+        break
       end
+      state = after
     end
     return state.matches
   end
