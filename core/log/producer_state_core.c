@@ -25,11 +25,15 @@ static struct producer_state *producer_state_of(struct log_producers *p)
     return container_of(p, struct producer_state, producers);
 }
 
+/* The ids of one client in different lanes differ only in their high bits,
+ * which a product alone does not carry to the bits of the slot. */
 static uint32_t producer_state_slot(const struct producer_state *state,
                                     int64_t producer_id)
 {
-    uint64_t h = (uint64_t)producer_id * UINT64_C(0x9e3779b97f4a7c15);
+    const uint64_t golden = UINT64_C(0x9e3779b97f4a7c15);
+    uint64_t h = (uint64_t)producer_id * golden;
 
+    h = (h ^ h >> 32) * golden;
     return (uint32_t)(h >> 32) & (state->slot_count - 1);
 }
 

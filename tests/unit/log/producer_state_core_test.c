@@ -543,6 +543,22 @@ static void all_parts_of_a_lane_up_to_the_last_are_known(void **state)
     producer_state_fini(&s);
 }
 
+static void the_lanes_of_one_client_spread_over_the_table(void **state)
+{
+    struct producer_state s;
+    uint32_t used = 0;
+
+    producer_state_init(&s, 1000);
+    for (int32_t lane = 0; lane < 100; lane++) {
+        note(&s, (struct one){.id = lane_id_of(lane, 7), .count = 1});
+    }
+    for (uint32_t i = 0; i < s.slot_count; i++) {
+        used += s.slots[i] != NULL;
+    }
+    assert_in_range(used, 50, 100);
+    producer_state_fini(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -571,6 +587,7 @@ int main(void)
             producer_state_forgets_who_was_refused_before_who_was_not),
         cmocka_unit_test(a_lane_that_is_unknown_must_begin_at_0),
         cmocka_unit_test(all_parts_of_a_lane_up_to_the_last_are_known),
+        cmocka_unit_test(the_lanes_of_one_client_spread_over_the_table),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
