@@ -2,7 +2,7 @@
  *
  * 1. Each record gets the number of its part, from the runs.
  * 2. One pass over the records adds each to the batch of its part.
- * 3. Each batch is compressed and sealed.
+ * 3. Each batch is compressed, unless it is tiny, and sealed.
  *
  * A part with all records skips all of this: its bytes are copied.
  *
@@ -71,16 +71,22 @@ static bool cut_is_needed(const struct receipt_part *part)
     return part->runs_count > 0 && uuid_is_zero(part->home.topic);
 }
 
-/* The codec for a part: writing gzip or zstd takes ten times as long as
- * writing LZ4. */
-static int cut_codec(const struct cut_source *source)
+/* The codec for a part with all its records: writing gzip or zstd takes ten
+ * times as long as writing LZ4. */
+static int16_t cut_codec(const struct cut_source *source,
+                         const struct batch_builder *part)
 {
-    int codec = source->header.attributes & BATCH_CODEC_MASK;
+    int16_t codec = source->header.attributes & BATCH_CODEC_MASK;
 
-    if (source->keep_codec || codec == CODEC_NONE || codec == CODEC_SNAPPY) {
+    if (source->keep_codec || codec == CODEC_NONE) {
         return codec;
     }
-    return CODEC_LZ4;
+    if (part->record_count < source->header.record_count &&
+        batch_builder_bytes(part) <
+            BATCH_HEADER_BYTES + CUT_COMPRESS_BYTES_MIN) {
+        return CODEC_NONE;
+    }
+    return source->avoids_lz4 || codec == CODEC_SNAPPY ? codec : CODEC_LZ4;
 }
 
 /* For each record the index of its part; CUT_NO_PART: it is dropped, or stored
@@ -170,8 +176,10 @@ static enum err cut_finish(const struct cut_source *source,
                            struct batch_builder *builder, struct str *out)
 {
     int16_t codec = source->header.attributes & BATCH_CODEC_MASK;
-    enum err err = batch_builder_finish(builder, out);
+    enum err err;
 
+    builder->options.attributes = cut_codec(source, builder);
+    err = batch_builder_finish(builder, out);
     if (!err && out->len > (size_t)source->batch_bytes_max &&
         (builder->options.attributes & BATCH_CODEC_MASK) != codec) {
         builder->options.attributes = codec;
@@ -241,7 +249,6 @@ enum err cut_parts(const struct cut_source *source,
         return source->header.bytes > source->batch_bytes_max ? ERR_TOO_LARGE
                                                               : ERR_NONE;
     }
-    options.attributes = (int16_t)cut_codec(source);
     options.level = source->keep_codec ? source->level : COMPRESS_LEVEL_DEFAULT;
     for (int32_t i = 0; i < count; i++) {
         if (cut_is_needed(&parts[i])) {

@@ -5,7 +5,8 @@
  * since the same part may be sent again under another number.
  *
  * Compressing is what costs time here, so a codec that is slow to write is
- * replaced by LZ4, unless the topic asks for it.
+ * replaced by LZ4, and tiny parts are not compressed, unless the topic asks for
+ * a codec.
  *
  * Pure; any thread. */
 #ifndef ROUTE_CUT_CORE_H
@@ -13,6 +14,10 @@
 
 #include "route/receipt_core.h"
 #include "wire/batch.h"
+
+/* Below so many bytes of records, LZ4 saves less than a third of a part, and
+ * each saved byte costs at least three times as much as in a large part. */
+enum { CUT_COMPRESS_BYTES_MIN = 512 };
 
 /* A checked batch (wire/validate.h) and the records that it unpacked to. */
 struct cut_source {
@@ -24,8 +29,9 @@ struct cut_source {
     struct batch_header payload_header;
     /* If the payload has only some records of the batch: the index of each. */
     const int32_t *indexes;
-    bool keep_codec; /* parts must have the codec of the batch */
-    int level;       /* of that codec */
+    bool keep_codec;         /* parts must have the codec of the batch */
+    bool avoids_lz4;         /* parts have that codec or none */
+    int level;               /* of that codec */
     int32_t batch_bytes_max; /* max.message.bytes */
 };
 

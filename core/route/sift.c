@@ -34,7 +34,7 @@ static void sift_init(struct sift *sift, struct job *job)
                  .partitions = job->topic->partitions_count,
                  .dead_letters = {.partition = job->asker->partition}}};
     /* One bad record must not bring in a codec that consumers lack. */
-    sift->records.keep_codec |= sift_has_serializers(job);
+    sift->records.avoids_lz4 = sift_has_serializers(job);
 }
 
 void sift_divert(struct sift *sift, int32_t index, const struct runner *runner,

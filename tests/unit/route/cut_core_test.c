@@ -151,15 +151,15 @@ static void slow_codecs_become_lz4_unless_the_topic_asks_for_them(void **state)
                                     {CODEC_LZ4, CODEC_LZ4, CODEC_LZ4},
                                     {CODEC_ZSTD, CODEC_LZ4, CODEC_ZSTD}};
     struct fixture *f = *state;
-    struct receipt_run run = {3, 4};
-    struct receipt_part part = {.runs = &run, .runs_count = 1, .count = 4};
+    struct receipt_run run = {3, 50};
+    struct receipt_part part = {.runs = &run, .runs_count = 1, .count = 50};
 
     for (int codec = 0; codec < 5; codec++) {
         for (int keep = 0; keep < 2; keep++) {
             struct batch_header header;
             struct str out;
 
-            build(f, 10, (int16_t)codec);
+            build(f, 60, (int16_t)codec);
             f->source.keep_codec = keep != 0;
             f->source.level = COMPRESS_LEVEL_DEFAULT;
             assert_int_equal(cut_parts(&f->source, &part, 1, &f->arena, &out),
@@ -169,6 +169,47 @@ static void slow_codecs_become_lz4_unless_the_topic_asks_for_them(void **state)
                              wanted[codec][1 + keep]);
         }
     }
+}
+
+/* Cuts the first records out of the batch, and returns the part's codec. */
+static int codec_of_part(struct fixture *f, int32_t count)
+{
+    struct receipt_run run = {0, count};
+    struct receipt_part part = {.runs = &run, .runs_count = 1, .count = count};
+    struct batch_header header;
+    struct str out;
+
+    f->source.level = COMPRESS_LEVEL_DEFAULT;
+    assert_int_equal(cut_parts(&f->source, &part, 1, &f->arena, &out),
+                     ERR_NONE);
+    check_part(f, &part, out);
+    assert_int_equal(batch_parse(out.ptr, out.len, &header), ERR_NONE);
+    return header.attributes & BATCH_CODEC_MASK;
+}
+
+static void tiny_parts_are_compressed_only_if_the_topic_asks(void **state)
+{
+    struct fixture *f = *state;
+
+    for (int codec = CODEC_GZIP; codec <= CODEC_ZSTD; codec++) {
+        build(f, 60, (int16_t)codec);
+        assert_int_equal(codec_of_part(f, 4), CODEC_NONE);
+        f->source.avoids_lz4 = true;
+        assert_int_equal(codec_of_part(f, 4), CODEC_NONE);
+        assert_int_equal(codec_of_part(f, 50), codec);
+        f->source.keep_codec = true;
+        assert_int_equal(codec_of_part(f, 4), codec);
+    }
+}
+
+static void a_tiny_part_is_compressed_if_only_then_it_fits(void **state)
+{
+    struct fixture *f = *state;
+
+    build(f, 60, CODEC_GZIP);
+    assert_int_equal(codec_of_part(f, 30), CODEC_NONE);
+    f->source.batch_bytes_max = 400;
+    assert_int_equal(codec_of_part(f, 30), CODEC_GZIP);
 }
 
 static void a_part_gets_its_number_when_it_is_sent(void **state)
@@ -298,6 +339,10 @@ int main(void)
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_batch_that_moves_whole_keeps_its_bytes, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            tiny_parts_are_compressed_only_if_the_topic_asks, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_tiny_part_is_compressed_if_only_then_it_fits, setup, teardown),
         cmocka_unit_test_setup_teardown(
             slow_codecs_become_lz4_unless_the_topic_asks_for_them, setup,
             teardown),
