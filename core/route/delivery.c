@@ -1,21 +1,15 @@
 /* delivery.c - one attempt to append a lane's batch to a partition.
  *
  * On this broker: delivery_start() -> the replica's loop -> delivery_run().
- * Elsewhere: delivery_send() -> a PARTS link -> delivery_receive(), which
- * starts a delivery of its own and replies with the result. */
+ * Elsewhere: bundle_add() or delivery_send() -> a PARTS link ->
+ * delivery_serve.c, which starts a delivery of its own. */
 #include "route/delivery.h"
 
-#include "wire/batch.h"
+#include "route/bundle.h"
 #include "wire/parts.h"
 
-/* The kinds of calls on a PARTS link. */
-enum { DELIVERY_PART = 0, DELIVERY_PROBE = 1 };
-
-enum {
-    DELIVERY_VERSION = 0,
-    /* Bounds how long a batch is kept for a sender that is gone. */
-    DELIVERY_TIMEOUT_MS = 120000,
-};
+/* Bounds how long a batch is kept for a sender that is gone. */
+enum { DELIVERY_TIMEOUT_MS = 120000 };
 
 bool delivery_is_uncertain(enum err err)
 {
@@ -98,12 +92,6 @@ static void delivery_append(const struct route *route,
 
 /* --- to another broker --- */
 
-/* Spreads the work over the loops of the receiver. */
-static uint8_t delivery_shard(void)
-{
-    return (uint8_t)loop_index(loop_current());
-}
-
 int32_t delivery_choose_via(const struct route *route, int32_t leader)
 {
     struct mesh *mesh = route_mesh(route);
@@ -151,11 +139,13 @@ static void delivery_replied(struct mesh_call *call)
     delivery_finish(delivery, err);
 }
 
+/* Sends a part or a probe in a call of its own. */
 static void delivery_send(const struct route *route, struct delivery *delivery)
 {
     const struct delivery_target *to = &delivery->to;
     bool is_probe = str_is_null(delivery->batch);
 
+    bundle_flush(route, to->via);
     delivery->remote =
         (struct mesh_call){.to = to->via,
                            .purpose = MESH_PARTS,
@@ -185,121 +175,25 @@ static void delivery_send(const struct route *route, struct delivery *delivery)
 void delivery_start(const struct route *route, struct delivery *delivery)
 {
     delivery->is_remote = delivery->to.leader != route_node_id(route);
-    if (delivery->is_remote) {
-        delivery_send(route, delivery);
-    } else {
+    if (!delivery->is_remote) {
         delivery_append(route, delivery);
+    } else if (!str_is_null(delivery->batch) &&
+               route_image(route)->feature_level >= STATE_SCHEMA_OF_FEATURES) {
+        bundle_add(route, delivery);
+    } else {
+        delivery_send(route, delivery);
     }
 }
 
 void delivery_cancel(struct delivery *delivery)
 {
-    if (delivery->is_remote) {
-        mesh_call_end(&delivery->remote);
-        delivery_finish(delivery, ERR_NOT_LEADER_OR_FOLLOWER);
-    }
-}
-
-/* --- from another broker --- */
-
-/* Lives in the arena of its request. */
-struct delivery_received {
-    struct delivery delivery;
-    struct mesh_request *request;
-};
-
-static void delivery_reply(struct delivery *delivery)
-{
-    struct mesh_request *request =
-        container_of(delivery, struct delivery_received, delivery)->request;
-
-    if (delivery->err) {
-        mesh_refuse(request, delivery->err);
+    if (!delivery->is_remote) {
         return;
     }
-    if (request->kind == DELIVERY_PROBE) {
-        remote_probe_reply_encode(
-            mesh_reply_begin(request), DELIVERY_VERSION,
-            &(struct remote_probe_reply){.epoch = delivery->last.epoch,
-                                         .last_sequence =
-                                             delivery->last.last_sequence,
-                                         .since_ms = delivery->last.since_ms});
-    }
-    mesh_reply(request);
-}
-
-/* False: the request is malformed. */
-static bool delivery_decode_part(struct reader *reader, struct arena *arena,
-                                 struct delivery *delivery)
-{
-    struct batch_header header;
-    struct remote_part part;
-
-    remote_part_decode(reader, arena, DELIVERY_VERSION, &part);
-    delivery->to = (struct delivery_target){.topic_id = part.topic_id,
-                                            .partition = part.partition,
-                                            .leader = part.leader_id,
-                                            .leader_epoch = part.leader_epoch};
-    delivery->batch = part.batch;
-    return !reader_finish(reader) &&
-           !batch_parse(part.batch.ptr, part.batch.len, &header) &&
-           (size_t)header.bytes == part.batch.len;
-}
-
-/* False: the request is malformed. */
-static bool delivery_decode_probe(struct reader *reader, struct arena *arena,
-                                  struct delivery *delivery)
-{
-    struct remote_probe probe;
-
-    remote_probe_decode(reader, arena, DELIVERY_VERSION, &probe);
-    delivery->to = (struct delivery_target){.topic_id = probe.topic_id,
-                                            .partition = probe.partition,
-                                            .leader = probe.leader_id,
-                                            .leader_epoch = probe.leader_epoch};
-    delivery->producer_id = probe.producer_id;
-    return !reader_finish(reader);
-}
-
-static enum err delivery_decode(struct mesh_request *request,
-                                struct delivery *delivery)
-{
-    struct reader reader;
-    bool is_valid;
-
-    reader_init(&reader, request->body.ptr, request->body.len);
-    if (request->kind == DELIVERY_PART) {
-        is_valid = delivery_decode_part(&reader, &request->arena, delivery);
-    } else if (request->kind == DELIVERY_PROBE) {
-        is_valid = delivery_decode_probe(&reader, &request->arena, delivery);
+    if (delivery->bundle != NULL) {
+        bundle_remove(delivery);
     } else {
-        return ERR_UNSUPPORTED_VERSION;
+        mesh_call_end(&delivery->remote);
     }
-    return is_valid && delivery->to.partition >= 0 && delivery->to.leader >= 0
-               ? ERR_NONE
-               : ERR_CORRUPT_MESSAGE;
-}
-
-static void delivery_receive(void *route, struct mesh_request *request)
-{
-    struct delivery_received *received =
-        ARENA_NEW(&request->arena, struct delivery_received);
-    enum err err = delivery_decode(request, &received->delivery);
-
-    if (err) {
-        mesh_refuse(request, err);
-        return;
-    }
-    received->request = request;
-    received->delivery.to.via = received->delivery.to.leader;
-    received->delivery.done = delivery_reply;
-    delivery_start(route, &received->delivery);
-}
-
-void delivery_listen(struct route *route)
-{
-    mesh_handle(route_mesh(route), MESH_PARTS,
-                &(struct mesh_handler){.request = delivery_receive,
-                                       .on_any_loop = true,
-                                       .arg = route});
+    delivery_finish(delivery, ERR_NOT_LEADER_OR_FOLLOWER);
 }

@@ -15,6 +15,8 @@
 #include "route/route.h"
 #include "rpc/mesh.h"
 
+struct bundle;
+
 struct delivery_target {
     struct uuid topic_id;
     int32_t partition;
@@ -37,7 +39,9 @@ struct delivery {
     int64_t base_offset;          /* out, if the leader is this broker */
     struct replica_sequence last; /* out, of a probe */
 
-    bool is_remote; /* private from here on */
+    bool is_remote;        /* private from here on */
+    int32_t place;         /* in its bundle */
+    struct bundle *bundle; /* NULL: it is in none */
     struct call call;
     union {
         struct replica_append append;
@@ -58,5 +62,17 @@ void delivery_cancel(struct delivery *delivery);
 bool delivery_is_uncertain(enum err err);
 /* Control loop. Accepts deliveries of other brokers until the mesh stops. */
 void delivery_listen(struct route *route);
+
+/* --- private to delivery*.c and bundle.c --- */
+
+/* The kinds of calls on a PARTS link, and the version of their bodies. */
+enum { DELIVERY_PART = 0, DELIVERY_PROBE = 1, DELIVERY_BUNDLE = 2 };
+enum { DELIVERY_VERSION = 0 };
+
+/* Spreads the work over the loops of the receiver. */
+static inline uint8_t delivery_shard(void)
+{
+    return (uint8_t)loop_index(loop_current());
+}
 
 #endif

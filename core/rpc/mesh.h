@@ -161,6 +161,9 @@ struct mesh_call {
     uint8_t kind;                         /* the purpose's own */
     int64_t timeout_ms;                   /* 0: as long as the link lives */
     void (*done)(struct mesh_call *call); /* on the calling loop, once */
+    /* Gets each mesh_reply_early(), before done. It may end the call. body:
+     * borrowed until it returns. May be NULL. */
+    void (*early)(struct mesh_call *call, struct str body);
     struct arena arena; /* holds the request; the caller may use it too */
     /* Out. err: that of mesh_refuse(), ERR_NETWORK_EXCEPTION (unknown node, no
      * link, or it closed), ERR_REQUEST_TIMED_OUT, ERR_BUSY (full queue),
@@ -187,6 +190,9 @@ void mesh_call_end(struct mesh_call *call);
 struct writer *mesh_reply_begin(struct mesh_request *request);
 /* Sends the reply. The request is void afterwards. */
 void mesh_reply(struct mesh_request *request);
+/* Sends a copy of body ahead of the reply, which is still due. Programs of
+ * feature level 7 would take it for the reply. */
+void mesh_reply_early(struct mesh_request *request, struct str body);
 /* Answers with an error in place of a body. The request is void afterwards. */
 void mesh_refuse(struct mesh_request *request, enum err err);
 

@@ -119,6 +119,14 @@ void mesh_call_take_reply(struct mesh_channel *channel,
         link_frame_free(frame); /* the call timed out or was cancelled */
         return;
     }
+    if (frame->header.kind == MESH_REPLY_EARLY) {
+        if (pending->call->early != NULL) {
+            pending->call->early(pending->call,
+                                 str_sub(frame->body, frame->header.bytes));
+        }
+        link_frame_free(frame);
+        return;
+    }
     pending->reply = frame;
     pending->call->reply = str_sub(frame->body, frame->header.bytes);
     pending_finish(pending, (enum err)frame->header.code);

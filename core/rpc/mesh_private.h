@@ -13,6 +13,9 @@
 
 #include <pthread.h>
 
+/* The kind of a reply's frame if more replies follow; otherwise it is 0. */
+enum { MESH_REPLY_EARLY = 1 };
+
 /* Where an address comes from, the best source first. */
 enum mesh_source { FROM_CONFIG, FROM_MEMBERSHIP, FROM_LINK, MESH_SOURCES };
 

@@ -142,6 +142,20 @@ void mesh_reply(struct mesh_request *request)
     serve_answer(served, ERR_NONE);
 }
 
+void mesh_reply_early(struct mesh_request *request, struct str body)
+{
+    const struct mesh_served *served =
+        container_of(request, struct mesh_served, request);
+
+    if (served->guest != NULL) {
+        link_send_copy(served->guest->link,
+                       (struct link_header){.type = LINK_REPLY,
+                                            .kind = MESH_REPLY_EARLY,
+                                            .id = served->frame->header.id},
+                       body);
+    }
+}
+
 void mesh_refuse(struct mesh_request *request, enum err err)
 {
     serve_answer(container_of(request, struct mesh_served, request), err);

@@ -166,6 +166,20 @@ static void take_part(struct world *w)
     }
 }
 
+static void take_bundle(struct world *w)
+{
+    struct remote_parts bundle;
+    bool is_valid = DECODES(w, remote_parts, &bundle);
+
+    for (int32_t i = 0; is_valid && i < bundle.parts_count; i++) {
+        struct str batch = bundle.parts[i].batch;
+        struct batch_header header;
+
+        must(batch_parse(batch.ptr, batch.len, &header) ||
+             (size_t)header.bytes <= batch.len);
+    }
+}
+
 /* A source never vouches for offsets that it does not have. */
 static void take_repair(struct world *w)
 {
@@ -236,7 +250,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     static void (*const events[])(struct world *) = {
         take_reports, take_updates, take_heartbeat, take_proposal,
         take_answer,  take_orphans, take_chunk,     take_part,
-        take_tick,    take_repair,  take_piece};
+        take_tick,    take_repair,  take_piece,     take_bundle};
     struct world w;
 
     world_init(&w);

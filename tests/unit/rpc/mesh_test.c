@@ -27,6 +27,8 @@ struct question {
     struct mesh_call call;
     struct str body;
     char reply[64];
+    char early[64];
+    atomic_int earlies;
     atomic_bool is_done;
 };
 
@@ -163,11 +165,20 @@ static void question_done(struct mesh_call *call)
     question->is_done = true;
 }
 
+static void question_early(struct mesh_call *call, struct str body)
+{
+    struct question *question = container_of(call, struct question, call);
+
+    str_copy(body, question->early, sizeof(question->early));
+    question->earlies++;
+}
+
 static void question_start(void *arg)
 {
     struct question *question = arg;
 
     question->call.done = question_done;
+    question->call.early = question_early;
     if (question->body.len > MESH_BODY_BYTES_MAX) {
         writer_splice(mesh_call_begin(&question->call),
                       (int32_t)question->body.len, NULL);
@@ -243,6 +254,26 @@ static void a_reply_overtakes_a_parked_call(void **state)
 
     park(&parked);
     assert_string_equal(ASK(.to = 2)->reply, "1 on 0: hi.");
+    assert_false(parked.is_done);
+    backstage_run(0, node_reply, nodes[2].parked);
+    UNTIL(parked.is_done);
+    assert_string_equal(parked.reply, "1 on 0: .");
+}
+
+static void node_reply_early(void *request)
+{
+    mesh_reply_early(request, STR_LIT("soon"));
+}
+
+static void early_replies_leave_the_call_open(void **state)
+{
+    struct question parked;
+
+    park(&parked);
+    backstage_run(0, node_reply_early, nodes[2].parked);
+    backstage_run(0, node_reply_early, nodes[2].parked);
+    UNTIL(parked.earlies == 2);
+    assert_string_equal(parked.early, "soon");
     assert_false(parked.is_done);
     backstage_run(0, node_reply, nodes[2].parked);
     UNTIL(parked.is_done);
@@ -353,6 +384,7 @@ int main(void)
         TEST(the_shard_chooses_the_loop_of_the_handler),
         TEST(a_call_that_cannot_leave_says_so),
         TEST(a_reply_overtakes_a_parked_call),
+        TEST(early_replies_leave_the_call_open),
         TEST(a_call_times_out),
         TEST(the_reply_to_a_cancelled_call_is_dropped),
         TEST(a_stop_fails_calls_and_the_handler_hears_of_it),

@@ -1,0 +1,213 @@
+/* bundle.c - sends many parts in one call, and hands out their results.
+ *
+ * A bundle is open until it is sent: it is then in its loop's list and takes
+ * more parts. It is freed once no part waits for a result and its task has
+ * run. */
+#include "route/bundle.h"
+
+#include "base/mem.h"
+#include "wire/parts.h"
+
+struct bundle {
+    struct list node; /* in route_bundles() while it is open */
+    struct mesh *mesh;
+    struct mesh_call call;
+    struct env_task task;
+    struct delivery **parts; /* NULL: the part has ended */
+    int32_t count;
+    int32_t capacity;
+    int32_t waiting; /* parts that have not ended */
+    int32_t holds;   /* by the task, and by callbacks that run */
+    size_t bytes;
+};
+
+static void bundle_free_maybe(struct bundle *bundle)
+{
+    if (bundle->waiting > 0 || bundle->holds > 0) {
+        return;
+    }
+    mesh_call_end(&bundle->call);
+    mem_free(bundle->parts);
+    mem_free(bundle);
+}
+
+static void bundle_release(struct bundle *bundle)
+{
+    bundle->holds--;
+    bundle_free_maybe(bundle);
+}
+
+void bundle_remove(struct delivery *delivery)
+{
+    struct bundle *bundle = delivery->bundle;
+
+    delivery->bundle = NULL;
+    bundle->parts[delivery->place] = NULL;
+    if (--bundle->waiting == 0) {
+        list_remove(&bundle->node);
+    }
+    bundle_free_maybe(bundle);
+}
+
+/* The caller holds the bundle. */
+static void bundle_finish_part(struct bundle *bundle, int32_t place,
+                               enum err err)
+{
+    struct delivery *delivery = bundle->parts[place];
+
+    if (delivery != NULL) {
+        bundle_remove(delivery);
+        delivery->err = err;
+        delivery->done(delivery);
+    }
+}
+
+/* The caller holds the bundle. A malformed reply reports nothing. */
+static void bundle_take_results(struct bundle *bundle, struct str body)
+{
+    struct remote_parts_reply reply;
+    struct arena arena = {0};
+    struct reader reader;
+    bool is_valid;
+
+    reader_init(&reader, body.ptr, body.len);
+    remote_parts_reply_decode(&reader, &arena, DELIVERY_VERSION, &reply);
+    is_valid = reader_finish(&reader) == ERR_NONE;
+    for (int32_t i = 0; is_valid && i < reply.results_count; i++) {
+        const struct remote_parts_reply_result *result = &reply.results[i];
+
+        if (result->index >= 0 && result->index < bundle->count) {
+            bundle_finish_part(bundle, result->index, (enum err)result->error);
+        }
+    }
+    arena_reset(&arena);
+}
+
+static void bundle_replied_early(struct mesh_call *call, struct str body)
+{
+    struct bundle *bundle = container_of(call, struct bundle, call);
+
+    bundle->holds++;
+    bundle_take_results(bundle, body);
+    bundle_release(bundle);
+}
+
+/* Parts that no reply has named fail. */
+static void bundle_replied(struct mesh_call *call)
+{
+    struct bundle *bundle = container_of(call, struct bundle, call);
+
+    bundle->holds++;
+    if (!call->err) {
+        bundle_take_results(bundle, call->reply);
+    }
+    for (int32_t i = 0; i < bundle->count; i++) {
+        bundle_finish_part(bundle, i,
+                           call->err ? call->err : ERR_CORRUPT_MESSAGE);
+    }
+    bundle_release(bundle);
+}
+
+/* Leaves out the parts that were removed, and numbers the others again. */
+static void bundle_send(struct bundle *bundle)
+{
+    struct remote_parts message = {
+        .parts = arena_array(&bundle->call.arena, (size_t)bundle->waiting,
+                             sizeof(*message.parts))};
+
+    list_remove(&bundle->node);
+    for (int32_t i = 0; i < bundle->count; i++) {
+        struct delivery *delivery = bundle->parts[i];
+
+        if (delivery != NULL) {
+            delivery->place = message.parts_count++;
+            bundle->parts[delivery->place] = delivery;
+            message.parts[delivery->place] = (struct remote_parts_part){
+                .topic_id = delivery->to.topic_id,
+                .partition = delivery->to.partition,
+                .leader_id = delivery->to.leader,
+                .leader_epoch = delivery->to.leader_epoch,
+                .batch = delivery->batch};
+        }
+    }
+    bundle->count = message.parts_count;
+    remote_parts_encode(mesh_call_begin(&bundle->call), DELIVERY_VERSION,
+                        &message);
+    mesh_call(bundle->mesh, &bundle->call);
+}
+
+static void bundle_end_turn(struct env_task *task)
+{
+    struct bundle *bundle = container_of(task, struct bundle, task);
+
+    if (!list_is_empty(&bundle->node)) {
+        bundle_send(bundle);
+    }
+    bundle_release(bundle);
+}
+
+/* The open bundle for the broker; NULL: there is none. */
+static struct bundle *bundle_find(const struct route *route, int32_t via)
+{
+    list_each(node, route_bundles(route))
+    {
+        struct bundle *bundle = container_of(node, struct bundle, node);
+
+        if (bundle->call.to == via) {
+            return bundle;
+        }
+    }
+    return NULL;
+}
+
+static struct bundle *bundle_open(const struct route *route, int32_t via)
+{
+    struct bundle *bundle = MEM_NEW(struct bundle);
+
+    bundle->mesh = route_mesh(route);
+    bundle->call = (struct mesh_call){.to = via,
+                                      .purpose = MESH_PARTS,
+                                      .shard = delivery_shard(),
+                                      .kind = DELIVERY_BUNDLE,
+                                      .early = bundle_replied_early,
+                                      .done = bundle_replied};
+    bundle->task.run = bundle_end_turn;
+    bundle->holds = 1;
+    list_push(route_bundles(route), &bundle->node);
+    env_soon(loop_env(loop_current()), &bundle->task);
+    return bundle;
+}
+
+void bundle_flush(const struct route *route, int32_t via)
+{
+    struct bundle *bundle = bundle_find(route, via);
+
+    if (bundle != NULL) {
+        bundle_send(bundle);
+    }
+}
+
+void bundle_add(const struct route *route, struct delivery *delivery)
+{
+    struct bundle *bundle = bundle_find(route, delivery->to.via);
+
+    if (bundle != NULL &&
+        (bundle->count == BUNDLE_PARTS_MAX ||
+         bundle->bytes + delivery->batch.len > BUNDLE_BYTES_MAX)) {
+        bundle_send(bundle);
+        bundle = NULL;
+    }
+    if (bundle == NULL) {
+        bundle = bundle_open(route, delivery->to.via);
+    }
+    if (bundle->count == bundle->capacity) {
+        bundle->capacity = MAX(2 * bundle->capacity, 64);
+        bundle->parts = mem_realloc(bundle->parts, (size_t)bundle->capacity *
+                                                       sizeof(*bundle->parts));
+    }
+    delivery->bundle = bundle;
+    delivery->place = bundle->count;
+    bundle->parts[bundle->count++] = delivery;
+    bundle->waiting++;
+    bundle->bytes += delivery->batch.len;
+}
