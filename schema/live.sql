@@ -70,7 +70,10 @@ create temp table plugin_stats (
     moved integer,
     failed integer,
     timeouts integer,
-    left_alone integer
+    left_alone integer,
+    split_batches integer,
+    split_records integer,
+    parts integer
 );
 
 -- The join puts the columns of newer feature levels behind the live ones, so

@@ -200,6 +200,12 @@ static const struct metric plugins[] = {
      "Records for which a serializer refused their batch.", NULL},
     {"tidemark_plugin_dead_letters_total", "counter",
      "Records that a serializer sent to the dead letters.", NULL},
+    {"tidemark_plugin_split_batches_total", "counter",
+     "Batches whose records a partitioner sent to several partitions.", NULL},
+    {"tidemark_plugin_split_records_total", "counter",
+     "Records of the split batches.", NULL},
+    {"tidemark_plugin_parts_total", "counter",
+     "Parts of the split batches: one for each batch and partition.", NULL},
     {"tidemark_plugin_loaded", "gauge",
      "1 if this broker could load the plugin, else 0.", NULL},
 };

@@ -214,14 +214,26 @@ static void plugins_list(struct admin_call *call)
     admin_done(call);
 }
 
+/* Writes "advice" and "remedy", which are null unless batches split badly. */
+static void plugins_advise(struct admin_call *call, struct runner *runner)
+{
+    struct splits splits =
+        runner == NULL ? (struct splits){0} : runner_splits(runner);
+    struct splits_advice advice = splits_advise(
+        &splits, env_now_ms(loop_env(loop_current())), &call->arena);
+
+    plugins_text(call, ",\"advice\":", advice.problem);
+    plugins_text(call, ",\"remedy\":", advice.remedy);
+}
+
 static void plugins_stats_one(struct admin_call *call,
                               const struct plugins_use *use,
                               struct runner *runner)
 {
     static const char *const names[RUNNER_COUNTERS] = {
-        "batches",  "records",    "moved",       "failed",
-        "timeouts", "left_alone", "changed",     "marked",
-        "dropped",  "rejected",   "dead_letters"};
+        "batches",      "records",       "moved",         "failed",  "timeouts",
+        "left_alone",   "changed",       "marked",        "dropped", "rejected",
+        "dead_letters", "split_batches", "split_records", "parts"};
     const struct attachment *a = use->attachment;
 
     plugins_text(call, "{\"topic\":", use->topic);
@@ -232,6 +244,7 @@ static void plugins_stats_one(struct admin_call *call,
         fprintf(call->out, ",\"%s\":%" PRIu64, names[i],
                 runner == NULL ? 0 : runner_count(runner, i));
     }
+    plugins_advise(call, runner);
     plugins_end_row(call, a);
 }
 

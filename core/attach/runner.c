@@ -28,6 +28,7 @@ struct runner {
     struct work work;     /* the end */
     pthread_mutex_t lock; /* guards all below */
     struct breaker breaker;
+    struct splits splits;
     struct why last_failure;
     struct trace_gate gate;
     struct trace_gate note_gate; /* of the table plugin_errors */
@@ -269,6 +270,23 @@ void runner_report(struct runner *runner, const struct runner_call *call)
     runner_tell(runner, call);
     runner_note(runner, call);
     must(pthread_mutex_unlock(&runner->lock) == 0);
+}
+
+void runner_note_split(struct runner *runner, const struct splits_batch *batch)
+{
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    splits_note(&runner->splits, batch);
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+}
+
+struct splits runner_splits(struct runner *runner)
+{
+    struct splits splits;
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    splits = runner->splits;
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    return splits;
 }
 
 bool runner_may_log(struct runner *runner, int64_t now_ms)

@@ -7,6 +7,7 @@
 #define ATTACH_RUNNER_H
 
 #include "attach/plugin_errors.h"
+#include "attach/splits_core.h"
 #include "plugin/plugin.h"
 
 enum { RUNNER_KEEP_MAX = 100 }; /* patterns in keep.client_ids */
@@ -74,6 +75,10 @@ void runner_report(struct runner *runner, const struct runner_call *call);
 bool runner_may_log(struct runner *runner, int64_t now_ms);
 /* Any thread. When a tripped plugin is tried again; 0: it is not tripped. */
 int64_t runner_tries_at_ms(struct runner *runner);
+/* Any thread. Notes a batch that the partitioner has split badly. */
+void runner_note_split(struct runner *runner, const struct splits_batch *batch);
+/* Any thread. The recent ones of these batches. */
+struct splits runner_splits(struct runner *runner);
 
 enum runner_counter {
     RUNNER_BATCHES, /* assignors: rebalances */
@@ -87,6 +92,9 @@ enum runner_counter {
     RUNNER_DROPPED,
     RUNNER_REJECTED,
     RUNNER_DEAD_LETTERS,
+    RUNNER_SPLIT_BATCHES, /* whose records went to several partitions */
+    RUNNER_SPLIT_RECORDS, /* of these batches */
+    RUNNER_PARTS,         /* of these batches */
     RUNNER_COUNTERS,
 };
 

@@ -10,11 +10,13 @@
 enum doctor_status {
     DOCTOR_OK,
     DOCTOR_PROBLEM,
+    DOCTOR_ADVICE,  /* it works, but could be faster */
     DOCTOR_SKIPPED, /* it could not be checked; text says why */
 };
 
 struct doctor_finding {
-    const char *check; /* "server", "advertised", "cluster", "groups" */
+    /* "server", "advertised", "cluster", "groups", "partitioners" */
+    const char *check;
     enum doctor_status status;
     struct str text;
     struct str remedy; /* null: there is nothing to do */
@@ -36,13 +38,15 @@ void doctor_check_server(struct doctor *doctor, struct str host, uint16_t port,
                          struct str *cluster);
 /* Whether groups have left records out because they began at the end. folder:
  * the data folder of a broker on this machine; it is asked only if it is of the
- * cluster. */
-void doctor_check_groups(struct doctor *doctor, char *folder,
+ * cluster. False: it could not be asked. */
+bool doctor_check_groups(struct doctor *doctor, char *folder,
                          struct str cluster);
 /* The same for the problems that `cluster status` reports. Says nothing about a
  * single broker. */
 void doctor_check_cluster(struct doctor *doctor, const char *folder,
                           struct str cluster);
+/* Passes on the brokers' advice about partitioners that split batches badly. */
+void doctor_check_partitioners(struct doctor *doctor, const char *folder);
 
 /* Where the broker of that data folder listens, if it runs. */
 void doctor_find_server(struct doctor *doctor, char *folder);

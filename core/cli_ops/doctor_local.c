@@ -1,5 +1,5 @@
-/* doctor_local.c - questions to the broker on this machine, by SQL: where it
- * listens, and which groups began at the end of a topic.
+/* doctor_local.c - questions to the broker on this machine: where it listens,
+ * which batches split badly, and which groups began at the end of a topic.
  *
  * Clients do that by default (auto.offset.reset=latest), and people miss the
  * records that are there. The broker does not hear of that setting. It knows
@@ -8,6 +8,7 @@
  * What somebody has set by hand is in offsets_history, and is left out. */
 #include "cli_ops/doctor.h"
 
+#include "admin/ask.h"
 #include "cli/print.h"
 #include "cli/sql_ask.h"
 #include "cli/sql_bounds.h"
@@ -120,7 +121,7 @@ static enum err groups_ask(struct local *local, struct sql *sql,
     return err ? err : sql_run(sql, str_of(groups_query), &sink, mistake);
 }
 
-void doctor_check_groups(struct doctor *doctor, char *folder,
+bool doctor_check_groups(struct doctor *doctor, char *folder,
                          struct str cluster)
 {
     struct sql_source source = sql_ask_source(folder);
@@ -146,6 +147,44 @@ void doctor_check_groups(struct doctor *doctor, char *folder,
         doctor_tell(doctor, "groups", DOCTOR_OK,
                     STR_LIT("consumer groups: none has left out older records, "
                             "as far as the broker knows"),
+                    STR_NULL);
+    }
+    return err == ERR_NONE;
+}
+
+/* A row of plugin.stats */
+static void partitioners_row(void *arg, const struct jsontree *row,
+                             struct str text)
+{
+    struct doctor *doctor = arg;
+    const struct jsontree *advice = jsontree_member(row, "advice");
+    int64_t broker = jsontree_number(row, "broker");
+
+    (void)text;
+    if (advice->kind != JSONTREE_TEXT) {
+        return;
+    }
+    doctor_tell(
+        doctor, "partitioners", DOCTOR_ADVICE,
+        arena_printf(&doctor->arena, "topic \"%.*s\"%s: %.*s",
+                     STR_ARG(jsontree_member(row, "topic")->text),
+                     broker < 0 ? ""
+                                : arena_printf(&doctor->arena,
+                                               " on broker %" PRId64, broker)
+                                      .ptr,
+                     STR_ARG(advice->text)),
+        arena_str(&doctor->arena, jsontree_member(row, "remedy")->text));
+}
+
+void doctor_check_partitioners(struct doctor *doctor, const char *folder)
+{
+    struct why why;
+
+    if (ask(folder, STR_LIT("{\"verb\":\"plugin.stats\"}"), partitioners_row,
+            doctor, &why)) {
+        doctor_tell(doctor, "partitioners", DOCTOR_SKIPPED,
+                    arena_printf(&doctor->arena,
+                                 "partitioners were not checked: %s", why.text),
                     STR_NULL);
     }
 }

@@ -21,6 +21,7 @@ static void doctor_print(void *arg, const struct doctor_finding *finding)
 {
     static const char *const names[] = {[DOCTOR_OK] = "ok",
                                         [DOCTOR_PROBLEM] = "problem",
+                                        [DOCTOR_ADVICE] = "advice",
                                         [DOCTOR_SKIPPED] = "skipped"};
     struct doctor_out *out = arg;
 
@@ -103,7 +104,9 @@ int doctor_verb(const struct args *args)
         doctor_find_server(&doctor, folder);
     } else if (folder != NULL) {
         doctor_check_cluster(&doctor, folder, cluster);
-        doctor_check_groups(&doctor, folder, cluster);
+        if (doctor_check_groups(&doctor, folder, cluster)) {
+            doctor_check_partitioners(&doctor, folder);
+        }
     }
     mem_free(folder);
     arena_reset(&doctor.arena);

@@ -111,7 +111,7 @@ static const struct args_command ops_table[] = {
      .about = "Finds out why clients do not get through to a broker, or get no "
               "records.\nConnects as they do, also to the addresses that the "
               "broker gives them. On the\nmachine of the broker it looks at "
-              "consumer groups, too.\n\n"
+              "consumer groups and partitioners,\ntoo.\n\n"
               "Exits with 0 if all is fine, 1 if there is a problem.",
      .example = "tidemark doctor --server localhost:9092",
      OPTIONS(doctor_options),

@@ -15,6 +15,7 @@ struct state_job {
     struct arena arena;
     struct print_table table;
     bool json;
+    struct str advice; /* lines that follow the table; may be null */
     /* Fills the cells of a row. */
     void (*cells)(struct arena *arena, const struct jsontree *row,
                   struct str *cells);
@@ -153,6 +154,26 @@ static void state_errors_cells(struct arena *arena, const struct jsontree *row,
                            jsontree_member(row, "line")->whole, message.ptr);
 }
 
+/* Keeps the row's advice, if it has any. */
+static void state_keep_advice(struct state_job *job, const struct jsontree *row)
+{
+    struct arena *arena = &job->arena;
+    struct str broker = STR_LIT("");
+
+    if (jsontree_member(row, "advice")->kind != JSONTREE_TEXT) {
+        return;
+    }
+    if (jsontree_number(row, "broker") >= 0) {
+        broker = arena_printf(arena, " on broker %s",
+                              state_cell(arena, row, "broker").ptr);
+    }
+    job->advice = arena_printf(arena, "%s\ntopic \"%s\"%s: %s\n  -> %s\n",
+                               str_is_null(job->advice) ? "" : job->advice.ptr,
+                               state_cell(arena, row, "topic").ptr, broker.ptr,
+                               state_cell(arena, row, "advice").ptr,
+                               state_cell(arena, row, "remedy").ptr);
+}
+
 /* ask()'s row */
 static void state_row(void *arg, const struct jsontree *row, struct str text)
 {
@@ -172,6 +193,7 @@ static void state_row(void *arg, const struct jsontree *row, struct str text)
         cells[job->table.columns - 1] = state_cell(&job->arena, row, "broker");
     }
     print_table_add(&job->table, cells);
+    state_keep_advice(job, row);
 }
 
 /* Asks, and prints. nothing: what an empty table means. */
@@ -193,6 +215,9 @@ static int state_run(const struct args *args, struct state_job *job,
             printf("%s\n", nothing);
         } else {
             print_table_out(&job->table, stdout);
+        }
+        if (!str_is_null(job->advice)) {
+            print_text(stdout, job->advice);
         }
     }
     arena_reset(&job->arena);

@@ -126,6 +126,8 @@ void *conn_state(const struct conn *conn);
  * bytes; null texts are accepted. Cheap where it is the same again. */
 void conn_set_client_id(struct conn *conn, struct str client_id);
 void conn_set_software(struct conn *conn, struct str name, struct str version);
+/* The name of the software, until the next call of these; may be null. */
+struct str conn_software(const struct conn *conn);
 /* The requests that were started on it, the running ones included. */
 uint64_t conn_request_count(const struct conn *conn);
 /* The time since it was accepted. */

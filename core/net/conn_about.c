@@ -34,6 +34,11 @@ void conn_set_software(struct conn *conn, struct str name, struct str version)
     conn_set_text(&conn->software_version, version);
 }
 
+struct str conn_software(const struct conn *conn)
+{
+    return conn->software;
+}
+
 void conn_forget_client(struct conn *conn)
 {
     conn_set_client_id(conn, STR_NULL);

@@ -5,8 +5,12 @@
  * on_error applies to failures. */
 #include "route/partitioner.h"
 
+#include "base/checksum.h"
 #include "base/murmur2.h"
 #include "base/trace.h"
+
+/* The first records of a batch tell whether the plugin hashes as clients do. */
+enum { PARTITIONER_SAMPLE_RECORDS = 16 };
 
 /* Where a record goes that the script failed at. */
 static int32_t partitioner_fallback(const struct attachment *partitioner,
@@ -85,6 +89,68 @@ static void partitioner_settle_verdicts(struct runner *runner,
     runner_add(runner, RUNNER_REJECTED, batch->rejections);
 }
 
+/* The hash of clients that agrees with the plugin about the first keys. */
+static enum splits_hash partitioner_find_hash(const struct partitioner_ask *ask)
+{
+    struct record_iter iter;
+    struct record record;
+    bool has_key = false;
+    bool is_murmur2 = true;
+    bool is_crc32 = true;
+
+    record_iter_init(&iter, ask->header, ask->payload);
+    for (int32_t i = 0;
+         i < PARTITIONER_SAMPLE_RECORDS && record_iter_next(&iter, &record);
+         i++) {
+        int32_t home = ask->homes[i];
+
+        if (home >= 0 && record.key.len > 0) {
+            has_key = true;
+            is_murmur2 = is_murmur2 &&
+                         murmur2_partition(record.key, ask->partitions) == home;
+            is_crc32 = is_crc32 &&
+                       checksum_crc32(record.key) % (uint32_t)ask->partitions ==
+                           (uint32_t)home;
+        } else if (home >= 0 && home != ask->lane) {
+            return SPLITS_NO_HASH;
+        }
+    }
+    if (!has_key || is_murmur2 == is_crc32) {
+        return SPLITS_NO_HASH;
+    }
+    return is_murmur2 ? SPLITS_MURMUR2 : SPLITS_CRC32;
+}
+
+/* Counts the batch if its records have several homes. */
+static void partitioner_count_parts(struct runner *runner,
+                                    const struct partitioner_ask *ask)
+{
+    bool *is_home =
+        arena_array(ask->arena, (size_t)ask->partitions, sizeof(bool));
+    struct splits_batch batch = {.client_id = ask->context->client_id,
+                                 .software = ask->software,
+                                 .now_ms = ask->now_ms};
+
+    for (int32_t i = 0; i < ask->header->record_count; i++) {
+        if (ask->homes[i] >= 0) {
+            batch.records++;
+            batch.parts += !is_home[ask->homes[i]];
+            is_home[ask->homes[i]] = true;
+        }
+    }
+    if (batch.parts < 2) {
+        return;
+    }
+    runner_add(runner, RUNNER_SPLIT_BATCHES, 1);
+    runner_add(runner, RUNNER_SPLIT_RECORDS, batch.records);
+    runner_add(runner, RUNNER_PARTS, batch.parts);
+    if (runner_attachment(runner)->mode == ATTACHMENT_LIVE &&
+        splits_is_bad(batch.records, batch.parts)) {
+        batch.hash = partitioner_find_hash(ask);
+        runner_note_split(runner, &batch);
+    }
+}
+
 /* Gives every record without a verdict a partition, and counts the moves. */
 static enum partitioner_verdict partitioner_settle(struct runner *runner,
                                                    struct partitioner_ask *ask,
@@ -112,6 +178,9 @@ static enum partitioner_verdict partitioner_settle(struct runner *runner,
         }
     }
     runner_add(runner, RUNNER_MOVED, moved);
+    if (moved > 0) {
+        partitioner_count_parts(runner, ask);
+    }
     return all_stay || runner_attachment(runner)->mode != ATTACHMENT_LIVE
                ? PARTITIONER_STAYS
                : PARTITIONER_MOVES;

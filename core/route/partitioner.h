@@ -14,6 +14,7 @@ struct partitioner_ask {
     struct str payload;
     const struct str *plain_values; /* as in struct plugin_batch */
     const struct plugin_context *context;
+    struct str software; /* the client's library; may be null */
     int32_t lane;
     int32_t partitions;
     const bool *available; /* as in struct plugin_batch */

@@ -51,6 +51,7 @@ struct route_append {
     struct validate_rules rules;
     bool needs_check; /* some keys or timestamps break the rules as sent */
     struct plugin_context context;
+    struct str software;    /* the client's library; may be null */
     struct budget *budget;  /* pays for parts; NULL: none */
     int64_t append_time_ms; /* -1: the client's times hold */
     int32_t timeout_ms;

@@ -177,6 +177,7 @@ static enum err sift_partition(struct sift *sift)
         .payload = sift->records.payload,
         .plain_values = sift->plain_values,
         .context = &sift->asker->context,
+        .software = sift->asker->software,
         .lane = sift->asker->partition,
         .partitions = sift->plan.partitions,
         .available = sift_find_available(sift),

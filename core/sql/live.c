@@ -24,7 +24,13 @@ static const struct {
      " on conflict (topic) do update set batches = batches + excluded.batches, "
      "records = records + excluded.records, moved = moved + excluded.moved, "
      "failed = failed + excluded.failed, timeouts = timeouts + "
-     "excluded.timeouts, left_alone = left_alone + excluded.left_alone"},
+     "excluded.timeouts, left_alone = left_alone + excluded.left_alone, "
+     /* Brokers of an older release lack these. */
+     "split_batches = ifnull(split_batches, 0) + "
+     "ifnull(excluded.split_batches, 0), "
+     "split_records = ifnull(split_records, 0) + "
+     "ifnull(excluded.split_records, 0), "
+     "parts = ifnull(parts, 0) + ifnull(excluded.parts, 0)"},
 };
 static_assert(ARRAY_COUNT(live_tables) < PERMIT_TABLES_MAX, "room to watch");
 

@@ -1,0 +1,58 @@
+/* splits_core.h - notices that a partitioner splits batches into many small
+ * parts, and says which setting of the client helps.
+ *
+ * Only recent batches count, so the advice ends once the clients follow it.
+ *
+ * Pure. One thread at a time. */
+#ifndef ATTACH_SPLITS_CORE_H
+#define ATTACH_SPLITS_CORE_H
+
+#include "base/arena.h"
+
+enum {
+    /* A batch splits badly into at least so many parts ... */
+    SPLITS_PARTS_MIN = 4,
+    /* ... that have fewer than so many records on average. */
+    SPLITS_RECORDS_ENOUGH = 10,
+    SPLITS_REPORT_PARTS = 1000, /* fewer parts of such batches cost nothing */
+    SPLITS_FORGET_MS = 300000,  /* after the last such batch */
+    SPLITS_TEXT_BYTES = 64,
+};
+
+/* The hash of clients that gives the same partitions as the plugin. */
+enum splits_hash { SPLITS_NO_HASH, SPLITS_MURMUR2, SPLITS_CRC32 };
+
+/* A batch that was split badly. */
+struct splits_batch {
+    int32_t records;
+    int32_t parts;
+    enum splits_hash hash;
+    struct str client_id; /* both may be null */
+    struct str software;  /* as in the client's ApiVersions request */
+    int64_t now_ms;       /* monotonic */
+};
+
+/* The recent batches that were split badly. Zero is valid. */
+struct splits {
+    int64_t batches;
+    int64_t records;
+    int64_t parts;
+    int64_t last_ms; /* of the last batch, from here on */
+    enum splits_hash hash;
+    char client_id[SPLITS_TEXT_BYTES];
+    char software[SPLITS_TEXT_BYTES];
+};
+
+/* Both are null if there is nothing to report. */
+struct splits_advice {
+    struct str problem;
+    struct str remedy;
+};
+
+bool splits_is_bad(int32_t records, int32_t parts);
+void splits_note(struct splits *splits, const struct splits_batch *batch);
+/* The texts are in the arena. */
+struct splits_advice splits_advise(const struct splits *splits, int64_t now_ms,
+                                   struct arena *arena);
+
+#endif
