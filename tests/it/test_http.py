@@ -189,6 +189,7 @@ def test_what_plugins_do_and_count(tmp_path, start_broker):
     assert value(metrics, "plugin_records_total", **both) == 2
     assert value(metrics, "plugin_moved_records_total", **both) == 2
     assert value(metrics, "plugin_failed_records_total", **both) == 0
+    assert value(metrics, "plugin_parts_total", **both) == 0
     assert value(metrics, "plugin_counter_total", metric="seen", **both,
                  label_topic="k", label_city='a"\t\\b\n') == 2
     assert value(metrics, "plugin_gauge", metric="last", **both) == 2.5
