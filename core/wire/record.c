@@ -1,11 +1,9 @@
 /* record.c - walking over the records of a batch. The bytes: record.h.
  *
- * 1. record_read_short() takes a common record in one go: nearly all are short,
- *    have no headers and are not the last ones of their batch. It needs no
- *    cursor, and a third of the time.
- * 2. What it does not take is left to record_read(): a cursor of its own that
- *    ends where the record says it ends. It must be used up exactly, and
- * nothing can look beyond it. It also says what is wrong.
+ * 1. record_read_short() reads a common record: one with short varints and no
+ *    headers. It needs no cursor, and takes a third of the time.
+ * 2. record_read() reads all other records, with a cursor that ends where the
+ *    record says it ends. It also finds the malformed ones.
  *
  * Invariants:
  * 1. Every slice lies inside its record, every record inside the payload.
@@ -18,6 +16,7 @@ enum {
     HEADER_BYTES_MIN = 2, /* of a record's header: two lengths */
     SHORT_VARINT_BYTES = 3,
     SHORT_FIXED_BYTES = 1 + 4 * SHORT_VARINT_BYTES, /* up to the key */
+    PREFETCH_BYTES = 2048,
 };
 
 int64_t record_timestamp(const struct batch_header *h,
@@ -101,8 +100,8 @@ static inline const uint8_t *short_varint(const uint8_t *at, int32_t *out)
     return at;
 }
 
-/* A key or value; gives where it ends, or NULL when that is not clear. What
- * begins before limit, and what follows it, may be looked at. */
+/* Reads a key or value that must end at or before limit. Returns its end, or
+ * NULL. The caller ensures that SHORT_VARINT_BYTES can be read at `at`. */
 static inline const uint8_t *short_slice(const uint8_t *at,
                                          const uint8_t *limit, struct str *out)
 {
@@ -110,7 +109,10 @@ static inline const uint8_t *short_slice(const uint8_t *at,
 
     at = short_varint(at, &length);
     *out = STR_NULL;
-    if (at == NULL || length == -1) {
+    if (at == NULL || at > limit) {
+        return NULL;
+    }
+    if (length == -1) {
         return at;
     }
     if (length < 0 || length > limit - at) {
@@ -120,41 +122,39 @@ static inline const uint8_t *short_slice(const uint8_t *at,
     return at + length;
 }
 
-/* Reads a common record; false, with nothing changed but *out, when it is not
- * one. The bytes kept free at the end make most checks of the end superfluous;
- * that the parts fill the record exactly is checked once. */
-static inline bool record_read_short(struct reader *r, struct record *out)
+/* Reads the common record at `at`, in a payload that ends at `end`. Returns the
+ * record's end, or NULL if it is not a common record. Forced inline, so that a
+ * caller does not pay for the fields that it ignores. */
+__attribute__((always_inline)) static inline const uint8_t *
+record_read_short(const uint8_t *at, const uint8_t *end, struct record *out)
 {
-    const uint8_t *at = r->at;
     const uint8_t *start;
-    const uint8_t *limit;
     int32_t length;
     int32_t delta;
 
-    if (reader_left(r) < 2 * SHORT_FIXED_BYTES) {
-        return false;
+    if (end - at < SHORT_FIXED_BYTES) {
+        return NULL;
     }
-    limit = r->end - SHORT_FIXED_BYTES;
     start = short_varint(at, &length);
-    if (start == NULL || length < 0 || length > limit - start) {
-        return false;
+    if (start == NULL) {
+        return NULL;
     }
     out->attributes = (int8_t)*start;
     at = short_varint(start + 1, &delta);
     if (at == NULL) {
-        return false;
+        return NULL;
     }
     out->timestamp_delta = delta;
     at = short_varint(at, &out->offset_delta);
-    if (at == NULL || (at = short_slice(at, limit, &out->key)) == NULL ||
-        (at = short_slice(at, limit, &out->value)) == NULL || *at != 0 ||
-        at + 1 != start + length) {
-        return false;
+    if (at == NULL ||
+        (at = short_slice(at, end - SHORT_VARINT_BYTES, &out->key)) == NULL ||
+        (at = short_slice(at, end - 1, &out->value)) == NULL || *at != 0 ||
+        at + 1 - start != length) {
+        return NULL;
     }
     out->headers_count = 0;
     out->headers = str_sub(at + 1, 0);
-    r->at = at + 1;
-    return true;
+    return start + length;
 }
 
 /* Any record, by a cursor that ends with it. */
@@ -185,13 +185,52 @@ static bool record_read(struct reader *r, struct record *out)
 bool record_iter_next(struct record_iter *iter, struct record *out)
 {
     struct reader *r = &iter->reader;
+    const uint8_t *next;
 
-    if (iter->left == 0 ||
-        (!record_read_short(r, out) && !record_read(r, out))) {
+    if (iter->left == 0) {
+        return false;
+    }
+    next = record_read_short(r->at, r->end, out);
+    if (next != NULL) {
+        r->at = next;
+    } else if (!record_read(r, out)) {
         return false;
     }
     iter->left--;
     return true;
+}
+
+int32_t record_iter_skip_plain(struct record_iter *iter, int32_t index,
+                               const struct record_plain *plain,
+                               int64_t *delta_max)
+{
+    const struct record_plain rules = *plain;
+    const uint8_t *at = iter->reader.at;
+    const uint8_t *end = iter->reader.end;
+    int64_t largest = INT64_MIN;
+    int32_t left = iter->left;
+
+    for (; left > 0; left--, index++) {
+        struct record record;
+        const uint8_t *next = record_read_short(at, end, &record);
+
+        if (next == NULL || record.attributes != 0 ||
+            record.offset_delta != index ||
+            record.timestamp_delta < rules.delta_min ||
+            record.timestamp_delta > rules.delta_max ||
+            (rules.needs_key && record.key.ptr == NULL)) {
+            break;
+        }
+        /* Each record's place depends on the one before it, so the processor
+         * would wait for one cache miss after another. */
+        __builtin_prefetch((const void *)((uintptr_t)at + PREFETCH_BYTES));
+        largest = MAX(largest, record.timestamp_delta);
+        at = next;
+    }
+    iter->reader.at = at;
+    iter->left = left;
+    *delta_max = largest;
+    return index;
 }
 
 enum err record_iter_finish(const struct record_iter *iter)

@@ -57,6 +57,22 @@ void record_iter_init(struct record_iter *iter, const struct batch_header *h,
                       struct str payload);
 /* False at the end and at the first record that cannot be read. */
 bool record_iter_next(struct record_iter *iter, struct record *out);
+
+/* A plain record has no attributes, has its index as its offset delta, and
+ * meets these rules. */
+struct record_plain {
+    int64_t delta_min; /* of its timestamp */
+    int64_t delta_max;
+    bool needs_key;
+};
+
+/* Steps over well-formed plain records, much faster than record_iter_next().
+ * It may stop before any record. index: of the next record; returns the index
+ * at which it stopped. *delta_max: the largest timestamp delta that it passed,
+ * INT64_MIN if there was none. */
+int32_t record_iter_skip_plain(struct record_iter *iter, int32_t index,
+                               const struct record_plain *plain,
+                               int64_t *delta_max);
 /* ERR_CORRUPT when a record could not be read, or bytes or records are left. */
 MUST_USE enum err record_iter_finish(const struct record_iter *iter);
 

@@ -33,7 +33,7 @@ enum { NO_TIMESTAMP = -1, ERRORS_ROOM_FIRST = 8 };
 /* A check under way. Pointers are borrowed from the caller. */
 struct validation {
     const struct validate_rules *rules;
-    struct arena *arena;   /* the caller's: for what the result refers to */
+    struct arena *arena;    /* the caller's: for what the result refers to */
     struct arena *unpacked; /* of the payload */
     struct validate_result *out;
     const uint8_t *given;  /* the client's batch */
@@ -252,64 +252,50 @@ static void validate_check_record(struct validation *v, int32_t index,
     }
 }
 
-/* Timestamp deltas of which no record needs a second look; none of them where
- * the batch has no times of its own. */
-struct usual {
-    int64_t delta_min;
-    int64_t delta_max;
-};
-
-/* From the oldest to the newest time allowed, as deltas to the base; none
- * where that does not fit into a number. */
-static struct usual validate_usual_deltas(const struct validation *v)
+/* The rules for records that need no further check. No record meets them if
+ * the batch has no timestamps of its own, or if the range would overflow. */
+static struct record_plain validate_plain_rules(const struct validation *v)
 {
     const struct validate_rules *rules = v->rules;
     const struct batch_header *h = &v->out->header;
-    struct usual none = {.delta_min = 0, .delta_max = -1};
-    struct usual usual;
+    struct record_plain none = {.delta_min = 0, .delta_max = -1};
+    struct record_plain plain = {.needs_key = rules->needs_keys};
     int64_t oldest;
 
     if (rules->log_append_time ||
         (h->attributes & BATCH_LOG_APPEND_TIME) != 0 || h->base_timestamp < 0 ||
         __builtin_sub_overflow(rules->now_ms, rules->before_ms_max, &oldest) ||
         __builtin_add_overflow(rules->now_ms, rules->after_ms_max,
-                               &usual.delta_max) ||
-        __builtin_sub_overflow(usual.delta_max, h->base_timestamp,
-                               &usual.delta_max)) {
+                               &plain.delta_max) ||
+        __builtin_sub_overflow(plain.delta_max, h->base_timestamp,
+                               &plain.delta_max)) {
         return none;
     }
-    usual.delta_min = MAX(oldest, 0) - h->base_timestamp;
-    return usual;
+    plain.delta_min = MAX(oldest, 0) - h->base_timestamp;
+    return plain;
 }
 
-/* Most records are in order, have no codec, a time in range and a key where one
- * is needed: for these nothing but the largest time is kept. */
+/* Plain records only contribute their largest timestamp. All others get the
+ * full check. */
 static enum err validate_check_records(struct validation *v)
 {
-    const struct usual usual = validate_usual_deltas(v);
+    const struct record_plain plain = validate_plain_rules(v);
     const int64_t base_timestamp = v->out->header.base_timestamp;
-    const bool needs_keys = v->rules->needs_keys;
     struct record_iter iter;
     struct record record;
-    int64_t delta_seen = -1;
-    int32_t index = 0;
 
     record_iter_init(&iter, &v->out->header, v->payload);
-    while (record_iter_next(&iter, &record)) {
-        int64_t delta = record.timestamp_delta;
+    for (int32_t index = 0;; index++) {
+        int64_t delta;
 
-        if (delta >= usual.delta_min && delta <= usual.delta_max &&
-            record.offset_delta == index && record.attributes == 0 &&
-            (record.key.ptr != NULL || !needs_keys)) {
-            if (delta != delta_seen) {
-                v->max_timestamp =
-                    MAX(v->max_timestamp, base_timestamp + delta);
-                delta_seen = delta;
-            }
-        } else {
-            validate_check_record(v, index, &record);
+        index = record_iter_skip_plain(&iter, index, &plain, &delta);
+        if (delta != INT64_MIN) {
+            v->max_timestamp = MAX(v->max_timestamp, base_timestamp + delta);
         }
-        index++;
+        if (!record_iter_next(&iter, &record)) {
+            break;
+        }
+        validate_check_record(v, index, &record);
     }
     if (record_iter_finish(&iter) != ERR_NONE) {
         return validate_refuse(v->out, ERR_INVALID_RECORD,

@@ -71,8 +71,8 @@ static void assert_same(const struct record *a, const struct record *b)
     assert_int_equal(a->headers.len, b->headers.len);
 }
 
-/* Alone a record is read by the cursor; with bytes behind it, the short way is
- * tried first. Some of the records are damaged in one byte of their framing. */
+/* Near the end of a payload a record may be read by the cursor instead of the
+ * short way. Some of the records are damaged in one byte of their framing. */
 static void a_record_reads_alike_alone_and_among_others(void **state)
 {
     static char bytes[2 * RECORD_BYTES_MAX + TAIL_BYTES];
@@ -128,8 +128,7 @@ static void parts_that_do_not_fill_their_record_are_refused(void **state)
 
     (void)state;
     for (size_t i = 0; i < ARRAY_COUNT(records); i++) {
-        assert_false(
-            read_one(str_sub(records[i], TAIL_BYTES), &record, &used));
+        assert_false(read_one(str_sub(records[i], TAIL_BYTES), &record, &used));
     }
 }
 
