@@ -1,8 +1,10 @@
 /* conn_out.c - the output side of a connection.
  *
- * 1. conn_out_gather() collects the memory of the answers at the head of the
- *    list, up to the first range of a file: one sendmsg() sends it all.
- * 2. A range of a file goes by sendfile(), a megabyte a call.
+ * 1. conn_out_gather() collects the answers at the head of the list, up to the
+ *    first large range of a file: one sendmsg() sends them all. It copies small
+ *    parts and small ranges into one buffer, because each part costs the kernel
+ *    more than that copy, and each sendfile() sends a packet of its own.
+ * 2. A large range of a file goes by sendfile(), a megabyte a call.
  * 3. conn_out_advance() moves the marks by what has left, and frees each
  * request whose answer has left whole: its arena, its frame, its pinned ranges.
  * 4. What the socket does not take now waits until it is writable.
@@ -26,8 +28,24 @@
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
-enum { IOV_COUNT = 256, SENDFILE_BYTES_MAX = 1 << 20 };
+enum {
+    IOV_COUNT = 256,
+    SENDFILE_BYTES_MAX = 1 << 20,
+    COPY_BYTES = 64 * 1024,      /* for one sendmsg() */
+    COPY_MEMORY_BYTES = 512,     /* the largest part that is copied */
+    COPY_RANGE_BYTES = 8 * 1024, /* the largest range that is read */
+};
+
+/* The bytes of one sendmsg(). */
+struct gather {
+    struct iovec iov[IOV_COUNT];
+    size_t count;
+    size_t copied_bytes;
+    bool ends_in_copy; /* the last of iov ends at copied_bytes */
+    uint8_t copy[COPY_BYTES];
+};
 
 void conn_out_free(struct request *request)
 {
@@ -50,34 +68,64 @@ bool conn_out_is_due(const struct conn *conn)
            container_of(conn->requests.next, struct request, node)->answered;
 }
 
-/* Collects memory parts from the head of the list on, up to the first range of
- * a file. *more: something follows at once. */
-static int conn_out_gather(struct conn *conn, struct iovec *iov, bool *more)
+/* Adds a part without its first `skip` bytes. False: it is left for a later
+ * call. A range that cannot be read is left to sendfile(), which then fails. */
+static bool conn_out_add(struct gather *gather, const struct part *part,
+                         uint32_t skip)
 {
-    int count = 0;
+    uint8_t *into = gather->copy + gather->copied_bytes;
+    size_t room = COPY_BYTES - gather->copied_bytes;
+    size_t bytes = part->bytes - skip;
 
-    *more = false;
+    if (gather->count == IOV_COUNT) {
+        return false;
+    }
+    if (part->ptr == NULL) {
+        if (bytes > MIN(room, (size_t)COPY_RANGE_BYTES) ||
+            pread(part->fd, into, bytes, (off_t)(part->position + skip)) !=
+                (ssize_t)bytes) {
+            return false;
+        }
+    } else if (bytes <= MIN(room, (size_t)COPY_MEMORY_BYTES)) {
+        memcpy(into, part->ptr + skip, bytes);
+    } else {
+        gather->iov[gather->count++] =
+            (struct iovec){(void *)(part->ptr + skip), bytes};
+        gather->ends_in_copy = false;
+        return true;
+    }
+    if (!gather->ends_in_copy) {
+        gather->iov[gather->count++] = (struct iovec){into, 0};
+        gather->ends_in_copy = true;
+    }
+    gather->iov[gather->count - 1].iov_len += bytes;
+    gather->copied_bytes += bytes;
+    return true;
+}
+
+/* Collects parts from the head of the list on. Returns whether more parts are
+ * ready to follow them. */
+static bool conn_out_gather(struct conn *conn, struct gather *gather)
+{
+    gather->count = 0;
+    gather->copied_bytes = 0;
+    gather->ends_in_copy = false;
     list_each(node, &conn->requests)
     {
         struct request *request = container_of(node, struct request, node);
         uint32_t skip = request->part_sent_bytes;
 
         if (!request->answered) {
-            return count;
+            return false;
         }
         for (uint32_t i = request->parts_sent; i < request->parts_count; i++) {
-            const struct part *part = &request->parts[i];
-
-            if (part->ptr == NULL || count == IOV_COUNT) {
-                *more = true;
-                return count;
+            if (!conn_out_add(gather, &request->parts[i], skip)) {
+                return true;
             }
-            iov[count++] =
-                (struct iovec){(void *)(part->ptr + skip), part->bytes - skip};
             skip = 0;
         }
     }
-    return count;
+    return false;
 }
 
 /* bytes more have left: moves the marks, frees what is sent whole. */
@@ -114,13 +162,13 @@ static void conn_out_advance(struct conn *conn, size_t bytes)
 /* One call; gives what left, 0 when the socket is full, -1 on a failure. */
 static ssize_t conn_out_once(struct conn *conn)
 {
-    struct iovec iov[IOV_COUNT];
-    bool more;
-    int count = conn_out_gather(conn, iov, &more);
+    struct gather gather;
+    bool more = conn_out_gather(conn, &gather);
     ssize_t sent;
 
-    if (count > 0) {
-        struct msghdr message = {.msg_iov = iov, .msg_iovlen = (size_t)count};
+    if (gather.count > 0) {
+        struct msghdr message = {.msg_iov = gather.iov,
+                                 .msg_iovlen = gather.count};
 
         sent =
             sendmsg(conn->fd, &message, MSG_NOSIGNAL | (more ? MSG_MORE : 0));
