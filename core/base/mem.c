@@ -76,3 +76,12 @@ void mem_trim(void)
 {
     (void)malloc_trim(0);
 }
+
+/* glibc raises its thresholds for mapping and trimming when a mapped block is
+ * freed. mallopt() would fix them for good, also for larger blocks. */
+void mem_keep_freed(void)
+{
+    void *volatile block = mem_alloc(1 << 20);
+
+    mem_free(block);
+}

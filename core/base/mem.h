@@ -24,6 +24,9 @@ char *mem_printf(const char *format, ...) PRINTF_LIKE(1, 2);
 void mem_free(void *ptr);
 /* Gives what is free back to the system, after a burst: takes milliseconds. */
 void mem_trim(void);
+/* Lets the heap keep up to 2 MiB of freed memory until mem_trim(). Otherwise
+ * the buffers for each compressed batch come from the system and go back. */
+void mem_keep_freed(void);
 
 #define MEM_NEW(type) ((type *)mem_zalloc(sizeof(type)))
 

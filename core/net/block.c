@@ -81,6 +81,7 @@ static void block_pool_touch(struct block_pool *pool)
     pool->touched = true;
     if (!pool->is_timed) {
         pool->is_timed = true;
+        mem_keep_freed(); /* the timer trims the heap */
         env_timer_set(pool->env, &pool->trim, BLOCK_POOL_IDLE_MS);
     }
 }
