@@ -32,6 +32,10 @@ OPT := $(if $(SAN),$(SAN_OPT) -fno-omit-frame-pointer -fno-sanitize-recover=all 
     -fsanitize=$(SAN),-O2 -g1 -D_FORTIFY_SOURCE=2 -fstack-protector-strong)
 CFLAGS := -std=c11 -D_GNU_SOURCE $(OPT) $(WARN) -fPIE -pthread \
     -ffunction-sections -fdata-sections -Icore -Ibuild/gen $(INCLUDE)
+# gcc clears and copies structs of a few hundred bytes with `rep` instructions,
+# whose start takes longer than a call of memset() or memcpy().
+TUNE := $(shell $(CC) -mstringop-strategy=libcall -E - < /dev/null > /dev/null 2>&1 && \
+    echo -mstringop-strategy=libcall)
 LDFLAGS := -pie -pthread -Wl,--gc-sections -Wl,--as-needed -Wl,-z,relro,-z,now \
     $(if $(SAN),-fsanitize=$(SAN),-static-libgcc)
 # Unpacked, the relocations of a static OpenSSL cost each process half a megabyte.
@@ -44,7 +48,7 @@ archives = $(foreach l,$(1),$(firstword $(if $(SAN),,$(foreach n,$(patsubst -l%,
     $(wildcard $(patsubst -L%,%/$(n).a,$(filter -L%,$(1)))) \
     $(filter /%,$(shell $(CC) -print-file-name=$(n).a; $(CC) -print-file-name=$(n)_a.a)))) $(l)))
 say = $(if $(V),,@echo "$(1)";) mkdir -p $(@D) &&
-compile = $(call say,cc $<) $(CC) $(CFLAGS) $(1) -MMD -MP -c -o $@ $<
+compile = $(call say,cc $<) $(CC) $(CFLAGS) $(TUNE) $(1) -MMD -MP -c -o $@ $<
 link = $(call say,ld $@) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) \
     -Wl,--start-group $(filter %.a,$^) $(LIBS) $(LIBC) $(1) -Wl,--end-group
 

@@ -63,7 +63,6 @@ void handle_produce(struct api_request *r)
 static struct validate_rules produce_rules(const struct produce *p,
                                            const struct topic_settings *topic)
 {
-    struct env *env = loop_env(conn_loop(p->r->request->conn));
     int64_t largest = topic->max_message_bytes;
     int level = COMPRESS_LEVEL_DEFAULT;
 
@@ -83,7 +82,7 @@ static struct validate_rules produce_rules(const struct produce *p,
                         UNPACKED_BYTES_MAX),
         .needs_keys = (topic->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0,
         .log_append_time = topic->timestamp_type == TOPIC_LOG_APPEND_TIME,
-        .now_ms = env_wall_ms(env),
+        .now_ms = p->r->request->begun_wall_ms,
         .before_ms_max = topic->timestamp_before_ms_max,
         .after_ms_max = topic->timestamp_after_ms_max,
         .codec = (int)topic->compression_type,
@@ -243,7 +242,9 @@ static enum flow_verdict produce_check(struct flow *flow)
             part->topic = topic;
             part->in = &topic->partition_data[j];
             part->err = produce_check_part(p, &named, part->in, part);
-            produce_order_note(part);
+            if (part->err != ERR_NONE) {
+                produce_order_note(part);
+            }
         }
     }
     return FLOW_NEXT;
@@ -254,7 +255,9 @@ static void produce_part_done(struct produce_part *part, enum err err)
     struct produce *p = part->produce;
 
     part->err = err;
-    produce_order_note(part);
+    if (err != ERR_NONE) {
+        produce_order_note(part);
+    }
     if (--p->pending == 0) {
         flow_resume(&p->r->flow, ERR_NONE);
     }

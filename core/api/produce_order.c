@@ -101,8 +101,7 @@ void produce_order_note(struct produce_part *part)
     struct produce_order_key key;
     struct produce_order *order;
 
-    if (part->err == ERR_NONE ||
-        !err_is_retriable((enum err)produce_wire_err(part->err)) ||
+    if (!err_is_retriable((enum err)produce_wire_err(part->err)) ||
         !produce_order_describe(part, &batch) || batch.producer_id < 0 ||
         batch.base_sequence != 0) {
         return;

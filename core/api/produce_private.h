@@ -45,7 +45,7 @@ int16_t produce_wire_err(enum err err);
 bool produce_has_failed(const struct produce *p);
 
 /* produce_order.c */
-/* Call it whenever part->err is set. Remembers a refused first batch. */
+/* Call it whenever a part fails. Remembers a refused first batch. */
 void produce_order_note(struct produce_part *part);
 /* Whether the first batch of the part's producer was refused, and the client
  * may have sent this one before it learned of that. */

@@ -22,7 +22,6 @@
 enum {
     ARENA_BLOCK_BYTES_MIN = 1024, /* with its header: a fair malloc() */
     ARENA_BLOCK_BYTES_MAX = 64 * 1024,
-    ARENA_ALIGN = _Alignof(max_align_t),
 };
 
 /* The arena's; the oldest is the last of the list. */
@@ -32,9 +31,8 @@ struct arena_block {
     _Alignas(max_align_t) uint8_t data[];
 };
 
-/* A new block that has room for bytes; what is left of the last one is wasted.
- * */
-static void arena_grow(struct arena *arena, size_t bytes)
+/* The rest of the last block stays unused. */
+void arena_grow(struct arena *arena, size_t bytes)
 {
     size_t total = ARENA_BLOCK_BYTES_MIN;
     struct arena_block *block;
@@ -61,34 +59,6 @@ void arena_lend(struct arena *arena, void *ptr, size_t bytes)
     must(arena->at == NULL);
     arena->at = ptr;
     arena->end = arena->at + bytes;
-}
-
-void *arena_raw(struct arena *arena, size_t bytes)
-{
-    void *piece;
-
-    if (arena->at == NULL || bytes > (size_t)(arena->end - arena->at)) {
-        arena_grow(arena, bytes);
-    }
-    piece = arena->at;
-    arena->at += bytes;
-    arena->used_bytes += bytes;
-    return piece;
-}
-
-void *arena_alloc(struct arena *arena, size_t bytes)
-{
-    size_t gap = (size_t)(-(uintptr_t)arena->at) % ARENA_ALIGN;
-    void *piece;
-
-    if (arena->at == NULL || gap > (size_t)(arena->end - arena->at) ||
-        bytes > (size_t)(arena->end - arena->at) - gap) {
-        arena_grow(arena, bytes);
-        gap = 0;
-    }
-    arena->at += gap;
-    piece = arena_raw(arena, bytes);
-    return memset(piece, 0, bytes);
 }
 
 void *arena_array(struct arena *arena, size_t count, size_t bytes)

@@ -79,8 +79,8 @@ uint64_t map_hash(struct str key)
         map_absorb(v, word);
     }
     word = 0;
-    if (at < key.len) {
-        memcpy(&word, key.ptr + at, key.len - at);
+    for (size_t i = key.len; i > at; i--) {
+        word = word << 8 | (uint8_t)key.ptr[i - 1];
     }
     map_absorb(v, word | (uint64_t)key.len << 56);
     v[2] ^= 0xff;

@@ -103,27 +103,40 @@ static void log_tell_full(struct log *log)
           (unsigned long long)log->config.reserve_bytes >> 10);
 }
 
-/* Whether a client's batch may be taken: asks the disk once in a while. */
+/* Asks the disk how much the log may append before it has to ask again. */
+static void log_measure_room(struct log *log, uint32_t bytes, int64_t now_ms)
+{
+    struct env *env = log->env;
+    int64_t wanted = MAX((int64_t)bytes, (int64_t)LOG_ROOM_BYTES);
+    uint64_t left = disk_free_bytes(env->disk, log->folder);
+
+    env->free_bytes = (int64_t)MIN(left, (uint64_t)INT64_MAX);
+    env->free_until_ms = now_ms + LOG_ROOM_MS;
+    log->room_bytes = MIN(env->free_bytes - log->config.reserve_bytes, wanted);
+    log->room_until_ms = env->free_until_ms;
+    if (log->room_bytes == wanted &&
+        atomic_load_explicit(&log_volume_is_full, memory_order_relaxed) &&
+        atomic_exchange(&log_volume_is_full, false)) {
+        trace(TRACE_INFO, "appends are accepted: there is space again");
+    }
+}
+
+/* Whether a client's batch may be taken. A log keeps the rest of its room while
+ * other logs find enough space, so many slow logs ask only once a second. */
 static bool log_has_room(struct log *log, uint32_t bytes)
 {
-    int64_t now_ms = env_now_ms(log->env);
-    int64_t wanted = MAX((int64_t)bytes, (int64_t)LOG_ROOM_BYTES);
+    struct env *env = log->env;
+    int64_t now_ms = env_now_ms(env);
 
     if (log->config.reserve_bytes == 0) {
         return true;
     }
+    if (now_ms >= log->room_until_ms &&
+        env->free_bytes - log->config.reserve_bytes >= LOG_ROOM_BYTES) {
+        log->room_until_ms = env->free_until_ms;
+    }
     if (log->room_bytes < (int64_t)bytes || now_ms >= log->room_until_ms) {
-        uint64_t left = disk_free_bytes(log->env->disk, log->folder);
-
-        log->room_bytes = MIN((int64_t)MIN(left, (uint64_t)INT64_MAX) -
-                                  log->config.reserve_bytes,
-                              wanted);
-        log->room_until_ms = now_ms + LOG_ROOM_MS;
-        if (log->room_bytes == wanted &&
-            atomic_load_explicit(&log_volume_is_full, memory_order_relaxed) &&
-            atomic_exchange(&log_volume_is_full, false)) {
-            trace(TRACE_INFO, "appends are accepted: there is space again");
-        }
+        log_measure_room(log, bytes, now_ms);
     }
     return log->room_bytes >= (int64_t)bytes;
 }
@@ -188,8 +201,11 @@ static void log_place(struct log *log, struct log_append *append,
     append->base_offset = base;
     append->last_offset = base + batch->last_offset_delta;
     log->next_offset = append->last_offset + 1;
+    if (list_is_empty(&log->queue)) {
+        log->queued_wall_ms = env_wall_ms(log->env);
+    }
     if (log->producers != NULL) {
-        log->producers->take(log->producers, batch, env_wall_ms(log->env));
+        log->producers->take(log->producers, batch, log->queued_wall_ms);
     }
 }
 
@@ -270,6 +286,7 @@ enum err log_roll(struct log *log, struct why *why)
         return err;
     }
     fresh->created_ms = env_wall_ms(log->env);
+    log->queued_wall_ms = fresh->created_ms; /* or its age would be negative */
     log->unchanged = false;
     log->must_roll = false;
     err = log_mark_start(log, log_start_offset(log), NULL);
@@ -302,7 +319,7 @@ static bool log_must_roll(struct log *log, const struct log_gather *gather,
         .batch_bytes = (uint32_t)batch->bytes,
         .batch_last_offset = batch_last_offset(batch),
         .batch_max_timestamp = batch->max_timestamp,
-        .wall_ms = env_wall_ms(log->env),
+        .wall_ms = log->queued_wall_ms,
         .segment_bytes = log->config.segment_bytes,
         .segment_ms = log->config.segment_ms,
         .segment_index_bytes = log->config.segment_index_bytes};

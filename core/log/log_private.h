@@ -118,7 +118,8 @@ struct log {
     uint32_t segment_capacity;
     int32_t partition;
     enum log_state state;
-    uint32_t epochs_crc;  /* of the file, as last loaded or handed over */
+    uint32_t epochs_crc;    /* of the file, as last loaded or handed over */
+    int64_t queued_wall_ms; /* when the queue got its first append */
     int64_t looked_ms;    /* when the active segment's file was last checked */
     bool must_roll;       /* that file is deleted or short */
     bool no_epochs;       /* see struct log_options */

@@ -12,6 +12,8 @@ enum {
     SEGMENT_WINDOW_BYTES = 8192,
     SEGMENT_DAMAGES_MAX = 16,
     SEGMENT_FRESH_MS = 250,
+    SEGMENT_JOIN_BYTES = 65536,
+    SEGMENT_JOIN_PART_BYTES = 512,
 };
 
 /* Entries never change once count says that they are there. */
@@ -175,15 +177,36 @@ enum err segment_take(struct segment *segment, struct lazy_handle **out,
     return lazy_file_take(&segment->log, FILE_READ, out, why);
 }
 
+/* The kernel copies many small parts more slowly than we can join them. */
+static enum err segment_write_joined(struct file *file, uint64_t position,
+                                     const struct iovec *parts, int count,
+                                     struct why *why)
+{
+    uint8_t buffer[SEGMENT_JOIN_BYTES];
+    struct iovec joined = {buffer, 0};
+
+    for (int i = 0; i < count; i++) {
+        if (parts[i].iov_len > SEGMENT_JOIN_PART_BYTES ||
+            parts[i].iov_len > sizeof(buffer) - joined.iov_len) {
+            return file_write(file, position, parts, count, why);
+        }
+        memcpy(buffer + joined.iov_len, parts[i].iov_base, parts[i].iov_len);
+        joined.iov_len += parts[i].iov_len;
+    }
+    return file_write(file, position, &joined, 1, why);
+}
+
 enum err segment_write(struct segment *segment, const struct iovec *parts,
                        int count, struct why *why)
 {
+    uint64_t position = segment_bytes(segment);
     struct lazy_handle *handle = NULL;
     enum err err = lazy_file_take(&segment->log, FILE_WRITE, &handle, why);
 
     if (!err) {
-        err =
-            file_write(handle->file, segment_bytes(segment), parts, count, why);
+        err = count > 1 ? segment_write_joined(handle->file, position, parts,
+                                               count, why)
+                        : file_write(handle->file, position, parts, count, why);
         lazy_file_wrote(&segment->log);
     }
     lazy_handle_unref(handle);

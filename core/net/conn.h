@@ -50,6 +50,9 @@ struct request {
     void (*gone)(struct request *request);
     void *context;    /* the handler's own */
     int64_t begun_ms; /* when it was started, in the time of its loop's env */
+    /* The wall clock, read after the frame arrived. Requests that start
+     * together share one reading. */
+    int64_t begun_wall_ms;
 
     struct block *block; /* private from here on */
     struct list node;

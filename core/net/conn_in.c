@@ -197,7 +197,7 @@ static void conn_in_tell_size(struct conn *conn, uint32_t bytes)
 
 /* Starts the frame at parsed, when it is whole and allowed. Gives whether
  * another look is worth it. */
-static bool conn_in_parse_one(struct conn *conn)
+static bool conn_in_parse_one(struct conn *conn, int64_t wall_ms)
 {
     const struct net_options *options = conn_options(conn);
     uint32_t pending = conn->block->filled - conn->parsed;
@@ -229,6 +229,7 @@ static bool conn_in_parse_one(struct conn *conn)
     }
     conn_in_leave_half(conn);
     request = conn_in_new_request(conn, at + 4, bytes, overlaps);
+    request->begun_wall_ms = wall_ms;
     conn->parsed += 4 + bytes;
     options->handler.request(options->handler.arg, request);
     return !conn->closing;
@@ -260,8 +261,11 @@ bool conn_in_is_wanted(const struct conn *conn)
  * connection, conn_flush() comes back here. */
 void conn_in_parse(struct conn *conn)
 {
+    int64_t wall_ms = env_wall_ms(conn->net_loop->env);
+
     conn->parsing = true;
-    while (!conn->closing && conn->block != NULL && conn_in_parse_one(conn)) {
+    while (!conn->closing && conn->block != NULL &&
+           conn_in_parse_one(conn, wall_ms)) {
     }
     conn->parsing = false;
     if (conn->closing) {

@@ -133,7 +133,10 @@ static void replica_append_written(struct log_append *log_append, enum err err)
         replica_append_finish(append, replica_refusal(replica));
         return;
     }
-    if (!replica->flush_commit || replica->copy != NULL) {
+    /* The first append of a write may have moved the high watermark over all
+     * of them. */
+    if ((!replica->flush_commit || replica->copy != NULL) &&
+        replica->core.high_watermark <= log_append->last_offset) {
         replica_advance(replica);
     }
     replica_want_retention(replica);

@@ -79,6 +79,10 @@ struct env_ops {
 struct env {
     const struct env_ops *ops;
     struct disk *disk;
+    /* The disk's free space as a log of this env last read it, and until when
+     * other logs may rely on that. */
+    int64_t free_bytes;
+    int64_t free_until_ms;
 };
 
 /* Monotonic milliseconds, as of the beginning of this turn. */

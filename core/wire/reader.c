@@ -103,18 +103,6 @@ struct str reader_bytes(struct reader *r, bool flex)
     return s;
 }
 
-struct wire_records reader_records(struct reader *r, bool flex, bool nullable)
-{
-    struct str s =
-        nullable ? reader_bytes_nullable(r, flex) : reader_bytes(r, flex);
-
-    if (s.ptr == NULL || s.len > INT32_MAX) {
-        return (struct wire_records){.bytes = -1};
-    }
-    return (struct wire_records){.ptr = (const uint8_t *)s.ptr,
-                                 .bytes = (int32_t)s.len};
-}
-
 void *reader_array(struct reader *r, struct arena *arena,
                    struct reader_array array, int32_t *count)
 {
@@ -133,7 +121,7 @@ void *reader_array(struct reader *r, struct arena *arena,
         *count = -1;
         return NULL;
     }
-    if ((size_t)n > reader_left(r) / array.element_bytes_min) {
+    if ((uint64_t)n * array.element_bytes_min > reader_left(r)) {
         reader_fail(r);
         return NULL;
     }

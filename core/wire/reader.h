@@ -172,15 +172,26 @@ struct str reader_str_nullable(struct reader *r, bool flex);
 /* BYTES, or COMPACT_BYTES; the rest as for strings. */
 struct str reader_bytes(struct reader *r, bool flex);
 struct str reader_bytes_nullable(struct reader *r, bool flex);
-/* RECORDS, or COMPACT_RECORDS: a slice of the input. */
-struct wire_records reader_records(struct reader *r, bool flex, bool nullable);
 
-/* How an array stands on the wire and in memory. */
+/* RECORDS, or COMPACT_RECORDS: a slice of the input. */
+static inline struct wire_records reader_records(struct reader *r, bool flex,
+                                                 bool nullable)
+{
+    struct str s =
+        nullable ? reader_bytes_nullable(r, flex) : reader_bytes(r, flex);
+    bool is_null = s.ptr == NULL || s.len > INT32_MAX;
+
+    return (struct wire_records){.ptr = is_null ? NULL : (const uint8_t *)s.ptr,
+                                 .bytes = is_null ? -1 : (int32_t)s.len};
+}
+
+/* How an array stands on the wire and in memory. With exactly 8 bytes, callers
+ * build it in a register. */
 struct reader_array {
     bool flex;
     bool nullable;
     uint16_t element_bytes_min; /* least bytes of one element on the wire */
-    uint16_t element_size;      /* sizeof one element in memory */
+    uint32_t element_size;      /* sizeof one element in memory */
 };
 
 /* The count of an array and room for its elements, zeroed, in the arena. Gives
