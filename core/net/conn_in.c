@@ -44,8 +44,10 @@ enum {
     FRAME_CELL_BYTES = 1024,     /* those up to this into a cell */
     FRAME_GROWTH = 16,           /* a frame's memory: so many times its bytes */
     READS_A_TURN = 8,            /* then others have their turn */
-    UNSENT_MAX = 1024,           /* answers, however small */
-    HALF_BYTES_A_SECOND = 1024,  /* a slower frame is not waited for */
+    /* Then the requests run, while their bytes are in the processor's cache. */
+    READ_BYTES_A_TURN = 256 * 1024,
+    UNSENT_MAX = 1024,          /* answers, however small */
+    HALF_BYTES_A_SECOND = 1024, /* a slower frame is not waited for */
 };
 
 static void conn_in_leave_half(struct conn *conn)
@@ -344,10 +346,10 @@ static void conn_in_end(struct conn *conn)
     }
 }
 
-/* Reads once. Gives whether there may be more at once. A frame that has begun
- * keeps its deadline while it starves: those that do not fit into the budget
- * together must not wait for each other for ever. */
-static bool conn_in_read_once(struct conn *conn)
+/* Reads once. Returns the bytes that it read if more may be waiting, else 0. A
+ * frame that has begun keeps its deadline while it starves: frames that do not
+ * fit into the budget together must not wait for each other for ever. */
+static uint32_t conn_in_read_once(struct conn *conn)
 {
     uint32_t room;
     ssize_t got;
@@ -355,7 +357,7 @@ static bool conn_in_read_once(struct conn *conn)
     if (!conn_in_make_room(conn)) {
         net_loop_starve(conn->net_loop, conn);
         conn_update_events(conn);
-        return false;
+        return 0;
     }
     room = conn->block->capacity - conn->block->filled;
     do {
@@ -363,11 +365,11 @@ static bool conn_in_read_once(struct conn *conn)
     } while (got < 0 && errno == EINTR);
     if (got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
         conn_in_parse(conn); /* leaves an empty block */
-        return false;
+        return 0;
     }
     if (got <= 0) {
         conn_in_end(conn);
-        return false;
+        return 0;
     }
     conn->block->filled += (uint32_t)got;
     conn_touch(conn);
@@ -375,15 +377,19 @@ static bool conn_in_read_once(struct conn *conn)
     if (!list_is_empty(&conn->half_node)) {
         conn_in_continue_half(conn, (uint32_t)got);
     }
-    return (uint32_t)got == room;
+    return (uint32_t)got == room ? room : 0;
 }
 
 void conn_in_read(struct conn *conn)
 {
-    for (int i = 0; i < READS_A_TURN; i++) {
-        if (!conn_in_read_once(conn) || conn->closing ||
-            !conn_in_is_wanted(conn)) {
+    uint64_t total = 0;
+
+    for (int i = 0; i < READS_A_TURN && total < READ_BYTES_A_TURN; i++) {
+        uint32_t bytes = conn_in_read_once(conn);
+
+        if (bytes == 0 || conn->closing || !conn_in_is_wanted(conn)) {
             return;
         }
+        total += bytes;
     }
 }
