@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from ask import append_to_all, offsets
+from ask import offsets
 from calls import append, create, fetch
 from node import PROGRAM
 from records import HEAD_SIZE, batch, batches
@@ -19,12 +19,13 @@ OLD_ERROR = 6  # what Fetch up to version 5 has for it
 
 
 def fill(node, padding):
-    """Batches of one record each, all of the same size, in all partitions."""
+    """Batches of one record each, all of the same size, in all partitions. They
+    go one by one: a replay of the write-ahead log would repair the flips."""
     with node.connect() as connection:
         create(connection, "t", PARTITIONS)
-        for i in range(BATCHES):
-            append_to_all(connection, "t", batch([b"%d" % i + b" " * padding]),
-                          range(PARTITIONS))
+        data = [batch([b"%d" % i + b" " * padding]) for i in range(BATCHES)]
+        for n in range(PARTITIONS):
+            append(connection, "t", *data, partition=n)
 
 
 def flip(path, byte):

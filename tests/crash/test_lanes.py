@@ -120,17 +120,18 @@ def written(events, part, since, until):
 
 
 def test_an_answer_follows_the_receipt_and_all_parts(node):
+    """Too few appends to turn the write-ahead log on; see test_wal_order.py."""
     lanes.configure(node, "return function(key, all, available, record) "
                           "return tonumber(record.value) end")
     watched = Watched(node)
     with watched.connection as connection:
         producer = new_producer(connection)
-        for i in range(20):
+        for i in range(7):
             send(connection, lanes.TOPIC, batch(
                 [b"0", b"1", b"2", b"1"], producer=(*producer, 4 * i)))
             assert receive(connection)["ErrorCode"] == 0
         events = watched.events()
-    answers = [e.began for e in watched.sends(events)][-21:]
+    answers = [e.began for e in watched.sends(events)][-8:]
     for before, answer in itertools.pairwise(answers):
         receipt, = written(events, JOURNAL_FILE, before, answer)
         for home in range(3):

@@ -3,13 +3,26 @@ import collections
 import math
 import time
 
+import lanes
 import pytest
-from calls import fetch, offsets
+from calls import append, fetch, offsets, producer_id
 from records import batch
 from test_order import Event
-from wide import PARTITIONS, WINDOW, Wide, serve_metrics, wal_count, wal_files
+from wide import (
+    PARTITIONS,
+    WINDOW,
+    Wide,
+    serve_metrics,
+    wal_count,
+    wal_files,
+    wal_logs,
+)
 
 SYNCS = ("fsync", "fdatasync")
+JOURNAL = "__lanes.orders-0"
+# Slow syncs of the write-ahead files give an early answer its chance.
+SLOW_WAL = {"FAULT_PATHS": ".wal", "FAULT_CALLS": "sync", "FAULT_HOW": "slow",
+            "FAULT_MS": 10, "FAULT_AT": 1, "FAULT_TIMES": 1 << 30}
 
 
 def events(node):
@@ -20,6 +33,13 @@ def events(node):
         found.append(Event(int(began), int(ended), name, int(size),
                            int(result), where))
     return sorted(found)
+
+
+def events_by_file(node):
+    by_file = collections.defaultdict(list)
+    for event in events(node):
+        by_file[event.where].append(event)
+    return dict(by_file)
 
 
 def start(node, **shim):
@@ -35,21 +55,28 @@ def stored_at(by_file, path, write):
                 e.result == 0 and e.began >= write.ended), default=math.inf)
 
 
-def earliest_on_disk(by_file, partition, end):
-    """The earliest time at which the first `end` batches can have been on disk:
-    in their segment, or through a later write to a write-ahead file."""
-    path, = (p for p in by_file if f"/wide-{partition}/" in p and
-             p.endswith(".log"))
-    writes = [e for e in by_file[path] if e.name == "write"]
-    total = 0
-    for write in writes:
-        total += write.result
-        if total >= end:
-            break
+def writes(by_file, log):
+    """Those to the only segment of a log."""
+    path, = (p for p in by_file if f"/{log}/" in p and p.endswith(".log"))
+    return [e for e in by_file[path] if e.name == "write"]
+
+
+def write_of(by_file, log, end):
+    """The write that completed the first `end` bytes of a log."""
+    for write in writes(by_file, log):
+        end -= write.result
+        if end <= 0:
+            return write
+    raise AssertionError("a write is not written down")
+
+
+def earliest_on_disk(by_file, write):
+    """The earliest time at which a write to a segment can have been on disk: in
+    that file, or through a later write to a write-ahead file."""
     copies = (next((e for e in calls if e.name == "write" and
                     e.began >= write.ended), None)
               for p, calls in by_file.items() if p.endswith(".wal"))
-    return min([stored_at(by_file, path, write), *(
+    return min([stored_at(by_file, write.where, write), *(
         stored_at(by_file, copy.where, copy) for copy in copies if copy)])
 
 
@@ -63,9 +90,7 @@ def sent_at(by_file, port, position):
 
 
 def test_answers_and_fetches_wait_for_the_sync(node):
-    """Slow syncs of the write-ahead files give an early answer its chance."""
-    wide = start(node, FAULT_PATHS=".wal", FAULT_CALLS="sync", FAULT_HOW="slow",
-                 FAULT_MS=10, FAULT_AT=1, FAULT_TIMES=1 << 30)
+    wide = start(node, **SLOW_WAL)
     told = []  # port, position in its bytes, partition, end offset
     with node.connect() as producer, node.connect() as consumer:
         ports = [c.socket.getsockname()[1] for c in (producer, consumer)]
@@ -85,13 +110,37 @@ def test_answers_and_fetches_wait_for_the_sync(node):
                 wide.receive(producer, correlation, numbers)
             assert wide.acked == wide.sent
     node.stop(60)
-    by_file = collections.defaultdict(list)
-    for event in events(node):
-        by_file[event.where].append(event)
+    by_file = events_by_file(node)
     size = len(batch([wide.value(0, 0)]))
     for port, position, partition, end in told:
-        assert earliest_on_disk(by_file, partition, end * size) <= sent_at(
+        write = write_of(by_file, f"wide-{partition}", end * size)
+        assert earliest_on_disk(by_file, write) <= sent_at(
             by_file, port, position), (partition, end)
+
+
+def test_parts_wait_for_the_receipt_and_the_answer_for_the_parts(node):
+    lanes.configure(node, "return function(key, all, available, record) "
+                          "return tonumber(record.value) end")
+    wide = start(node, **SLOW_WAL)
+    homes = [f"orders-{home}" for home in range(3)]
+    answers = []  # when the request left, and the position of its answer
+    with node.connect() as connection:
+        port = connection.socket.getsockname()[1]
+        producer = producer_id(connection)
+        while len(answers) < 5 or not {JOURNAL, *homes} <= wal_logs(node):
+            wide.fill_wal(node)
+            answers.append((time.monotonic_ns(), connection.received))
+            append(connection, lanes.TOPIC, batch([b"0", b"1", b"2"], producer=(
+                producer, 0, 3 * (len(answers) - 1))))
+    node.stop(60)
+    by_file = events_by_file(node)
+    for began, position in answers:
+        receipt, *parts = (next(e for e in writes(by_file, log)
+                                if e.began > began) for log in (JOURNAL, *homes))
+        for part in parts:
+            assert earliest_on_disk(by_file, receipt) <= part.began
+            assert earliest_on_disk(by_file, part) <= sent_at(
+                by_file, port, position)
 
 
 def test_small_appends_share_syncs_and_a_stop_removes_the_files(node):
