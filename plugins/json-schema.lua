@@ -12,13 +12,13 @@
 -- otherwise the reason and the path of the field. So a value's type is tested
 -- only once, and a value that needs no check costs no call.
 local NULL, encode, length = tm.NULL, tm.json.encode, utf8.len
-local getmetatable, next, type = getmetatable, next, type
+local getmetatable, next, pcall, type = getmetatable, next, pcall, type
 
 ---@alias Check fun(value: any): string?, string?
 ---@alias Rule table<string, Check?> by the type in JSON; also see compile()
 ---@alias Keyword fun(given: any, at: string, schema: table): Rule?
 
-local root, root_rule
+local root, root_rule, read_json
 local keywords = {} ---@type table<string, Keyword>
 local targets = {} ---@type table<string, { rule: Rule? }> by their $ref
 
@@ -582,10 +582,12 @@ return {
     root_rule = compile(root, "schema")
   end,
   on_produce = function(record)
+    read_json = read_json or record.json
     -- Data must not cause failures: they would get the plugin disabled.
-    local is_read, value = pcall(record.json, record)
+    local is_read, value = pcall(read_json, record)
     if not is_read then return tm.reject("cannot read the value: " .. value) end
-    if value == nil or not length(record.value) then
+    -- Older brokers do not have value_is_utf8.
+    if value == nil or not (record.value_is_utf8 or length(record.value)) then
       return tm.reject("the value is not JSON")
     end
     local check = root_rule[type(value)]

@@ -275,6 +275,22 @@ bool jsonscan_next(struct jsonscan *s, struct jsonscan_value *key,
     return (key == NULL || jsonscan_name(s, key)) && jsonscan_read(s, out);
 }
 
+/* Like jsonscan_text() for a checked text, but faster if it has no escape. */
+static bool jsonscan_checked_text(struct jsonscan *s,
+                                  struct jsonscan_value *out)
+{
+    const char *from = s->at + 1;
+    const char *quote = memchr(from, '"', (size_t)(s->end - from));
+
+    if (quote == NULL || memchr(from, '\\', (size_t)(quote - from)) != NULL) {
+        return jsonscan_text(s, out);
+    }
+    out->kind = JSONSCAN_TEXT;
+    out->text = str_sub(from, (size_t)(quote - from));
+    s->at = quote + 1;
+    return true;
+}
+
 bool jsonscan_token(struct jsonscan *s, struct jsonscan_value *out)
 {
     const char *at = s->at;
@@ -297,6 +313,8 @@ bool jsonscan_token(struct jsonscan *s, struct jsonscan_value *out)
         out->kind = *at == '{' ? JSONSCAN_OBJECT : JSONSCAN_ARRAY;
         out->text = str_sub(s->at++, 1);
         return true;
+    case '"':
+        return jsonscan_checked_text(s, out);
     default:
         return jsonscan_plain(s, out);
     }

@@ -6,6 +6,7 @@
 #include "plugin/plugin_record.h"
 
 #include "base/bytes.h"
+#include "base/text.h"
 #include "plugin/plugin_private.h"
 #include "tm/luajson.h"
 #include <lauxlib.h>
@@ -21,6 +22,7 @@ enum plugin_field {
     FIELD_PARTITION,
     FIELD_KEY_SIZE,
     FIELD_VALUE_SIZE,
+    FIELD_VALUE_IS_UTF8,
 };
 
 const struct plugin_record_field plugin_record_fields[] = {
@@ -41,6 +43,8 @@ const struct plugin_record_field plugin_record_fields[] = {
     [FIELD_KEY_SIZE - 1] = {"key_size", "integer", "-1 where there is no key."},
     [FIELD_VALUE_SIZE - 1] = {"value_size", "integer",
                               "-1 where there is no value."},
+    [FIELD_VALUE_IS_UTF8 - 1] = {"value_is_utf8", "boolean",
+                                 "Whether there is a value, and it is UTF-8."},
     {NULL, NULL, NULL},
 };
 
@@ -139,6 +143,10 @@ static void plugin_push_field(lua_State *lua, const struct plugin_record *it,
         return;
     case FIELD_VALUE_SIZE:
         lua_pushinteger(lua, plugin_size(record->value));
+        return;
+    case FIELD_VALUE_IS_UTF8:
+        lua_pushboolean(lua, !str_is_null(record->value) &&
+                                 text_is_utf8(record->value));
         return;
     }
 }

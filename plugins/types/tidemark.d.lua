@@ -26,6 +26,8 @@
 ---@field key_size integer
 ----1 where there is no value.
 ---@field value_size integer
+---Whether there is a value, and it is UTF-8.
+---@field value_is_utf8 boolean
 ---The value at a path such as "address.country" or "items.0"; without one all of it. nil and a reason where the value is not JSON.
 ---@field json fun(self: tidemark.Record, path?: string): any, string?
 ---The same for the key.

@@ -131,7 +131,7 @@ static void a_script_sees_all_of_a_record(void **state)
         "    assert(r.timestamp == 1000 and r.partition == 7)\n"
         "    assert(r.headers.region == 'eu' and r.offset == nil)\n"
         "    assert(r:header_list()[1][2] == 'eu')\n"
-        "    assert(r.value_size == #r.value)\n"
+        "    assert(r.value_size == #r.value and r.value_is_utf8 == true)\n"
         "    local v = r:json()\n"
         "    assert(v.big == 9007199254740993 and v.list[2] == 2.5)\n"
         "    assert(r:json('list.0') == 1 and r:json('t') == 'a\\tb')\n"
