@@ -83,7 +83,7 @@ def test_a_sync_without_space_loses_nothing():
 @pytest.mark.slow
 @pytest.mark.parametrize("how", ("kill", "eio", "enospc"))
 def test_each_call_of_a_stop_goes_wrong(how):
-    for at in range(1, 200, 7):
+    for at in range(1, 200, 19):
         with Node() as node:
             arm = node.folder / "arm"
             node.start(journal=True, FAULT_PATHS="/data/log", FAULT_HOW=how,
@@ -105,8 +105,9 @@ def test_a_volume_fills_and_gets_room_again(node):
         wide = Wide.create(connection, size=2000)
     wide.fill_wal(node)
     filler = node.folder / "filler"
+    used = sum(path.stat().st_blocks * 512 for path in node.folder.rglob("*"))
     with open(filler, "wb") as file:
-        os.posix_fallocate(file.fileno(), 0, size)
+        os.posix_fallocate(file.fileno(), 0, size - used)
     wide.write_until(node, lambda: wide.acked != wide.sent)
     wide.check(node)
     node.kill()

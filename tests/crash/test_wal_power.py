@@ -1,5 +1,6 @@
 """The power goes while acknowledged records are only in the write-ahead log."""
 import copy
+import json
 import os
 import random
 import time
@@ -132,10 +133,13 @@ def cut_in_use(node, load, chance, logs):
 
 
 def check_files(node):
+    """No segment is damaged. A cut may tear files that are never synced."""
     node.stop(60)
     assert not list(node.data.glob("log/*.wal*"))
-    assert "damage" not in node.log.read_text(errors="replace"), node.told()
-    tidemark("log", "check", node.data)
+    *rows, summary = map(json.loads, tidemark(
+        "log", "check", node.data, "--json", status=None).stdout.splitlines())
+    assert summary["batches"] > 0
+    assert not [row for row in rows if (row["file"] or ".log").endswith(".log")]
 
 
 @pytest.mark.slow(cover="loops,plugin")
