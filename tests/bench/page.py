@@ -1,5 +1,5 @@
 #!/usr/bin/env -S python3 -B
-"""Rewrites the tables of core/docs/performance.md from saved results.
+"""Rewrites the tables and the chart of core/docs/performance.md from results.
 
 A table stands between `<!-- cases: NAME ... -->` and `<!-- end -->`. It stays
 as it is unless all its cases have passed at full size."""
@@ -9,12 +9,17 @@ import pathlib
 import re
 import sys
 
+import chart
 import results
 from options import ROOT
 
 PAGE = ROOT / "core/docs/performance.md"
 TABLE = re.compile(r"(<!-- cases: ([\w ]+) -->\n).*?(?=<!-- end -->)", re.S)
 MACHINE = re.compile(r"(?<=<!-- machine -->\n).*?(?=<!-- end -->)", re.S)
+CHART = re.compile(r"(?<=<!-- chart -->\n).*?(?=<!-- end -->)", re.S)
+PICTURE = PAGE.with_name("partitions.svg")
+PICTURE_LINK = ("\n![Rate and CPU time of Tidemark and Kafka by the number of "
+                f"partitions]({PICTURE.name})\n\n")
 
 
 def block(names: list[str], cases: dict[str, dict]) -> str:
@@ -69,6 +74,10 @@ def main() -> None:
         sys.exit(f"{file} has no case that passed at full size: run make "
                  "bench without SHORT, SCALE and KAFKA")
     page, missing = rewrite(PAGE.read_text(), cases)
+    if all(name in cases for name in chart.CASES):
+        PICTURE.write_text(chart.draw(cases))
+        print(f"wrote {PICTURE.relative_to(ROOT)}")
+        page = CHART.sub(PICTURE_LINK, page)
     PAGE.write_text(page)
     print(f"wrote {PAGE.relative_to(ROOT)}")
     if missing:

@@ -102,10 +102,10 @@ class Latency(WideCase):
     CLIENTS, SECONDS = 16, 6
     goals = (Goal("p99_ms", "kafka", most=1),)
 
-    def __init__(self, rate: int) -> None:
+    def __init__(self, where: str, rate: int) -> None:
         super().__init__(100)
         self.rate = rate
-        self.title = f"produce and consume {rate:,} records a second"
+        self.title = f"{where}, {rate:,} records a second"
 
     def send(self, broker: Brokers, count: int, rate: int) -> dict[str, float]:
         self.prepare(broker)
@@ -130,11 +130,11 @@ SINGLE_CASES = {
     "partitions12": Bursts(12, 700_000),
     "partitions100": Bursts(100, 400_000),
     "partitions1000": Bursts(1000, 100_000, rate=1.5),
-    "latency": Latency(1000),
+    "latency": Latency("one broker", 1000),
 }
 TRIO_CASES = {
     "cluster_partitions12": Bursts(12, 400_000),
     "cluster_partitions100": Bursts(100, 200_000),
     "cluster_partitions1000": Bursts(1000, 50_000, rate=1.5),
-    "cluster_latency": Latency(500),
+    "cluster_latency": Latency("three brokers", 500),
 }
