@@ -23,13 +23,14 @@ import records
 from chaos_check import Stored
 from chaos_faults import Faults
 from chaos_load import END, Witness, look_up, start_producers
+from chaos_power import PoweredCluster
 from chaos_topics import ALL_PARTITIONS, topic_of
-from cluster import Cluster, until
+from cluster import until
 
 ROUND_S = 30  # of faults, before the cluster recovers and is checked
 CLUSTER_S = 600  # the longest life of a cluster
 PATIENCE_S = 180  # for a recovery, however slow the machine is
-GROWTH_KIB = 16 << 10  # of a broker's memory after the first round
+GROWTH_KIB = 16 << 10  # of a broker's memory after its first whole round
 
 
 def memory_kib(node):
@@ -47,7 +48,7 @@ class Run:
         self.producers = []
         self.witness = Witness(cluster)
         self.faults = Faults(cluster, self.chance, self.witness)
-        self.memory = []  # of broker 1, after each round
+        self.memory = []  # of broker 1, after each round that it ran through
 
     def close(self):
         for worker in (*self.witness.fetchers, *self.producers):
@@ -101,6 +102,7 @@ class Run:
         if node.cli("cluster", "verify", status=None).returncode == 0:
             return True
         if self.faults.may_refuse and folders.follow_status_remedy(node):
+            node.forget_model()
             node.spawn()
             self.wait_recovered()
         return False
@@ -167,17 +169,23 @@ class Run:
         self.fail_for(problems)
         return sum(unread.values())
 
-    def round(self, seconds):
+    def round(self, seconds, may_cut_all):
+        watched = self.cluster[1].process
+        self.faults.may_cut_all = may_cut_all
         for producer in self.producers:
             producer.is_paused = False
         self.faults.run(seconds, self.watch)
         self.wait_recovered()
         unread = self.check()
-        self.memory.append(memory_kib(self.cluster[1]))
+        memory = memory_kib(self.cluster[1])
         self.say(f"{self.faults.counts.total()} faults, {len(self.sent())} "
                  f"records ({unread} expired unread), broker 1 has "
-                 f"{self.memory[-1] / 1024:.1f} MiB")
-        assert self.memory[-1] - self.memory[0] < GROWTH_KIB, (
+                 f"{memory / 1024:.1f} MiB")
+        if self.cluster[1].process is not watched:
+            self.memory.clear()
+            return
+        self.memory.append(memory)
+        assert memory - self.memory[0] < GROWTH_KIB, (
             f"the memory of broker 1 grows, in KiB: {self.memory}")
 
     def read_again(self, partition, offset):
@@ -230,21 +238,23 @@ class Run:
                 "sent.txt": map(chaos_report.describe_sent, self.sent()),
                 "read.txt": map(str, self.witness.stored())}.items():
             (cluster.folder / name).write_text("\n".join(lines) + "\n")
-        for node in cluster:
-            node.kill()
+        cluster.kill()
         print("The last faults:", *faults[-15:], status.stdout, sep="\n")
         self.say(f"FAILED; logs and data are in {cluster.keep()}")
 
 
 def run_cluster(seed, end):
     """Even seeds have three brokers, and odd seeds five."""
-    with Cluster(5 if seed % 2 else 3, chaos_topics.config(), network.cuttable,
-                 **{"limits.loops": 2 + seed // 2 % 2}) as cluster, \
+    middle = (time.monotonic() + end) / 2
+    with PoweredCluster(5 if seed % 2 else 3, chaos_topics.config(),
+                        network.cuttable,
+                        **{"limits.loops": 2 + seed // 2 % 2}) as cluster, \
             contextlib.closing(Run(cluster, seed)) as run:
         try:
             run.start()
             while True:
-                run.round(min(ROUND_S, max(10, end - time.monotonic() - 10)))
+                run.round(min(ROUND_S, max(10, end - time.monotonic() - 10)),
+                          may_cut_all=time.monotonic() < middle)
                 if time.monotonic() > end - 20:
                     break
             run.finish()

@@ -1,9 +1,9 @@
 """The faults of `make chaos`, and when they begin and end.
 
 They stay within the promise of core/docs/operating.md: any number of brokers
-may crash, hang or be cut off, but only one disk is lost, damaged or rolled back
-until the cluster is healthy again, and no replica outside the ISR is made
-leader."""
+may crash, lose power, hang or be cut off, but only one disk is lost, damaged or
+rolled back until the cluster is healthy again, and no replica outside the ISR
+is made leader."""
 import collections
 import contextlib
 import shutil
@@ -45,7 +45,8 @@ def older_folder(node):
 
 
 class Faults:
-    """Broker 1 is never restarted, so that its memory can be watched."""
+    """Only a power cut of all brokers restarts broker 1, so that its memory can
+    be watched in the rounds without such cuts."""
 
     def __init__(self, cluster, chance, witness):
         self.cluster, self.chance, self.witness = cluster, chance, witness
@@ -55,6 +56,7 @@ class Faults:
         self.requests = []  # threads
         self.bad_disk = None  # the broker whose disk may fail in this round
         self.may_refuse = False  # to start, since its metadata is damaged
+        self.may_cut_all = False  # the power of all brokers, in this round
         self.trimmed = collections.Counter()  # partition: the highest offset
 
     def note(self, text):
@@ -84,7 +86,8 @@ class Faults:
         failures = (self.kill, self.kill, self.stop, self.pause, self.pause,
                     self.pause, self.isolate, self.cut, self.cut_one_way,
                     self.cut_one_way, self.slow_disk, self.harm_disk,
-                    self.harm_disk, self.harm_disk)
+                    self.harm_disk, self.harm_disk, self.cut_power,
+                    self.cut_power, self.cut_all_power, self.cut_all_power)
         # Without a majority little happens, so that is the rarer case.
         limit = len(self.cluster.nodes) // 2 + (self.chance.random() < 0.2)
         if len(self.active) >= limit or self.chance.random() < 0.15:
@@ -138,6 +141,26 @@ class Faults:
     def kill_all(self):
         self.crash("kill", self.restartable())
 
+    def lose_power(self, name, nodes):
+        for node in nodes:  # at once, so that no broker outlives another
+            node.process.kill()
+        self.crash(name, nodes)
+        for node in nodes:
+            how = self.chance.choice(("nothing", "some"))
+            pending = node.lose_unsynced(how, self.chance)
+            self.note(f"disk {node.id} keeps " + (
+                "everything, because a fault changed it" if pending is None
+                else f"{how} of {pending} unsynced changes"))
+
+    def cut_power(self):
+        self.lose_power("power cut", self.victims())
+
+    def cut_all_power(self):
+        if self.may_cut_all:
+            self.lose_power("power cut with all others", self.unharmed())
+        else:
+            self.lose_power("power cut", self.restartable())
+
     def slow_disk(self):
         self.crash("kill and slow disk", self.victims(), FAULT_CALLS="sync",
                    FAULT_HOW="slow", FAULT_MS=200, FAULT_AT=20, FAULT_TIMES=50)
@@ -177,6 +200,7 @@ class Faults:
             name = self.chance.choice(sorted(injuries.INJURIES))
             place = path.relative_to(node.data)
             self.note(f"{name} {node.id} {place}")
+            node.forget_model()
             injuries.INJURIES[name](path, self.chance,
                                     older_folder(node) / place)
             self.counts[f"{name} a file"] += 1
@@ -200,22 +224,26 @@ class Faults:
         if self.may_refuse and node in self.unharmed() and not node.alive():
             assert node.process.returncode > 0, node.told()
             self.note(f"remedy for {node.id}: {folders.remedy(node)}")
+            node.forget_model()
             folders.follow_remedy(node)
             node.spawn()
 
     def lose_disk(self, node):
         self.crash("new disk", [node])
+        node.forget_model()
         shutil.rmtree(node.data, ignore_errors=True)
 
     def roll_back(self, node):
         if older_folder(node).exists() and node.data.exists():
             self.crash("old folder", [node])
+            node.forget_model()
             injuries.replace(node.data, self.chance, older_folder(node))
 
     def unmount(self, node):
         """It runs with an empty folder, and then with its own again."""
         def mount():
             node.kill()
+            node.forget_model()
             shutil.rmtree(node.data, ignore_errors=True)
             away.rename(node.data)
             node.spawn()
@@ -223,6 +251,7 @@ class Faults:
         if node.data.exists():
             self.begin("empty folder", node.id, [node], mount)
             node.kill()
+            node.forget_model()
             away = node.data.rename(node.folder / "unmounted")
             node.spawn()
 

@@ -44,17 +44,20 @@ class Producer(Worker):
             self.chance.shuffle(self.busy)
         lane = self.busy[0]
         with self.sending:
-            if (not self.is_paused and
-                    self.sequences[lane] - self.reports[lane] < WAITING_MAX):
+            if self.may_send(lane):
                 stays = self.chance.random() < 0.3
                 for _ in range(self.chance.choice((1, 1, 2, 4))):
                     self.send(lane, stays)
+
+    def may_send(self, lane):
+        return (not self.is_paused and
+                self.sequences[lane] - self.reports[lane] < WAITING_MAX)
 
     def send(self, lane, stays=False):
         """A batch that stays can overtake one that waits for another home."""
         number, key = len(self.sent), self.chance.randrange(KEYS)
         if stays:
-            key += lane[1] - key % PARTITIONS
+            key += lane[1] - key % topic_of(lane).width
         home, values = topic_of(lane).outcome(
             lane[1], key, f"{self.name} {number}".encode())
         self.sent.append(Sent(self.name, number, lane, key, home, values,
@@ -78,12 +81,23 @@ class Producer(Worker):
         return len(self.sent) - self.reports.copy().total()
 
 
+class WideProducer(Producer):
+    """Sends a record to each of its lanes at once."""
+
+    def step(self):
+        with self.sending:
+            for lane in self.lanes:
+                if self.may_send(lane):
+                    self.send(lane)
+
+
 def start_producers(cluster, chance):
     """After a rejection a client resends the unconfirmed batches of all its
     partitions in a new epoch, which stores them twice with Kafka too. So the
     producer that gets rejections has only one lane."""
-    lanes = [lane for topic in TOPICS.values() if not topic.rejects
-             for lane in topic.lanes()]
+    lanes = [lane for topic in TOPICS.values() for lane in topic.lanes()
+             if not topic.rejects and topic.width == PARTITIONS]
+    wide = TOPICS["wide"].lanes() + TOPICS["scattered"].lanes()
     strict = [chance.choice(TOPICS["strict"].lanes())]
     return [Producer(cluster, chance, *how) for how in (
         ("confluent-kafka", "hasty", lanes + 3 * TOPICS["fragile"].lanes(),
@@ -92,7 +106,9 @@ def start_producers(cluster, chance):
         ("java", "java", lanes, chance.choice((2000, 10000))),
         ("franz-go", "franz", lanes, chance.choice((1000, 10000))),
         ("kafka-python-3", "python", lanes, chance.choice((2000, 10000))),
-        (chance.choice(("confluent-kafka", "java")), "rejected", strict, 2000))]
+        (chance.choice(("confluent-kafka", "java")), "rejected", strict, 2000))
+    ] + [WideProducer(cluster, chance, chance.choice(
+        ("confluent-kafka", "java", "franz-go")), "wide", wide, 2000)]
 
 
 class Witness:

@@ -38,6 +38,7 @@ TWO_COPIES = 'replication_factor = 2, config = { ["min.insync.replicas"] = 2 }'
 @dataclasses.dataclass(frozen=True)
 class Topic:
     name: str
+    width: int = PARTITIONS  # its number of partitions
     copies: int = 3
     moves: bool = False
     sifts: bool = False
@@ -50,18 +51,18 @@ class Topic:
         serializers = (lineup if self.stamps else SIFT if self.sifts else
                        '"strict"' if self.rejects else None)
         return f"topics.{self.name} = {{ " + ", ".join(filter(None, (
-            f"partitions = {PARTITIONS}", self.moves and MOVE,
+            f"partitions = {self.width}", self.moves and MOVE,
             serializers and f"serializers = {{ {serializers} }}",
             self.copies == 2 and TWO_COPIES,
             self.expires and RETENTION))) + " }\n"
 
     def lanes(self):
-        return [(self.name, index) for index in range(PARTITIONS)]
+        return [(self.name, index) for index in range(self.width)]
 
     def partitions(self):
         """Its own and those of its dead letters."""
         return self.lanes() + [(f"{self.name}.dlq", index)
-                               for index in range(PARTITIONS) if self.sifts]
+                               for index in range(self.width) if self.sifts]
 
     def outcome(self, index, key, value):
         """Where a record for this partition belongs, and with which values."""
@@ -72,7 +73,7 @@ class Topic:
         values = (value + b" a", value + b" b") if self.stamps else (value,)
         if self.sifts and key % 11 == 0:
             return DROPPED, values
-        return (self.name, key % PARTITIONS if self.moves else index), values
+        return (self.name, key % self.width if self.moves else index), values
 
 
 TOPICS = {topic.name: topic for topic in (
@@ -83,7 +84,10 @@ TOPICS = {topic.name: topic for topic in (
     Topic("changed", moves=True, sifts=True, stamps=True),
     Topic("expiring", moves=True, expires=True),
     Topic("trimmed", moves=True, sifts=True, is_trimmed=True),
-    Topic("strict", moves=True, rejects=True))}
+    Topic("strict", moves=True, rejects=True),
+    # So many logs wait for a sync at once that they share the write-ahead log.
+    Topic("wide", width=24),
+    Topic("scattered", width=12, moves=True))}
 ALL_PARTITIONS = [p for topic in TOPICS.values() for p in topic.partitions()]
 
 

@@ -108,6 +108,7 @@ class Cluster:
     """Brokers 1 to `count`: cluster[2]. `config` is more text for config.lua,
     `settings` are for --set, and plugins go into the folder `plugins`."""
     open = []
+    broker = Broker  # the class of its brokers
 
     def __init__(self, count=3, config="", network=Loopback, **settings):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="c."))
@@ -115,7 +116,7 @@ class Cluster:
         self.plugins.mkdir()
         self.network = network()
         self.settings = {"limits.loops": os.environ.get("LOOPS", 2), **settings}
-        self.nodes = [Broker(self, i + 1) for i in range(count)]
+        self.nodes = [self.broker(self, i + 1) for i in range(count)]
         self.configure(config)
 
     def __enter__(self):

@@ -144,7 +144,7 @@ class Disk:
     def play(self, journal):
         """Does what the journal tells. Its last record may be torn by the
         kill; nothing can depend on that one."""
-        with open(journal, "rb") as records:
+        with open(journal, "rb", buffering=1 << 20) as records:
             for line in records:
                 if not line.endswith(b"\n"):
                     return
