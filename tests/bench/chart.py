@@ -12,7 +12,7 @@ PARTITIONS = (12, 100, 1000)
 ROWS = {"One broker": "partitions", "Three brokers": "cluster_partitions"}
 CASES = [f"{prefix}{count}" for prefix in ROWS.values() for count in PARTITIONS]
 # The title of each column of panels, and the divisor of its figure.
-COLUMNS = {"rate": ("1,000 records a second (higher is better)", 1000),
+COLUMNS = {"rate": ("thousand records a second (higher is better)", 1000),
            "cpu_ns": ("µs of CPU a record (lower is better)", 1000)}
 LINES = {"tidemark": ("Tidemark, synced", "#2f81f7", "none"),
          "kafka": ("Apache Kafka, not synced", "#d1690a", "6 4")}

@@ -130,7 +130,7 @@ class Trios:
                 kafka, "bursts", int(100_000 * SCALE), 100, *IDEMPOTENT,
                 "compression.type=lz4", "batch.num.messages=20"))
             kafka.end()
-        return warmup.until_steady("this case", lambda: case.warm(kafka, SCALE))
+        return warmup.before_case(kafka.pids, lambda: case.warm(kafka, SCALE))
 
     def run(self, case: Case) -> Iterator[Row]:
         if not self.trios:

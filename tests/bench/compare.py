@@ -41,9 +41,12 @@ def rows(case: Case, turns: list[Turn], is_warm: bool) -> Iterator[Row]:
                                     if some else "")
         for name, some in ratios.items():
             cells[f"ratio to {BROKERS[name]}"] = spread(some) if some else ""
+        missed = [f"{FIGURES[figure]} {goal}" for goal in case.goals
+                  if goal.figure == figure and goal.is_missed(runs, ratios)]
+        if figure == "cpu_ns" and not is_warm:
+            missed.append("a steady Kafka: repeat the case with a higher WARM")
         yield Row(cells, {"figure": figure, "runs": runs, "ratios": ratios},
-                  [f"{FIGURES[figure]} {goal}" for goal in case.goals
-                   if goal.figure == figure and goal.is_missed(runs, ratios)])
+                  missed)
         title = ""
 
 
@@ -77,8 +80,8 @@ class Singles:
                 if not self.kafka:
                     self.start_kafka()
                 members.append(self.kafka)
-                is_warm = warmup.until_steady(
-                    "this case", lambda: once(self.kafka, case.warm))
+                is_warm = warmup.before_case(
+                    self.kafka.pids, lambda: once(self.kafka, case.warm))
             for i in range(PAIRS):
                 progress(f"turn {i + 1} of {PAIRS}")
                 turns.append({broker.name: once(broker) for broker in

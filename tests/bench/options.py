@@ -28,7 +28,7 @@ PAIRS = int(number("PAIRS", 1 if SHORT else 3, least=1))
 # Cases whose turns are long get one, unless PAIRS is set.
 LONG_PAIRS = int(number("PAIRS", 1, least=1))
 SCALE = number("SCALE", 0.1 if SHORT else 1, least=0.01)
-WARM_S = number("WARM", 0 if SHORT else 90, least=0)
+WARM_S = number("WARM", 0 if SHORT else 60, least=0)
 WITH_KAFKA = switch("KAFKA", not SHORT)
 FIFO = switch("FIFO", False)
 # Divides the numbers of topics, partitions and members.

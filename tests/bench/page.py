@@ -77,7 +77,7 @@ def main() -> None:
     if all(name in cases for name in chart.CASES):
         PICTURE.write_text(chart.draw(cases))
         print(f"wrote {PICTURE.relative_to(ROOT)}")
-        page = CHART.sub(PICTURE_LINK, page)
+        page = CHART.sub(PICTURE_LINK, page, count=1)
     PAGE.write_text(page)
     print(f"wrote {PAGE.relative_to(ROOT)}")
     if missing:

@@ -16,15 +16,27 @@ from results import progress, short
 
 WINDOW = 3  # runs
 TOLERANCE = 0.05
+COMPILER = "CompilerThre"  # the kernel shortens the names of threads
+Run = Callable[[], dict[str, float]]
+
+
+def threads(pids: list[int], name: str = "") -> list[pathlib.Path]:
+    """The folders in /proc of the threads that have this in their name."""
+    found = []
+    for pid in pids:
+        for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                if name in (thread / "comm").read_text():
+                    found.append(thread)
+    return found
 
 
 def compiler_s(pid: int) -> float:
     """CPU time of the JIT compiler; 0 for a process that is not a JVM."""
     total_ns = 0
-    for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
+    for thread in threads([pid], COMPILER):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-            if "CompilerThre" in (thread / "comm").read_text():
-                total_ns += int((thread / "schedstat").read_text().split()[0])
+            total_ns += int((thread / "schedstat").read_text().split()[0])
     return total_ns / 1e9
 
 
@@ -46,9 +58,15 @@ def is_steady(runs: list[dict[str, float]]) -> bool:
             >= (1 - TOLERANCE) * median(earlier, "cpu_ns"))
 
 
-def until_steady(what: str, run: Callable[[], dict[str, float]]) -> bool:
-    """Repeats a run for at most WARM_S; returns whether it became steady."""
-    deadline = time.monotonic() + WARM_S
+def set_cores(some: list[pathlib.Path], cores: set[int]) -> None:
+    for thread in some:
+        with contextlib.suppress(ProcessLookupError):
+            os.sched_setaffinity(int(thread.name), cores)
+
+
+def repeat(what: str, run: Run, limit_s: float) -> bool:
+    """Returns whether the runs became steady in time."""
+    deadline = time.monotonic() + limit_s
     runs = []
     while True:
         runs.append(run())
@@ -58,15 +76,18 @@ def until_steady(what: str, run: Callable[[], dict[str, float]]) -> bool:
             return is_steady(runs)
 
 
-def set_cores(pids: list[int], cores: set[int]) -> None:
-    for pid in pids:
-        for thread in os.listdir(f"/proc/{pid}/task"):
-            with contextlib.suppress(ProcessLookupError):
-                os.sched_setaffinity(int(thread), cores)
+def after_start(pids: list[int], run: Run) -> None:
+    """The first warm-up compiles most of the code, so it may use all cores and
+    take twice as long."""
+    set_cores(threads(pids), CPUS)
+    repeat("small batches", run, 2 * WARM_S)
+    set_cores(threads(pids), {int(BROKER_CPU)})
 
 
-def after_start(pids: list[int], run: Callable[[], dict[str, float]]) -> None:
-    """The first warm-up compiles most of the code, so it may use all cores."""
-    set_cores(pids, CPUS)
-    until_steady("small batches", run)
-    set_cores(pids, {int(BROKER_CPU)})
+def before_case(pids: list[int], run: Run) -> bool:
+    """Returns whether Kafka became steady. Only the compiler may use all cores,
+    so that the other threads cost what they do in the measured turns."""
+    set_cores(threads(pids, COMPILER), CPUS)
+    is_warm = repeat("this case", run, WARM_S)
+    set_cores(threads(pids), {int(BROKER_CPU)})
+    return is_warm
