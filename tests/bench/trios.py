@@ -16,6 +16,10 @@ from options import TMP
 NODES = (1, 2, 3)
 
 
+class Ended(Exception):
+    """A broker has ended unexpectedly, so waiting for it is pointless."""
+
+
 class Trio:
     name = ""
 
@@ -48,10 +52,21 @@ class Trio:
         for node in NODES:
             self.spawn(node)
 
+    def check_running(self) -> None:
+        ended = {child.pid for child in self.children
+                 if child.poll() is not None}
+        for node, pid in self.running.items():
+            if pid in ended:
+                log = pathlib.Path(self.dir, f"{node}.log").read_text()
+                raise Ended(f"broker {node} of {self.name} has ended: "
+                            + log[-600:])
+
     def wait_serving(self) -> None:
-        wait_for("each broker knows all three", lambda: all(
-            ask.broker_count(port) == len(NODES)
-            for port in self.ports.values()))
+        def is_serving() -> bool:
+            self.check_running()
+            return all(ask.broker_count(port) == len(NODES)
+                       for port in self.ports.values())
+        wait_for("each broker knows all three", is_serving)
 
     def wait_in_sync(self) -> None:
         wait_for("three copies are in sync", lambda: all(
