@@ -9,6 +9,7 @@ import fcntl
 import os
 import threading
 
+import injuries
 import power
 from cluster import Broker, Cluster
 
@@ -25,6 +26,22 @@ def differences(tree, other, path=""):
             yield from differences(one, two, f"{path}/{name}")
         elif one != two:
             yield f"{path}/{name}"
+
+
+def rewrite(path, tree, wanted):
+    """Turns the folder with `tree` into one with `wanted`. It touches only the
+    differences, since the other brokers go on meanwhile."""
+    for name in tree.keys() | wanted.keys():
+        old, new = tree.get(name), wanted.get(name)
+        if isinstance(old, dict) and isinstance(new, dict):
+            rewrite(path / name, old, new)
+        elif old != new:
+            if old is not None:
+                injuries.delete(path / name)
+            if isinstance(new, dict):
+                power.write_tree(path / name, new)
+            elif new is not None:
+                (path / name).write_bytes(new)
 
 
 class Disk(power.Disk):
@@ -111,7 +128,10 @@ class PoweredBroker(Broker):
         if self.check_model() is None:
             return None
         pending = self.model.pending()
-        self.restore(self.model.left(how, chance))
+        rewrite(self.disk, power.Disk(self.disk).left("all"),
+                self.model.left(how, chance))
+        for path in self.disk.glob(f"*/*{power.MAPPED}"):
+            path.unlink()
         self.forget_model()
         return pending
 
