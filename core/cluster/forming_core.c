@@ -18,6 +18,7 @@ int64_t forming_digest(int64_t digest, int32_t node_id)
 struct forming_survey {
     const struct forming_peer *leader; /* of the highest term */
     const struct forming_peer *with_data;
+    const struct forming_peer *without_data;
     const struct forming_peer *in_cluster;
     const struct forming_peer *in_other_cluster;
     const struct forming_peer *with_other_list;
@@ -57,6 +58,8 @@ static void forming_note_answer(struct forming_survey *s,
     }
     if (a->has_data) {
         s->with_data = peer;
+    } else {
+        s->without_data = peer;
     }
     if (a->cluster_id.len > 0 && s->in_cluster == NULL) {
         s->in_cluster = peer;
@@ -141,6 +144,10 @@ static enum forming_action forming_wait(const struct forming_view *view,
                 has_data ? "the cluster needs a majority of its "
                            "brokers. " FORMING_RECOVER
                          : "a new cluster forms only when every peer answers");
+    } else if (view->has_data && s->without_data == NULL) {
+        why_set(why, ERR_BUSY,
+                "waiting for a controller: all peers answer, but no election "
+                "has finished; check the load of the disks and the network");
     } else if (has_data) {
         why_set(why, ERR_BUSY,
                 "waiting for a controller: node %d has the cluster's data, and "

@@ -180,6 +180,8 @@ void log_append(struct log *log, struct log_append *append);
  * batches may be written even then. */
 MUST_USE enum err log_copy(struct log *log, struct str batches,
                            int32_t epoch_max);
+/* Owner loop. The next sync is a job of this client, as in struct work. */
+void log_sync_for(struct log *log, uint64_t client);
 /* Owner loop. The offset that the next append gets. */
 int64_t log_next_offset(const struct log *log);
 

@@ -35,6 +35,11 @@ static enum err log_copy_next(struct log_copy *copy, struct log_append *out)
     return ERR_NONE;
 }
 
+void log_sync_for(struct log *log, uint64_t client)
+{
+    flush_for(&log->flush, client);
+}
+
 enum err log_copy(struct log *log, struct str batches, int32_t epoch_max)
 {
     struct log_copy copy = {.rest = batches,

@@ -93,12 +93,27 @@ void copy_changed(struct copy *copy, const struct replica_ends *ends)
     }
 }
 
+static void copy_note_load(struct copy *copy)
+{
+    const struct load_core *load = &copy->copies->load;
+    struct replica_core *core = &copy->replica->core;
+
+    core->has_backlog = load->has_backlog;
+    for (int32_t i = 0; i < core->followers_count; i++) {
+        core->followers[i].is_overloaded =
+            load->grace_ms > 0 &&
+            feeders_see_progress(copy->copies, core->followers[i].node);
+    }
+}
+
 void copy_tick(struct copy *copy)
 {
     struct replica *replica = copy->replica;
-    bool is_busy = isr_core_tick(&replica->core, COPY_TICK_MS);
     struct replica_ends ends = replica_ends(replica);
+    bool is_busy;
 
+    copy_note_load(copy);
+    is_busy = isr_core_tick(&replica->core, COPY_TICK_MS);
     feeds_offer(copy, &ends, true);
     if (is_busy || !list_is_empty(&replica->trimmed)) {
         isr_check_brokers(copy);

@@ -17,6 +17,7 @@
 
 #include "base/map.h"
 #include "base/trace.h"
+#include "replica/load_core.h"
 #include "replica/replica_private.h"
 #include "replica/replication.h"
 #include "replica/throttle.h"
@@ -53,6 +54,8 @@ struct copies {
     struct env_timer review;
     struct env_task send;
     struct env_timer tick;
+    int64_t ticked_ms; /* the sum of all ticks */
+    struct load_core load;
     struct env_timer cut;
     struct controller_change change; /* of ISRs */
     struct env_timer change_pause;
@@ -130,6 +133,9 @@ void copy_warn(struct copy *copy, const char *action, int32_t node,
 /* feeder.c */
 void feeder_take_call(struct copies *copies, struct mesh_request *request);
 void feeder_take_message(struct copies *copies, int32_t from, struct str body);
+/* Whether the follower has lately synced records of any partition that this
+ * loop leads. */
+bool feeders_see_progress(const struct copies *copies, int32_t follower);
 void feeders_send(struct copies *copies);
 void feeders_close(struct copies *copies);
 

@@ -250,8 +250,10 @@ void feed_take_report(struct feeder *feeder,
     }
     if (report->kind == REPORT_BEGIN) {
         feed_begin(feed_new(feeder, report), copy, report);
-    } else {
-        replica_core_hear(&copy->replica->core, feeder->follower, report);
+    } else if (replica_core_hear(&copy->replica->core, feeder->follower,
+                                 report)) {
+        feeder->progress_until_ms =
+            feeder->copies->ticked_ms + copy->replica->core.lag_ms;
     }
     replica_advance(copy->replica);
 }

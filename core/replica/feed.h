@@ -18,6 +18,7 @@ struct feeder {
     struct list due;           /* feeds that have an update; they take turns */
     struct mesh_request *poll; /* NULL: none waits */
     struct env_timer expiry;   /* runs while none does */
+    int64_t progress_until_ms; /* by copies->ticked_ms */
 };
 
 /* Begins, advances or ends a feed. */

@@ -154,6 +154,20 @@ static void feeder_answer(struct feeder *feeder)
     }
 }
 
+bool feeders_see_progress(const struct copies *copies, int32_t follower)
+{
+    list_each(node, &copies->feeders)
+    {
+        const struct feeder *feeder = container_of(node, struct feeder, node);
+
+        if (feeder->follower == follower &&
+            copies->ticked_ms < feeder->progress_until_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void feeders_send(struct copies *copies)
 {
     list_each(node, &copies->feeders)

@@ -220,8 +220,12 @@ bool follower_take(struct copy *copy, const struct copy_reply_update *update)
         return false;
     }
     if (update->records.bytes > 0) {
-        enum err err = follower_append(replica, update);
+        enum err err;
 
+        /* Leaders take turns, with each other and with this broker's clients.
+         */
+        log_sync_for(replica->log, (uintptr_t)copy->fetcher);
+        err = follower_append(replica, update);
         if (err) {
             copy->got_damage = err == ERR_CORRUPT;
             follower_fail(copy, err);

@@ -8,6 +8,7 @@ enum {
     ISR_OWN_LAGS = 2,    /* the leader's own sync may take so long */
     ISR_FAULT_LAGS = 4,  /* a fault is remembered */
     ISR_NEEDED_LAGS = 6, /* a follower may lag if acks=all fails without it */
+    ISR_OVERLOAD_LAGS = 25, /* ... if both brokers are overloaded */
 };
 
 /* What the next ISR depends on, beside each follower's own state. */
@@ -52,11 +53,14 @@ bool isr_core_tick(struct replica_core *core, int64_t elapsed_ms)
     } else if (core->fault_ms >= 0) {
         core->fault_ms += elapsed_ms;
     }
-    is_busy = isr_core_age(&core->goal, elapsed_ms);
+    is_busy = isr_core_age(&core->goal, core->has_backlog ? 0 : elapsed_ms);
     for (int32_t i = 0; i < core->followers_count; i++) {
         struct replica_follower *follower = &core->followers[i];
-        bool is_behind = isr_core_age(&follower->goal, elapsed_ms);
-        bool is_awaited = isr_core_age_unmatched(core, follower, elapsed_ms);
+        int64_t counted_ms = follower->is_overloaded
+                                 ? elapsed_ms / ISR_OVERLOAD_LAGS
+                                 : elapsed_ms;
+        bool is_behind = isr_core_age(&follower->goal, counted_ms);
+        bool is_awaited = isr_core_age_unmatched(core, follower, counted_ms);
 
         is_busy = is_busy || is_awaited || follower->is_proposed ||
                   (follower->is_in_sync ? is_behind : follower->has_session);
@@ -240,8 +244,9 @@ static enum isr_stall isr_core_stall(const struct replica_follower *follower,
     if (!follower->is_eligible) {
         return STALL_OTHER_EPOCH;
     }
-    return is_held_back || follower->awaits_repair ? STALL_NONE
-                                                   : STALL_NO_PROGRESS;
+    return is_held_back || follower->awaits_repair || follower->is_overloaded
+               ? STALL_NONE
+               : STALL_NO_PROGRESS;
 }
 
 enum isr_stall isr_core_review(struct replica_follower *follower,

@@ -345,24 +345,27 @@ bool replica_core_accept(struct replica_core *core, int32_t from,
     return follower->has_session;
 }
 
-void replica_core_hear(struct replica_core *core, int32_t from,
+bool replica_core_hear(struct replica_core *core, int32_t from,
                        const struct copy_request_report *report)
 {
     struct replica_follower *follower = replica_core_follower(core, from);
+    bool has_risen;
 
     if (follower == NULL || !follower->has_session ||
         report->broker_epoch != follower->broker_epoch ||
         report->session != follower->session) {
-        return;
+        return false;
     }
     if (report->kind != REPORT_PROGRESS ||
         report->durable_end > follower->sent_end) {
         follower->has_session = false;
-        return;
+        return false;
     }
+    has_risen = report->durable_end > follower->durable;
     follower->awaits_repair = report->awaits_repair;
     follower->start = MAX(follower->start, report->start_offset);
     follower->durable = MAX(follower->durable, report->durable_end);
+    return has_risen;
 }
 
 bool replica_core_owes(const struct replica_core *core,

@@ -97,6 +97,9 @@ struct replica_follower {
     bool is_proposed;
     bool is_conflicting; /* the metadata says so */
     bool keeps_up;       /* it reached its last goal quickly */
+    /* The caller sets it: both brokers are overloaded (load_core.h), and this
+     * one makes progress in other partitions. */
+    bool is_overloaded;
     bool has_session;
     bool awaits_repair;
     bool has_matched;     /* it had a session in this leader epoch */
@@ -147,6 +150,7 @@ struct replica_core {
     struct replica_goal goal; /* of the leader's own disk */
     int64_t fault_ms;         /* since its first fault; -1: there was none */
     bool is_faulty;
+    bool has_backlog; /* the caller sets it: see load_core.h */
     bool is_damaged;  /* the caller sets it: the leader must resign */
     int64_t pause_ms; /* until the next proposal */
     bool is_reconciled;
@@ -209,8 +213,8 @@ bool replica_core_accept(struct replica_core *core, int32_t from,
                          const struct copy_request_report *report,
                          const struct replica_ends *log,
                          struct copy_reply_update *refusal);
-/* Takes any other report. */
-void replica_core_hear(struct replica_core *core, int32_t from,
+/* Takes any other report. Gives whether the follower's durable end rose. */
+bool replica_core_hear(struct replica_core *core, int32_t from,
                        const struct copy_request_report *report);
 /* Whether the follower needs an update. A new high watermark alone can wait for
  * the next records or tick, and counts only with_watermark. */

@@ -19,13 +19,27 @@ void replication_send_soon(struct copies *copies)
     env_soon(copies->env, &copies->send);
 }
 
+static void copies_keep_ticking(struct copies *copies)
+{
+    if (!copies->is_ticking) {
+        copies->is_ticking = true;
+        env_timer_set(copies->env, &copies->tick, COPY_TICK_MS);
+    }
+}
+
 static void copies_tick(struct env_timer *timer)
 {
     struct copies *copies = container_of(timer, struct copies, tick);
+    const struct replication_options *options = &copies->replication->options;
     struct list watched;
     struct list *node;
 
     copies->is_ticking = false;
+    copies->ticked_ms += COPY_TICK_MS;
+    if (load_core_tick(&copies->load, loops_disk_load(options->loops),
+                       COPY_TICK_MS, options->replica_lag_ms)) {
+        copies_keep_ticking(copies);
+    }
     list_init(&watched);
     list_move(&copies->watched, &watched);
     while ((node = list_pop(&watched)) != NULL) {
@@ -38,10 +52,7 @@ void replication_watch(struct copies *copies, struct copy *copy)
     if (list_is_empty(&copy->watched)) {
         list_push(&copies->watched, &copy->watched);
     }
-    if (!copies->is_ticking) {
-        copies->is_ticking = true;
-        env_timer_set(copies->env, &copies->tick, COPY_TICK_MS);
-    }
+    copies_keep_ticking(copies);
 }
 
 static struct copies *replication_here(struct replication *replication)

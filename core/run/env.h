@@ -50,6 +50,13 @@ struct work {
  * clients, and gets an extra thread if they occupy all. Only for env_work(). */
 #define WORK_URGENT UINT64_MAX
 
+/* The state of the disk threads at one moment. */
+struct work_load {
+    uint64_t waiting;  /* keys whose next job waits for a thread */
+    uint64_t finished; /* jobs so far, without the urgent ones */
+    uint64_t oldest;   /* identifies the job that has run longest; 0: none */
+};
+
 /* Ends once every loop of the process has come through a turn that began after
  * the call: whoever saw, within one turn, what was unpublished before it, has
  * let go of it. A turn ends when what was put off with env_soon() has run.

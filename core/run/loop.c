@@ -284,6 +284,11 @@ void loops_limit_compute(struct loops *loops, unsigned threads)
     work_pool_limit(loops->computers, threads);
 }
 
+struct work_load loops_disk_load(struct loops *loops)
+{
+    return work_pool_load(loops->pool);
+}
+
 unsigned loops_count(const struct loops *loops)
 {
     return loops->count;

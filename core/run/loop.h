@@ -25,6 +25,8 @@ MUST_USE enum err loops_open(unsigned count, unsigned work_threads,
 /* At most so many threads (1 to 64) for env_compute(), in place of as many as
  * there are loops. Before loops_run(). */
 void loops_limit_compute(struct loops *loops, unsigned threads);
+/* Any thread. */
+struct work_load loops_disk_load(struct loops *loops);
 /* Calls start on loop 0 in its first turn, then runs until loops_stop(). */
 void loops_run(struct loops *loops, void (*start)(void *arg), void *arg);
 /* Any thread. Each loop delivers the mail it has, waits for the jobs it has

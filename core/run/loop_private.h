@@ -66,6 +66,7 @@ struct work_pool *work_pool_open(const char *name, unsigned threads_max);
 void work_pool_limit(struct work_pool *pool, unsigned threads_max);
 /* Runs what is queued, then joins the threads. */
 void work_pool_close(struct work_pool *pool);
+struct work_load work_pool_load(struct work_pool *pool);
 void work_submit(struct work_pool *pool, struct work *work);
 
 #endif

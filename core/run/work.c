@@ -54,11 +54,12 @@ enum {
 
 /* The jobs of a key; made for the first of them, freed after the last. */
 struct work_lane {
-    struct list ready;      /* in a queue, or alone */
+    struct list ready;      /* in a queue, or in the pool's running */
     struct work_lane *next; /* in its bucket */
     uint64_t key;
     struct work *first; /* the next job, its owner's; NULL: the last one runs */
     struct work *last;  /* void while first is NULL */
+    uint64_t number;    /* of the job that runs */
     bool is_running;
 };
 
@@ -78,6 +79,9 @@ struct work_pool {
     size_t urgent_count;
     unsigned running_count; /* jobs that are not urgent */
     unsigned running_urgent_count;
+    struct list running; /* the lanes of both kinds, the oldest job first */
+    uint64_t begun_count;
+    uint64_t finished_count; /* of jobs that are not urgent */
     struct work_lane *buckets[1 << WORK_BUCKET_BITS];
     pthread_t threads[WORK_THREADS_MAX + WORK_URGENT_THREADS_MAX];
     unsigned thread_count;
@@ -216,6 +220,8 @@ static void work_run(struct work_pool *pool, struct work_lane *lane)
                                           : &pool->running_count;
     lane->first = work->next;
     lane->is_running = true;
+    lane->number = ++pool->begun_count;
+    list_push(&pool->running, &lane->ready);
     ++*running;
     work_unlock(pool);
     work->run(work);
@@ -223,6 +229,8 @@ static void work_run(struct work_pool *pool, struct work_lane *lane)
     mail_send(work->home, &work->mail);
     work_lock(pool);
     --*running;
+    pool->finished_count += running == &pool->running_count;
+    list_remove(&lane->ready);
     lane->is_running = false;
     if (lane->first == NULL) {
         work_lane_free(pool, lane);
@@ -315,6 +323,21 @@ void work_submit(struct work_pool *pool, struct work *work)
     }
 }
 
+struct work_load work_pool_load(struct work_pool *pool)
+{
+    struct work_load load = {0};
+
+    work_lock(pool);
+    load.waiting = pool->ready_count;
+    load.finished = pool->finished_count;
+    if (!list_is_empty(&pool->running)) {
+        load.oldest =
+            container_of(pool->running.next, struct work_lane, ready)->number;
+    }
+    work_unlock(pool);
+    return load;
+}
+
 struct work_pool *work_pool_open(const char *name, unsigned threads_max)
 {
     struct work_pool *pool = MEM_NEW(struct work_pool);
@@ -324,6 +347,7 @@ struct work_pool *work_pool_open(const char *name, unsigned threads_max)
     must(pthread_cond_init(&pool->change, NULL) == 0);
     list_init(&pool->turns);
     list_init(&pool->urgent);
+    list_init(&pool->running);
     for (size_t i = 0; i < ARRAY_COUNT(pool->queues); i++) {
         list_init(&pool->queues[i].turn);
         list_init(&pool->queues[i].lanes);

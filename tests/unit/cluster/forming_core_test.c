@@ -53,6 +53,9 @@ static void two_empty_nodes_do_not_outvote_one_with_data(void **state)
     assert_int_equal(forming_decide(&view).action, FORMING_WAIT);
     peers[1].answer.has_data = true;
     expect(1, peers, FORMING_WAIT, "node 3 has the cluster's data");
+    assert_non_null(strstr(forming_decide(&view).why.text, "data folder"));
+    peers[0].answer.has_data = true;
+    assert_null(strstr(forming_decide(&view).why.text, "data folder"));
 }
 
 static void nodes_with_different_lists_found_nothing(void **state)

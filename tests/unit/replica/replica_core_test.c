@@ -240,6 +240,29 @@ static void a_leader_with_a_bad_disk_resigns_if_others_do_better(void **state)
     assert_int_equal(proposal_after(0), 23);
 }
 
+static void a_leader_does_not_resign_for_its_own_queue(void **state)
+{
+    start_caught_up(3);
+    grow(20, 30);
+    report(2, 30);
+    report(3, 30);
+    core.has_backlog = true;
+    assert_int_equal(proposal_after(100 * LAG_MS), 0);
+    core.has_backlog = false;
+    assert_int_equal(proposal_after(2 * LAG_MS), 0);
+    assert_int_equal(proposal_after(1), 23);
+}
+
+static void an_overloaded_follower_may_lag_25_times_as_long(void **state)
+{
+    start_caught_up(3);
+    grow(30, 30);
+    report(2, 30);
+    replica_core_follower(&core, 3)->is_overloaded = true;
+    assert_int_equal(proposal_after(25 * LAG_MS), 0);
+    assert_int_equal(proposal_after(25), 12);
+}
+
 static void a_leader_reconciles_when_all_followers_have_cut(void **state)
 {
     start(1, 3);
@@ -290,6 +313,8 @@ int main(void)
         cmocka_unit_test(a_proposed_follower_counts_until_the_next_state),
         cmocka_unit_test(a_follower_that_is_always_a_step_behind_joins),
         cmocka_unit_test(a_leader_with_a_bad_disk_resigns_if_others_do_better),
+        cmocka_unit_test(a_leader_does_not_resign_for_its_own_queue),
+        cmocka_unit_test(an_overloaded_follower_may_lag_25_times_as_long),
         cmocka_unit_test(a_leader_reconciles_when_all_followers_have_cut),
         cmocka_unit_test(a_leader_with_too_small_an_isr_does_not_reconcile),
         cmocka_unit_test(a_silent_follower_of_an_idle_log_leaves_on_demand),
