@@ -226,6 +226,7 @@ void log_append(struct log *log, struct log_append *append)
         log->room_bytes -= append->bytes;
         list_push(&log->queue, &append->node);
     }
+    log->task.may_wait = append->from_client;
     env_soon(log->env, &log->task);
 }
 

@@ -7,19 +7,21 @@
  * sockets and mail. There is nothing to wake up for: no task is ever left when
  * the loop goes to sleep. Tasks that put off tasks are run in rounds; after
  * SOON_ROUNDS_MAX of them sockets get their turn, and an idle handle keeps the
- * loop from sleeping until no task is left.
+ * loop from sleeping until no task is left. Tasks that may wait get one slice
+ * of time at each of the two places; the rest go first at the next one.
  *
  * A fence:
  * 1. env_fence() mails it to its own loop first.
  * 2. It leaves each loop at the end of a turn, when its tasks have run, for the
- *    next one in the ring.
+ *    next one in the ring. If tasks were postponed, it waits for these, but not
+ *    for later ones.
  * 3. After the last one it goes home, and is done on arrival.
  *
  * Invariants:
  * 1. armed_ms is the key of the heap's first timer, or INT64_MAX; but while
  *    timers fire, for then it is set once, at the end.
  * 2. A timer never fires from within env_timer_set(), nor twice in a turn.
- * 3. A task is in the list exactly while queued is set.
+ * 3. A task is in a list exactly while queued is set.
  * 4. jobs counts what was handed to env_work() and is not done: the loop does
  *    not end before. */
 #include "run/env.h"
@@ -161,23 +163,38 @@ static void loop_idle(uv_idle_t *idle)
     (void)idle; /* that it runs is enough: the loop does not sleep */
 }
 
-void env_soon_run(struct loop *loop)
+static void soon_run_round(struct loop *loop, struct list *round,
+                           struct loop_slice *slice)
 {
-    struct list round;
     struct list *node;
 
-    list_init(&round);
-    for (int i = 0; i < SOON_ROUNDS_MAX && !list_is_empty(&loop->soon); i++) {
-        list_move(&loop->soon, &round);
-        while ((node = list_pop(&round)) != NULL) {
-            struct env_task *task = container_of(node, struct env_task, node);
+    while ((node = list_pop(round)) != NULL) {
+        struct env_task *task = container_of(node, struct env_task, node);
 
-            must(task->queued); /* invariant 3 */
+        must(task->queued); /* invariant 3 */
+        if (task->may_wait && !loop_slice_allows(slice) &&
+            !atomic_load(&loop->loops->is_stopping)) {
+            list_push(&loop->postponed, node);
+        } else {
             task->queued = false;
             task->run(task);
         }
     }
-    if (list_is_empty(&loop->soon)) {
+}
+
+void env_soon_run(struct loop *loop)
+{
+    struct loop_slice slice = {0};
+    struct list round;
+
+    list_init(&round);
+    list_move(&loop->postponed, &round);
+    soon_run_round(loop, &round, &slice);
+    for (int i = 0; i < SOON_ROUNDS_MAX && !list_is_empty(&loop->soon); i++) {
+        list_move(&loop->soon, &round);
+        soon_run_round(loop, &round, &slice);
+    }
+    if (list_is_empty(&loop->soon) && list_is_empty(&loop->postponed)) {
         uv_idle_stop(&loop->idle);
     } else {
         uv_idle_start(&loop->idle, loop_idle);
@@ -259,14 +276,8 @@ static struct mail *fences_take(struct loop *loop)
     return oldest;
 }
 
-void env_fences_leave(struct loop *loop)
+static void fences_send_on(struct loop *loop, struct mail *leaving)
 {
-    struct mail *leaving;
-
-    if (!list_is_empty(&loop->soon)) {
-        return; /* this turn has not ended yet */
-    }
-    leaving = fences_take(loop);
     while (leaving != NULL) {
         struct env_fence *fence = fence_of(leaving);
         struct loop *home = fence->home;
@@ -279,6 +290,29 @@ void env_fences_leave(struct loop *loop)
         }
         mail_send(&loop->loops->at[(home->index + fence->hops) % count],
                   &fence->mail);
+    }
+}
+
+/* It only marks a place among the postponed tasks. */
+static void fences_release(struct env_task *task)
+{
+    (void)task;
+}
+
+void env_fences_leave(struct loop *loop)
+{
+    if (!list_is_empty(&loop->soon) || loop->release.queued) {
+        return; /* this turn, or that of the held fences, has not ended yet */
+    }
+    fences_send_on(loop, loop->held_fences);
+    loop->held_fences = NULL;
+    if (list_is_empty(&loop->postponed)) {
+        fences_send_on(loop, fences_take(loop));
+    } else if (loop->fences != NULL) {
+        loop->held_fences = fences_take(loop);
+        loop->release =
+            (struct env_task){.run = fences_release, .may_wait = true};
+        loop_soon(&loop->env, &loop->release);
     }
 }
 

@@ -25,6 +25,10 @@ struct env_timer {
  * were handled, so that what many callers want is done once for all. */
 struct env_task {
     void (*run)(struct env_task *task);
+    /* For a task of which there can be thousands: a turn that has grown long
+     * leaves it to a later one, so that heartbeats go on. A fence still waits
+     * for it. */
+    bool may_wait;
     struct list node; /* private; zero is valid */
     bool queued;      /* private */
 };

@@ -31,11 +31,29 @@
 #include <signal.h>
 #include <stdio.h>
 
+enum {
+    LOOP_SLICE_NS = 10 * 1000 * 1000,
+    LOOP_SLICE_FREE = 16, /* things that need no look at the clock */
+};
+
 static _Thread_local struct loop *loop_here;
+
+bool loop_slice_allows(struct loop_slice *slice)
+{
+    if (++slice->count == LOOP_SLICE_FREE) {
+        slice->end_ns = uv_hrtime() + LOOP_SLICE_NS;
+    } else if (slice->count > LOOP_SLICE_FREE && !slice->is_over) {
+        slice->is_over = uv_hrtime() >= slice->end_ns;
+    }
+    return !slice->is_over;
+}
 
 static void loop_prepare(uv_prepare_t *prepare)
 {
-    env_soon_run(prepare->data);
+    struct loop *loop = prepare->data;
+
+    env_soon_run(loop);
+    env_fences_leave(loop); /* those that waited for postponed tasks */
 }
 
 static void loop_check(uv_check_t *check)
@@ -75,6 +93,7 @@ static int loop_init(struct loop *loop, struct loops *loops, unsigned index)
         .armed_ms = INT64_MAX,
     };
     list_init(&loop->soon);
+    list_init(&loop->postponed);
     status = uv_loop_init(&loop->uv);
     if (status != 0) {
         return status;

@@ -11,6 +11,14 @@ enum { LOOPS_SIGNALS = 4 };
 
 struct work_pool;
 
+/* The time that a turn may spend on mail, or on tasks that may wait. Zero is a
+ * new one. */
+struct loop_slice {
+    unsigned count; /* of things done */
+    uint64_t end_ns;
+    bool is_over;
+};
+
 struct loop {
     struct env env;
     struct loops *loops;
@@ -26,7 +34,11 @@ struct loop {
     int64_t armed_ms;     /* what timer waits for; INT64_MAX: nothing */
     bool is_firing;
     struct list soon;          /* of env_task */
+    struct list postponed;     /* tasks that a long turn has left */
     struct mail *fences;       /* that leave when this turn ends */
+    struct mail *held_fences;  /* that wait for postponed tasks */
+    struct env_task release;   /* is queued behind those tasks */
+    struct mail *undelivered;  /* left by a long turn; oldest first */
     uint64_t jobs;             /* submitted here and not done yet */
     _Atomic(struct mail *) in; /* newest first */
 };
@@ -51,7 +63,10 @@ void env_timers_fire(struct loop *loop);
 void env_soon_run(struct loop *loop);
 void env_fences_leave(struct loop *loop);
 
-/* mail.c: delivers all that has come until now. */
+/* Call it before each thing. False: this one is for a later turn. */
+bool loop_slice_allows(struct loop_slice *slice);
+
+/* mail.c: delivers what has come until now, for at most one slice. */
 void mail_deliver(struct loop *loop);
 
 /* loop.c: lets the loop end, if it is to stop and nothing is in flight. */

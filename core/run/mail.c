@@ -4,7 +4,8 @@
  * stack was empty: only then it wakes the loop. The loop takes the whole stack
  * with one exchange and turns it round, so that the mail of each sender is in
  * its order again. What is sent while mail is delivered finds an empty stack,
- * and so wakes the loop for its next turn. */
+ * and so wakes the loop for its next turn. Mail that does not fit into a turn's
+ * slice of time stays first in line for the next one. */
 #include "run/mail.h"
 #include "base/must.h"
 #include "run/loop_private.h"
@@ -23,7 +24,8 @@ void mail_send(struct loop *to, struct mail *mail)
     }
 }
 
-void mail_deliver(struct loop *loop)
+/* Takes the stack, the oldest first. */
+static struct mail *mail_take(struct loop *loop)
 {
     struct mail *newest =
         atomic_exchange_explicit(&loop->in, NULL, memory_order_acquire);
@@ -36,10 +38,32 @@ void mail_deliver(struct loop *loop)
         oldest = newest;
         newest = next;
     }
-    while (oldest != NULL) {
-        struct mail *mail = oldest;
+    return oldest;
+}
 
-        oldest = mail->next;
+/* Gives whether all is delivered. A loop that stops has no later turn. */
+static bool mail_deliver_some(struct loop *loop, struct loop_slice *slice)
+{
+    while (loop->undelivered != NULL) {
+        struct mail *mail = loop->undelivered;
+
+        if (!loop_slice_allows(slice) &&
+            !atomic_load(&loop->loops->is_stopping)) {
+            uv_async_send(&loop->wake);
+            return false;
+        }
+        loop->undelivered = mail->next;
         mail->deliver(mail);
+    }
+    return true;
+}
+
+void mail_deliver(struct loop *loop)
+{
+    struct loop_slice slice = {0};
+
+    if (mail_deliver_some(loop, &slice)) {
+        loop->undelivered = mail_take(loop);
+        (void)mail_deliver_some(loop, &slice);
     }
 }

@@ -650,6 +650,85 @@ static void only_urgent_jobs_run_beside_a_full_pool(void **state)
     assert_string_equal(seen, "uuaaaa");
 }
 
+enum { LONG_TURN = 100 }; /* tasks or mail, of a millisecond each */
+
+static struct env_task long_tasks[LONG_TURN];
+static struct mail long_mail[LONG_TURN];
+static struct env_timer long_timer;
+static struct env_fence long_fence;
+static int long_count;
+
+static void long_step(long index)
+{
+    assert_int_equal(index, long_count++);
+    sleep_ms(1);
+}
+
+static void long_task_run(struct env_task *task)
+{
+    long_step(task - long_tasks);
+}
+
+static void long_mail_deliver(struct mail *mail)
+{
+    long_step(mail - long_mail);
+}
+
+static void long_timer_fire(struct env_timer *timer)
+{
+    if (long_count == 0) {
+        env_timer_set(env0(), timer, 0);
+    } else {
+        see(long_count < LONG_TURN ? "t" : "late");
+    }
+}
+
+static void long_fence_done(struct env_fence *fence)
+{
+    see(long_count == LONG_TURN ? "f" : "early");
+    loops_stop(loops);
+}
+
+static void start_long_turn(void)
+{
+    long_count = 0;
+    long_timer = (struct env_timer){.fire = long_timer_fire};
+    long_fence = (struct env_fence){.done = long_fence_done};
+    env_timer_set(env0(), &long_timer, 0);
+    env_fence(env0(), &long_fence);
+}
+
+static void start_many_tasks(void *arg)
+{
+    for (int i = 0; i < LONG_TURN; i++) {
+        long_tasks[i] =
+            (struct env_task){.run = long_task_run, .may_wait = true};
+        env_soon(env0(), &long_tasks[i]);
+    }
+    start_long_turn();
+}
+
+static void many_tasks_let_timers_pass_but_no_fence(void **state)
+{
+    run_loops(1, 1, start_many_tasks);
+    assert_string_equal(seen, "tf");
+}
+
+static void start_much_mail(void *arg)
+{
+    for (int i = 0; i < LONG_TURN; i++) {
+        long_mail[i] = (struct mail){.deliver = long_mail_deliver};
+        mail_send(loop_current(), &long_mail[i]);
+    }
+    start_long_turn();
+}
+
+static void much_mail_lets_timers_pass_but_no_fence(void **state)
+{
+    run_loops(1, 1, start_much_mail);
+    assert_string_equal(seen, "tf");
+}
+
 static void start_last_job(void *arg)
 {
     memset(jobs, 0, sizeof(jobs));
@@ -1185,6 +1264,8 @@ int main(void)
         cmocka_unit_test(a_slow_key_blocks_no_other),
         cmocka_unit_test(a_client_with_many_jobs_delays_no_other),
         cmocka_unit_test(only_urgent_jobs_run_beside_a_full_pool),
+        cmocka_unit_test(many_tasks_let_timers_pass_but_no_fence),
+        cmocka_unit_test(much_mail_lets_timers_pass_but_no_fence),
         cmocka_unit_test(a_stopped_loop_waits_for_its_jobs),
         cmocka_unit_test(a_job_of_the_last_turn_is_waited_for),
         cmocka_unit_test(threads_start_only_when_there_is_work_for_them),
