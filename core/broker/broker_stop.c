@@ -8,7 +8,9 @@
  * A stop takes less than ten seconds, even if a loop hangs in a call to the
  * disk (deadline.h). Logs that are not sealed by then stay as a crash would
  * leave them: all acknowledged records are on disk already, and the next start
- * takes a little longer. A disk that fails ends the process at once. */
+ * takes a little longer. Only a service manager can grant more time: then the
+ * stop goes on as long as it closes partitions. A disk that fails ends the
+ * process at once. */
 #include "broker/broker_private.h"
 
 #include "base/mem.h"
@@ -21,7 +23,7 @@
 
 enum {
     STOP_GRACE_MS = 2000, /* for requests that run when a stop begins */
-    STOP_MS = 8000,       /* for all of a stop */
+    STOP_MS = 8000,       /* for a stop, or for each extension of it */
     STOP_HANGS_MS = 9000, /* where the loop that counts those hangs, too */
 };
 
@@ -151,20 +153,34 @@ static void broker_handed_over(void *arg)
     }
 }
 
-/* The disk is slow, or there are very many partitions: no more waiting. */
+static int32_t broker_open_count(const struct server *server)
+{
+    return server->controller == NULL || server->replica_manager == NULL
+               ? 0
+               : replica_manager_open_count(server->replica_manager);
+}
+
+/* The disk is slow, or there are very many partitions. Ends the process, unless
+ * the stop makes progress and a service manager waits for it. */
 static void broker_stop_over(struct env_timer *timer)
 {
-    const struct server *server =
-        container_of(timer, struct server, stop_timer);
-    int32_t unsealed =
-        server->controller == NULL
-            ? 0
-            : replica_manager_open_count(server->replica_manager);
+    struct server *server = container_of(timer, struct server, stop_timer);
+    struct env *env = loop_env(loops_at(server->loops, 0));
+    int64_t spent_ms = env_now_ms(env) - server->stop_begun_ms;
+    int32_t unsealed = broker_open_count(server);
 
+    if (unsealed < server->stop_open_count &&
+        notify_extend_stop(server->notify, 2 * (int64_t)STOP_MS, unsealed)) {
+        server->stop_open_count = unsealed;
+        deadline_extend(STOP_MS);
+        env_timer_set(env, timer, STOP_MS - spent_ms % STOP_MS);
+        return;
+    }
     printf("tidemark stopped after %d s, with %d partitions not sealed: the "
            "next start recovers, nothing acknowledged is lost; the data is in "
            "%s\n",
-           STOP_MS / 1000, (int)unsealed, server->settings->node.data_dir);
+           (int)(spent_ms / 1000), (int)unsealed,
+           server->settings->node.data_dir);
     fflush(NULL);
     _exit(0);
 }
@@ -179,6 +195,7 @@ void broker_stop(struct server *server)
     server->stopping = true;
     notify_stopping(server->notify);
     server->stop_begun_ms = env_now_ms(env);
+    server->stop_open_count = broker_open_count(server);
     server->stop_timer.fire = broker_stop_over;
     env_timer_set(env, &server->stop_timer, STOP_MS);
     deadline_set(STOP_HANGS_MS,

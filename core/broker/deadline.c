@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -15,8 +16,10 @@
 /* So long the last words wait for somebody who reads them. */
 enum { HEARD_MS = 500 };
 
+/* Milliseconds that the thread has yet to begin sleeping. */
+static _Atomic int64_t deadline_left_ms;
+
 struct deadline {
-    struct timespec wait;
     size_t bytes;
     char *last_words;
 };
@@ -32,15 +35,26 @@ static void deadline_mask_signals(void)
     (void)pthread_sigmask(SIG_SETMASK, &mask, NULL);
 }
 
+static void deadline_sleep(void)
+{
+    int64_t ms;
+
+    while ((ms = atomic_exchange(&deadline_left_ms, 0)) > 0) {
+        struct timespec left = {.tv_sec = ms / 1000,
+                                .tv_nsec = ms % 1000 * 1000000};
+
+        while (nanosleep(&left, &left) != 0 && errno == EINTR) {
+        }
+    }
+}
+
 static void *deadline_run(void *arg)
 {
     const struct deadline *deadline = arg;
-    struct timespec left = deadline->wait;
     struct pollfd out = {.fd = STDOUT_FILENO, .events = POLLOUT};
 
     deadline_mask_signals();
-    while (nanosleep(&left, &left) != 0 && errno == EINTR) {
-    }
+    deadline_sleep();
     if (poll(&out, 1, HEARD_MS) == 0) {
         _exit(0); /* a pipe that is full, and nobody reads it */
     }
@@ -52,15 +66,19 @@ static void *deadline_run(void *arg)
     _exit(0);
 }
 
+void deadline_extend(int64_t ms)
+{
+    (void)atomic_fetch_add(&deadline_left_ms, ms);
+}
+
 void deadline_set(int64_t ms, char *last_words)
 {
     struct deadline *deadline = MEM_NEW(struct deadline);
     pthread_t thread;
 
-    *deadline = (struct deadline){
-        .wait = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000},
-        .bytes = strlen(last_words),
-        .last_words = last_words};
+    *deadline = (struct deadline){.bytes = strlen(last_words),
+                                  .last_words = last_words};
+    deadline_extend(ms);
     if (pthread_create(&thread, NULL, deadline_run, deadline) == 0) {
         (void)pthread_detach(thread);
         return;

@@ -170,6 +170,18 @@ void notify_stopping(struct notify *notify)
     notify->is_stopping = true;
 }
 
+bool notify_extend_stop(struct notify *notify, int64_t ms, int32_t partitions)
+{
+    if (notify->address_bytes > 0) {
+        snprintf(notify->message, sizeof(notify->message),
+                 "EXTEND_TIMEOUT_USEC=%" PRId64 "\n"
+                 "STATUS=Stopping: %d partitions are still open",
+                 ms * 1000, (int)partitions);
+        notify_send(notify);
+    }
+    return notify->address_bytes > 0;
+}
+
 void notify_free(struct notify *notify)
 {
     mem_free(notify);

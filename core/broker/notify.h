@@ -27,8 +27,11 @@ void notify_ready(struct notify *notify, const char *status);
 void notify_reloading(struct notify *notify);
 /* outcome: what the operator should know; NULL: nothing. */
 void notify_reloaded(struct notify *notify, const char *outcome);
-/* The last message: later calls do nothing. */
+/* After it, only notify_extend_stop() sends anything. */
 void notify_stopping(struct notify *notify);
+/* Asks the manager to wait ms from now, for so many partitions. False: there is
+ * no manager. */
+bool notify_extend_stop(struct notify *notify, int64_t ms, int32_t partitions);
 /* When its loop has ended. */
 void notify_free(struct notify *notify);
 

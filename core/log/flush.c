@@ -158,8 +158,10 @@ void flush_renamed(struct flush *flush)
     flush->folder_dirty = true;
 }
 
-void flush_created(struct flush *flush)
+void flush_created(struct flush *flush, struct disk_names *parent)
 {
+    flush->parent = parent;
+    flush->name_number = disk_names_add(parent);
     flush->folder_dirty = true;
     flush->parent_dirty = true;
 }
@@ -367,7 +369,8 @@ static void flush_job_run(struct work *work)
         err = disk_sync_folder(disk, flush->folder, &why);
     }
     if (!err && job->parent) {
-        err = disk_sync_parent(disk, flush->folder, &why);
+        err = disk_names_sync(disk, flush->parent, flush->name_number,
+                              flush->folder, &why);
     }
     if (!err) {
         err = point_note(&flush->point, job->cuts, &job->point, &why);

@@ -105,6 +105,8 @@ struct flush {
     struct env_timer timer;
     struct env_timer retry; /* of the job, which is busy meanwhile */
     uint64_t client;        /* of the next sync; 0: not known yet */
+    struct disk_names *parent; /* may be NULL */
+    uint64_t name_number;      /* of the folder there */
     bool retries;           /* and that was told */
     bool folder_dirty;
     bool parent_dirty;
@@ -149,7 +151,7 @@ void flush_for(struct flush *flush, uint64_t client);
 void flush_moved(struct flush *flush, struct view_mark mark);
 /* Names in the folder have changed, or its own is new: they are synced too. */
 void flush_renamed(struct flush *flush);
-void flush_created(struct flush *flush);
+void flush_created(struct flush *flush, struct disk_names *parent);
 /* The segment's indexes are complete: synced with it, and the point stored. */
 void flush_sealed(struct flush *flush, struct segment *segment);
 /* Takes file, which may be NULL: saved once what was written is on the disk. */
@@ -187,8 +189,8 @@ bool flush_is_idle(const struct flush *flush);
 bool flush_is_at_rest(const struct flush *flush);
 /* The log closes: what finds no room is given up, the point too, and nothing
  * advances then.
- * complete: the indexes at its end are in their files, and flush_sealed()
- * follows: once they are on the disk the point says so. */
+ * complete: the indexes at its end are in their files. After the next sync the
+ * point says that the log is sealed. */
 void flush_close(struct flush *flush, bool complete);
 /* Forgets the timer and what was asked for and not begun. */
 void flush_stop(struct flush *flush);

@@ -17,6 +17,7 @@
 enum {
     LOG_PIN_POLL_MS = 10,
     LOG_NAME_BYTES = 300,
+    LOG_SMALL_INDEX_ENTRIES = 42, /* fit into one sector of 512 bytes */
 };
 
 static void log_show_last_epoch(struct log *log);
@@ -238,7 +239,7 @@ enum err log_open(struct env *env, const struct log_options *options,
                                        .wal = options->wal,
                                        .topic_id = options->topic_id});
     if (log->loaded.offset < 0) {
-        flush_created(&log->flush);
+        flush_created(&log->flush, options->parent);
     }
     watch_init(&log->flushed_watch, log->end_offset);
     atomic_store(&log->view.flushed, log->end_offset);
@@ -374,12 +375,32 @@ void log_flush(struct log *log)
     flush_now(&log->flush);
 }
 
-/* The last state of the producers, under the names that recovery looks for. */
-static void log_close_state(struct log *log)
+/* Whether a start can tell that the active segment's indexes were lost. The
+ * sealed point has their lengths and last entries, which prove all of a single
+ * sector. Older programs do not check them. */
+static bool log_can_check_indexes(const struct log *log)
 {
-    flush_file(&log->flush, log_state_file(log, NULL, log->end_offset, true));
+    const struct segment *active = log_active(log);
+    const struct wal *wal = log->flush.wal.member.wal;
+
+    return wal != NULL && wal_is_allowed(wal) &&
+           index_count(&active->offsets) <= LOG_SMALL_INDEX_ENTRIES &&
+           index_count(&active->times) <= LOG_SMALL_INDEX_ENTRIES;
+}
+
+/* Stores the last state of the producers, under the names that recovery looks
+ * for. Small indexes and the new names get no sync: if the power fails, a start
+ * finds what a crash would have left, and reads the segment. */
+static void log_close_files(struct log *log)
+{
+    struct point_file *state = log_state_file(log, NULL, log->end_offset, true);
+
+    if (state == NULL || !log_can_check_indexes(log)) {
+        flush_sealed(&log->flush, log_active(log));
+        flush_renamed(&log->flush);
+    }
+    flush_file(&log->flush, state);
     flush_file(&log->flush, log_state_file(log, NULL, log->end_offset, false));
-    flush_renamed(&log->flush);
 }
 
 void log_close(struct log *log, void (*done)(void *arg), void *arg)
@@ -402,8 +423,7 @@ void log_close(struct log *log, void (*done)(void *arg), void *arg)
             log_fail(log, &why);
         }
         flush_close(&log->flush, err == ERR_NONE);
-        flush_sealed(&log->flush, log_active(log));
-        log_close_state(log);
+        log_close_files(log);
         log_flush_epochs(log);
         flush_now(&log->flush);
     }

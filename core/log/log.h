@@ -80,6 +80,8 @@ struct log_options {
     /* Of the owner loop, in the parent of the folder. Borrowed until close;
      * NULL: every sync is a direct one. */
     struct wal *wal;
+    /* Shared by the logs in one parent folder. Borrowed; may be NULL. */
+    struct disk_names *parent;
     bool clean;     /* the last stop was clean: trust the indexes */
     bool no_epochs; /* the owner knows them itself: no file of them is kept */
     /* A disk failure from which the log cannot go on: ends the process. */

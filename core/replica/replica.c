@@ -75,6 +75,7 @@ enum err replica_open(const struct replica_options *options,
                                       .producers =
                                           &replica->producers.producers,
                                       .wal = options->wal,
+                                      .parent = options->parent,
                                       .clean = options->clean,
                                       .failed = replica_log_failed,
                                       .failed_arg = replica,

@@ -37,6 +37,7 @@ struct replica_options {
     uint32_t producers_max; /* idempotent ones to remember; 0: any number */
     struct wall *wall;      /* retention's clock; borrowed */
     struct wal *wal;        /* of the owner loop; borrowed; may be NULL */
+    struct disk_names *parent; /* as in struct log_options */
     bool clean;             /* the last stop was clean */
     /* A disk failure: ends the process. */
     void (*failed)(void *arg, const struct why *why);

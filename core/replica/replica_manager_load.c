@@ -113,6 +113,7 @@ static void load_run(struct call *call)
         .retention_check_ms = options->retention_check_ms,
         .wall = part->manager->wall,
         .wal = wals_here(part->manager->wals),
+        .parent = &part->manager->log_names,
         .producers_max = options->producers_max,
         .clean = controller_was_clean(part->manager->controller),
         .failed = options->failed,

@@ -13,6 +13,7 @@ struct replica_manager {
     struct env *env; /* of the control loop */
     const char *log_folder;
     struct wall *wall;
+    struct disk_names log_names; /* the folders of partitions */
     struct wals *wals;
     struct replication *replication;
     int32_t node_id;

@@ -13,6 +13,7 @@
 #include "run/file.h"
 #include "base/mem.h"
 
+#include <stdatomic.h>
 #include <string.h>
 
 enum err disk_rename(struct disk *disk, const char *from, const char *to,
@@ -123,6 +124,32 @@ enum err disk_sync_parent(struct disk *disk, const char *path, struct why *why)
     enum err err = disk_sync_folder(disk, parent, why);
 
     mem_free(parent);
+    return err;
+}
+
+uint64_t disk_names_add(struct disk_names *names)
+{
+    return names == NULL ? 0 : atomic_fetch_add(&names->added, 1) + 1;
+}
+
+enum err disk_names_sync(struct disk *disk, struct disk_names *names,
+                         uint64_t number, const char *path, struct why *why)
+{
+    uint64_t added;
+    enum err err;
+
+    if (names == NULL) {
+        return disk_sync_parent(disk, path, why);
+    }
+    if (atomic_load(&names->synced) >= number) {
+        return ERR_NONE;
+    }
+    added = atomic_load(&names->added);
+    err = disk_sync_parent(disk, path, why);
+    if (err == ERR_NONE) {
+        /* A race can only lower it, which costs another sync. */
+        atomic_store(&names->synced, added);
+    }
     return err;
 }
 

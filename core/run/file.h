@@ -148,6 +148,21 @@ char *disk_parent(const char *path);
 /* The name of path is safe from here on. */
 MUST_USE enum err disk_sync_parent(struct disk *disk, const char *path,
                                    struct why *why);
+
+/* Lets many new names in one folder share a sync. Any thread; zero is valid. */
+struct disk_names {
+    _Atomic uint64_t added;
+    _Atomic uint64_t synced;
+};
+
+/* Call it once the name exists. Gives its number. names: NULL is accepted. */
+uint64_t disk_names_add(struct disk_names *names);
+/* disk_sync_parent(), unless one that began after disk_names_add() has
+ * succeeded. With NULL names it always syncs. */
+MUST_USE enum err disk_names_sync(struct disk *disk, struct disk_names *names,
+                                  uint64_t number, const char *path,
+                                  struct why *why);
+
 /* Calls each for every entry but "." and ".."; in no order. */
 MUST_USE enum err disk_list(struct disk *disk, const char *path,
                             disk_list_cb each, void *arg, struct why *why);

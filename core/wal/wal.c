@@ -210,19 +210,22 @@ void wal_count_direct(struct wal *wal, int change)
 
 /* ---- the queue ---- */
 
+bool wal_is_allowed(const struct wal *wal)
+{
+    return wal->options.is_allowed == NULL ||
+           atomic_load_explicit(wal->options.is_allowed, memory_order_relaxed);
+}
+
 bool wal_takes(struct wal_member *member, size_t bytes)
 {
     struct wal *wal = member->wal;
-    const _Atomic bool *is_allowed = wal->options.is_allowed;
     struct wal_offer offer = {.log_bytes = member->queued_bytes + bytes,
                               .queue_bytes = wal->queue.count + bytes,
                               .overlaps = wal->direct_count > 0,
                               .now_ms = env_now_ms(wal->env)};
 
     return !wal->is_broken && member->name.len <= WAL_NAME_BYTES_MAX &&
-           (is_allowed == NULL ||
-            atomic_load_explicit(is_allowed, memory_order_relaxed)) &&
-           wal_policy_takes(&wal->policy, &offer);
+           wal_is_allowed(wal) && wal_policy_takes(&wal->policy, &offer);
 }
 
 /* Queues the head of a record. Returns the place for its batches. */

@@ -91,6 +91,8 @@ void wal_member_init(struct wal_member *member);
 void wal_member_abandon(struct wal_member *member);
 bool wal_holds(const struct wal_member *member);
 
+/* Whether older programs refuse the data folder: see options.is_allowed. */
+bool wal_is_allowed(const struct wal *wal);
 /* Whether an append of so many bytes should be added. */
 bool wal_takes(struct wal_member *member, size_t bytes);
 /* Copies batches that end at the point. All earlier bytes of the log are on
