@@ -54,6 +54,7 @@ struct copies {
     struct env_timer review;
     struct env_task send;
     struct env_timer tick;
+    int64_t tick_due_ms;
     int64_t ticked_ms; /* the sum of all ticks */
     struct load_core load;
     struct env_timer cut;

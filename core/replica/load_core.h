@@ -3,7 +3,8 @@
  * The rules of the ISR count how long a sync takes. With thousands of
  * partitions, most of that time can pass in the queue of the disk threads. The
  * other brokers then have the same queue, and a new leader or a smaller ISR
- * would only add syncs to it. So that time does not count.
+ * would only add syncs to it. So that time does not count. A loop whose ticks
+ * come late is overloaded too, and delays the records for its followers.
  *
  * Pure. Time passes only in load_core_tick(). Zero is a valid state. */
 #ifndef REPLICA_LOAD_CORE_H
@@ -14,16 +15,17 @@
 struct load_core {
     /* Syncs wait long in the queue, and no disk thread hangs. */
     bool has_backlog;
-    /* For so long, other brokers may still be working off the same backlog. */
+    /* For so long, other brokers may still be working off the same load. */
     int64_t grace_ms;
 
     struct work_load last; /* private from here on */
     int64_t oldest_ms;     /* so long last.oldest has been running */
 };
 
-/* Takes the state of the disk threads after elapsed_ms. Gives whether more
- * ticks are needed. lag_ms: cluster.replica_lag. */
+/* Takes the state of the disk threads at a tick that was due after elapsed_ms,
+ * and came late_ms later. Gives whether more ticks are needed.
+ * lag_ms: cluster.replica_lag. */
 bool load_core_tick(struct load_core *core, struct work_load now,
-                    int64_t elapsed_ms, int64_t lag_ms);
+                    int64_t elapsed_ms, int64_t late_ms, int64_t lag_ms);
 
 #endif

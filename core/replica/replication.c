@@ -23,6 +23,7 @@ static void copies_keep_ticking(struct copies *copies)
 {
     if (!copies->is_ticking) {
         copies->is_ticking = true;
+        copies->tick_due_ms = env_now_ms(copies->env) + COPY_TICK_MS;
         env_timer_set(copies->env, &copies->tick, COPY_TICK_MS);
     }
 }
@@ -31,13 +32,14 @@ static void copies_tick(struct env_timer *timer)
 {
     struct copies *copies = container_of(timer, struct copies, tick);
     const struct replication_options *options = &copies->replication->options;
+    int64_t late_ms = env_now_ms(copies->env) - copies->tick_due_ms;
     struct list watched;
     struct list *node;
 
     copies->is_ticking = false;
     copies->ticked_ms += COPY_TICK_MS;
     if (load_core_tick(&copies->load, loops_disk_load(options->loops),
-                       COPY_TICK_MS, options->replica_lag_ms)) {
+                       COPY_TICK_MS, late_ms, options->replica_lag_ms)) {
         copies_keep_ticking(copies);
     }
     list_init(&watched);

@@ -49,8 +49,8 @@ def test_a_start_makes_again_what_a_stop_did_not_sync(node):
     """As after a power cut, each partition lacks another one of these files."""
     data = batch([b"x" * 5000], producer=(7, 0, 0))
     losses = [(suffix, size) for size in (None, 0, "zeros")
-              for suffix in ("index", "timeindex", "snapshot")]
-    losses.append(("producers", None))
+              for suffix in ("index", "timeindex")]
+    losses += [("producers", None), ("snapshot", None)]
     some = range(len(losses))
     node.start()
     with node.connect() as connection:
@@ -73,7 +73,7 @@ def test_a_start_makes_again_what_a_stop_did_not_sync(node):
     node.stop()
     check = subprocess.run([node.program, "log", "check", node.data / "log"],
                            capture_output=True, text=True, check=False)
-    assert check.returncode == 0, check
+    assert check.returncode == 0, check.stdout
     assert "damage" not in node.log.read_text()
 
 

@@ -15,7 +15,7 @@ static bool work(struct load_core *core, uint64_t waiting, uint64_t oldest)
                             .finished = core->last.finished + 10,
                             .oldest = oldest};
 
-    return load_core_tick(core, now, TICK_MS, LAG_MS);
+    return load_core_tick(core, now, TICK_MS, 0, LAG_MS);
 }
 
 static void a_short_queue_is_not_a_backlog(void **state)
@@ -55,12 +55,23 @@ static void the_grace_is_as_long_as_the_backlog_and_bounded(void **state)
     assert_int_equal(ticks, 120);
 }
 
+static void a_busy_loop_excuses_followers_but_not_its_disk(void **state)
+{
+    struct load_core core = {0};
+    struct work_load idle = {0};
+
+    assert_false(load_core_tick(&core, idle, TICK_MS, 19, LAG_MS));
+    assert_true(load_core_tick(&core, idle, TICK_MS, 20, LAG_MS));
+    assert_false(core.has_backlog);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_short_queue_is_not_a_backlog),
         cmocka_unit_test(a_job_that_hangs_ends_the_backlog),
         cmocka_unit_test(the_grace_is_as_long_as_the_backlog_and_bounded),
+        cmocka_unit_test(a_busy_loop_excuses_followers_but_not_its_disk),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
