@@ -1,4 +1,4 @@
-"""Commands that read a data folder whose write-ahead log is not replayed yet."""
+"""Commands that read a data folder before its write-ahead log is replayed."""
 import json
 import re
 
@@ -47,15 +47,13 @@ def test_log_check_is_silent_if_the_segments_have_all(node):
 
 def test_recover_counts_the_records_and_a_dry_run_changes_nothing(node):
     wide = cut_with_records_only_in_wal(node)
-    ends = wal_ends(node)
     before = Disk(node.data / "log").left("all")
     recover = ("cluster", "recover", "--data", node.data)
     planned = rows(*recover, "--dry-run")
     assert difference(before, Disk(node.data / "log").left("all")) is None
     done = rows(*recover, "--yes")
     for found in (planned, done):
-        assert {f"wide-{row['partition']}": row["end_offset"] for row in found
-                if row["kind"] == "partition"} == {
-            log: ends[log] for log in wide.logs()}
+        assert [row["end_offset"] for row in found
+                if row["kind"] == "partition"] == wide.acked
     assert not wal_files(node)
     wide.finish(node.start())

@@ -135,8 +135,9 @@ def test_parts_wait_for_the_receipt_and_the_answer_for_the_parts(node):
     node.stop(60)
     by_file = events_by_file(node)
     for began, position in answers:
-        receipt, *parts = (next(e for e in writes(by_file, log)
-                                if e.began > began) for log in (JOURNAL, *homes))
+        receipt, *parts = (
+            next(e for e in writes(by_file, log) if e.began > began)
+            for log in (JOURNAL, *homes))
         for part in parts:
             assert earliest_on_disk(by_file, receipt) <= part.began
             assert earliest_on_disk(by_file, part) <= sent_at(

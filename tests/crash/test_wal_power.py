@@ -93,8 +93,8 @@ class Mixed:
             self.wides = [
                 Wide.create(connection),
                 Wide.create(connection, "rolled", 2, 20_000, **SMALL),
-                Compacted.create(connection, "compacted", 2, 20_000, **SMALL, **{
-                    "cleanup.policy": "compact",
+                Compacted.create(connection, "compacted", 2, 20_000, **{
+                    **SMALL, "cleanup.policy": "compact",
                     "min.cleanable.dirty.ratio": "0"})]
             self.plugin = plugin(connection)
         self.again = Recreated()
