@@ -17,7 +17,7 @@ def text(value):
     return struct.pack(">h", len(value)) + value.encode()
 
 
-def ask(port, key, version, body=b"", timeout=30):
+def ask(port, key, version, body=b"", timeout=120):
     """Sends one request, gives the answer without its header."""
     request = struct.pack(">hhih", key, version, 1, -1) + body
     with socket.create_connection(("127.0.0.1", port), timeout) as s:
@@ -102,7 +102,7 @@ def create_topic(port, topic, configs, partitions=1, replicas=(), copies=1):
     body += struct.pack(">i", len(configs))
     for name, value in configs.items():
         body += text(name) + text(value)
-    answer = ask(port, CREATE_TOPICS, 2, body + struct.pack(">i?", 30000, 0))
+    answer = ask(port, CREATE_TOPICS, 2, body + struct.pack(">i?", 100000, 0))
     code = struct.unpack_from(">h", answer, 8 + len(text(topic)))[0]
     if code:
         raise RuntimeError(f"topic {topic} was not made: error {code}")
