@@ -1,15 +1,26 @@
 /* delivery.c - one attempt to append a lane's batch to a partition.
  *
- * On this broker: delivery_start() -> the replica's loop -> delivery_run().
+ * On this broker: delivery_start() -> the queue of lingering parts -> the
+ * replica's loop -> delivery_run().
  * Elsewhere: bundle_add() or delivery_send() -> a PARTS link ->
  * delivery_serve.c, which starts a delivery of its own. */
 #include "route/delivery.h"
 
 #include "route/bundle.h"
+#include "route/linger_core.h"
 #include "wire/parts.h"
 
 /* Bounds how long a batch is kept for a sender that is gone. */
 enum { DELIVERY_TIMEOUT_MS = 120000 };
+
+/* The parts that wait on this loop. It is not in the route, because a part can
+ * end after the route has closed. */
+static _Thread_local struct {
+    struct linger linger;
+    struct list parts; /* use delivery_lingering() */
+    struct env_timer timer;
+    struct env_task task;
+} delivery_queue;
 
 bool delivery_is_uncertain(enum err err)
 {
@@ -20,6 +31,9 @@ bool delivery_is_uncertain(enum err err)
 
 static void delivery_finish(struct delivery *delivery, enum err err)
 {
+    if (delivery->route != NULL) {
+        linger_finish(&delivery_queue.linger);
+    }
     delivery->err = err;
     delivery->done(delivery);
 }
@@ -88,6 +102,76 @@ static void delivery_append(const struct route *route,
     delivery->call.run = delivery_run;
     delivery->call.done = delivery_returned;
     call_start(&delivery->call, replica_loop(replica));
+}
+
+static struct list *delivery_lingering(void)
+{
+    if (delivery_queue.parts.next == NULL) {
+        list_init(&delivery_queue.parts);
+    }
+    return &delivery_queue.parts;
+}
+
+/* The callback of a part that fails at once may add parts or call this again,
+ * so each part stays in the queue until its turn. */
+void delivery_release(void)
+{
+    struct list *node;
+
+    while ((node = list_pop(delivery_lingering())) != NULL) {
+        struct delivery *delivery = container_of(node, struct delivery, node);
+
+        if (delivery_queue.linger.waiting > 0) {
+            env_timer_stop(loop_env(loop_current()), &delivery_queue.timer);
+            linger_release(&delivery_queue.linger);
+        }
+        delivery_append(delivery->route, delivery);
+    }
+}
+
+static void delivery_release_late(struct env_timer *timer)
+{
+    (void)timer;
+    delivery_release();
+}
+
+static void delivery_release_soon(struct env_task *task)
+{
+    (void)task;
+    delivery_release();
+}
+
+/* Queues the part. Its replica is looked up later, as it may close first. */
+static void delivery_linger(const struct route *route,
+                            struct delivery *delivery)
+{
+    struct env *env = loop_env(loop_current());
+    bool is_first = delivery_queue.linger.waiting == 0;
+    int64_t wait_ms = linger_add(&delivery_queue.linger, delivery->batch.len,
+                                 env_now_ms(env));
+
+    delivery->route = route;
+    list_push(delivery_lingering(), &delivery->node);
+    if (wait_ms == 0) {
+        delivery_queue.task.run = delivery_release_soon;
+        env_soon(env, &delivery_queue.task);
+    } else if (is_first) {
+        delivery_queue.timer.fire = delivery_release_late;
+        env_timer_set(env, &delivery_queue.timer, wait_ms);
+    }
+}
+
+static void delivery_start_here(const struct route *route,
+                                struct delivery *delivery)
+{
+    if (delivery->may_linger) {
+        delivery_linger(route, delivery);
+        return;
+    }
+    if (str_is_null(delivery->batch)) {
+        delivery_release(); /* a probe must not pass a part */
+    }
+    delivery_append(route, delivery);
 }
 
 /* --- to another broker --- */
@@ -176,7 +260,7 @@ void delivery_start(const struct route *route, struct delivery *delivery)
 {
     delivery->is_remote = delivery->to.leader != route_node_id(route);
     if (!delivery->is_remote) {
-        delivery_append(route, delivery);
+        delivery_start_here(route, delivery);
     } else if (!str_is_null(delivery->batch) &&
                route_image(route)->feature_level >= STATE_SCHEMA_OF_FEATURES) {
         bundle_add(route, delivery);

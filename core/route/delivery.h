@@ -30,6 +30,9 @@ struct delivery {
     struct delivery_target to;
     struct str batch; /* borrowed; offsets are written into it. May be null */
     int64_t producer_id; /* of a probe */
+    /* It may wait some milliseconds for other parts (linger_core.h). Batches
+     * without this may pass it. */
+    bool may_linger;
     /* The batch is in the log; done follows. May be NULL, and must be unless
      * the partition belongs to this loop. */
     void (*written)(struct delivery *delivery);
@@ -39,9 +42,11 @@ struct delivery {
     int64_t base_offset;          /* out, if the leader is this broker */
     struct replica_sequence last; /* out, of a probe */
 
-    bool is_remote;        /* private from here on */
-    int32_t place;         /* in its bundle */
-    struct bundle *bundle; /* NULL: it is in none */
+    bool is_remote;            /* private from here on */
+    int32_t place;             /* in its bundle */
+    struct bundle *bundle;     /* NULL: it is in none */
+    const struct route *route; /* NULL: it has not lingered */
+    struct list node;          /* while it lingers */
     struct call call;
     union {
         struct replica_append append;
@@ -58,6 +63,9 @@ void delivery_start(const struct route *route, struct delivery *delivery);
 /* Stops waiting for another broker, which may still store the batch, and calls
  * done with an error. A delivery on this broker goes on. */
 void delivery_cancel(struct delivery *delivery);
+/* Ends the wait of this loop's lingering parts. The owner of such a part calls
+ * it when it closes, so that none outlives the route. */
+void delivery_release(void);
 /* Whether an append that failed with err may be in the log all the same. */
 bool delivery_is_uncertain(enum err err);
 /* Control loop. Accepts deliveries of other brokers until the mesh stops. */

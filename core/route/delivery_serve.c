@@ -60,6 +60,7 @@ static bool delivery_decode_part(struct reader *reader, struct arena *arena,
                                             .leader = part.leader_id,
                                             .leader_epoch = part.leader_epoch};
     delivery->batch = part.batch;
+    delivery->may_linger = true;
     return !reader_finish(reader) && delivery_batch_is_valid(part.batch);
 }
 
@@ -175,6 +176,7 @@ static void delivery_bundled_start(const struct route *route,
                                             .leader_epoch = part->leader_epoch,
                                             .via = part->leader_id};
     delivery->batch = part->batch;
+    delivery->may_linger = true;
     delivery->done = delivery_bundled_done;
     if (delivery_target_is_valid(&delivery->to) &&
         delivery_batch_is_valid(part->batch)) {
@@ -216,8 +218,16 @@ static void delivery_receive_bundle(const struct route *route,
 
 /* --- any call --- */
 
+/* The link has closed, perhaps because the broker stops. */
+static void delivery_gone(struct mesh_request *request)
+{
+    (void)request;
+    delivery_release();
+}
+
 static void delivery_receive(void *route, struct mesh_request *request)
 {
+    request->gone = delivery_gone;
     if (request->kind == DELIVERY_BUNDLE) {
         delivery_receive_bundle(route, request);
     } else {

@@ -274,7 +274,9 @@ void homes_send(struct homes *homes, struct receipt_home address,
         cut_number((uint8_t *)(uintptr_t)batch.ptr,
                    &(struct cut_producer){.id = -1});
     }
+    /* A whole batch must not pass a part for the lane's own log. */
     part->delivery = (struct delivery){.batch = batch,
+                                       .may_linger = !is_own,
                                        .written = is_own ? homes_written : NULL,
                                        .done = homes_delivered};
     home_deliver(home, part);
@@ -335,4 +337,5 @@ void homes_close(struct homes *homes)
     }
     map_fini(&homes->all);
     mem_free(homes);
+    delivery_release();
 }

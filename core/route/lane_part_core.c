@@ -171,37 +171,34 @@ void lane_parts_count_holes(struct lane_batch *batch)
     }
 }
 
-/* Sends what is queued for a home. */
-static void lane_home_flush(struct lane *lane, struct lane_home *home,
-                            struct lane_effects *out)
+static void lane_part_send(struct lane *lane, struct lane_part *part,
+                           struct lane_effects *out)
 {
-    struct heap_node *first;
+    struct lane_batch *batch = part->batch;
+    struct lane_effect *effect = lane_effect(out, LANE_SEND, batch->source);
 
-    while (!home->is_busy && (first = heap_first(&home->queue)) != NULL) {
-        struct lane_part *part = container_of(first, struct lane_part, node);
-        struct lane_batch *batch = part->batch;
-        struct lane_effect *effect = lane_effect(out, LANE_SEND, batch->source);
-
-        lane_part_move(lane, part, LANE_PART_SENT);
-        part->sent_epoch = batch->parts[part->index].epoch;
-        part->sent_sequence = batch->parts[part->index].sequence;
-        effect->parts = batch->parts;
-        effect->parts_count = batch->parts_count;
-        effect->index = part->index;
-        effect->producer_id =
-            batch->client == NULL
-                ? -1
-                : lane_id_of(lane->options.partition, batch->client->id);
-    }
+    lane_part_move(lane, part, LANE_PART_SENT);
+    part->sent_epoch = batch->parts[part->index].epoch;
+    part->sent_sequence = batch->parts[part->index].sequence;
+    effect->parts = batch->parts;
+    effect->parts_count = batch->parts_count;
+    effect->index = part->index;
+    effect->producer_id =
+        batch->client == NULL
+            ? -1
+            : lane_id_of(lane->options.partition, batch->client->id);
 }
 
 void lane_home_ready(struct lane *lane, struct receipt_home home,
                      struct lane_effects *out)
 {
     struct lane_home *found = lane_home_put(lane, home);
+    struct heap_node *first;
 
     found->is_busy = false;
-    lane_home_flush(lane, found, out);
+    while ((first = heap_first(&found->queue)) != NULL) {
+        lane_part_send(lane, container_of(first, struct lane_part, node), out);
+    }
     lane_probe_resume(lane, found, out);
 }
 
@@ -241,7 +238,9 @@ void lane_parts_leave(struct lane *lane, struct lane_batch *batch)
 static void lane_part_go(struct lane *lane, struct lane_part *part,
                          struct lane_effects *out)
 {
-    struct lane_home *home = lane_home_put(lane, lane_part_numbers(part)->home);
+    const struct receipt_home *address = &lane_part_numbers(part)->home;
+    struct lane_home *home =
+        map_find(&lane->homes, str_sub(address, sizeof(*address)));
 
     if (part->state == LANE_PART_IDLE) {
         part->order = lane->order++;
@@ -250,13 +249,14 @@ static void lane_part_go(struct lane *lane, struct lane_part *part,
         lane_part_move(lane, part, LANE_PART_HELD);
         return;
     }
-    if (home->is_busy && !lane_batch_is_wanted(part->batch)) {
+    if (home == NULL || !home->is_busy) {
+        lane_part_send(lane, part, out);
+    } else if (lane_batch_is_wanted(part->batch)) {
+        lane_part_move(lane, part, LANE_PART_QUEUED);
+        heap_put(&home->queue, &part->node, part->order);
+    } else {
         lane_part_miss(lane, part);
-        return;
     }
-    lane_part_move(lane, part, LANE_PART_QUEUED);
-    heap_put(&home->queue, &part->node, part->order);
-    lane_home_flush(lane, home, out);
 }
 
 void lane_parts_go(struct lane *lane, struct lane_batch *batch,

@@ -148,7 +148,7 @@ struct lane_client {
 
 struct lane_home {
     struct receipt_home home;
-    struct heap queue; /* of parts, by order */
+    struct heap queue; /* of parts, by order; empty unless it is busy */
     bool is_busy;
     bool owes_probes; /* a request waits until the home can be asked */
 };
@@ -170,7 +170,7 @@ struct lane {
     int64_t now_ms;
     struct map clients;   /* by id */
     struct list idle;     /* clients, the longest silent first */
-    struct map homes;     /* by struct receipt_home */
+    struct map homes;     /* that were busy or probed, by struct receipt_home */
     struct list asked;    /* batches, in the order of the lane */
     struct list plain;    /* batches without a producer id */
     struct list requests; /* all that were not released */
