@@ -146,7 +146,7 @@ static struct producer_entry *producer_state_add(struct producer_state *state,
     struct producer_entry *entry = MEM_NEW(struct producer_entry);
 
     producer_state_make_room(state);
-    if (state->count >= state->slot_count) {
+    if (state->count >= state->slot_count / 2) {
         producer_state_grow(state);
     }
     *entry = (struct producer_entry){.producer_id = producer_id,

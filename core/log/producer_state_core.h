@@ -56,15 +56,15 @@ struct producer_batch {
 /* What is known of one producer. */
 struct producer_entry {
     int64_t producer_id;
-    int64_t seen_ms;           /* by the broker: wall clock */
-    int64_t txn_first_offset;  /* of the open transaction; -1: none */
-    int32_t coordinator_epoch; /* -1: no marker yet */
-    int32_t awaited_sequence;  /* of its next batch, if it awaits */
+    struct producer_entry *next; /* private; a search reads only these two */
+    int64_t seen_ms;             /* by the broker: wall clock */
+    int64_t txn_first_offset;    /* of the open transaction; -1: none */
+    int32_t coordinator_epoch;   /* -1: no marker yet */
+    int32_t awaited_sequence;    /* of its next batch, if it awaits */
     int16_t epoch;
     bool awaits;   /* nothing of it is in the log: its first was refused */
     uint8_t count; /* of batches */
     struct producer_batch batches[PRODUCER_STATE_DEPTH]; /* oldest first */
-    struct producer_entry *next;                         /* private */
     struct list node;                                    /* private */
 };
 
