@@ -12,7 +12,10 @@
 
 #include "base/must.h"
 
-enum { CUT_NO_PART = -1, CUT_PART_BYTES_MIN = 256 };
+enum {
+    CUT_NO_PART = -1,
+    CUT_SPARE_BYTES = 16, /* of a part, beyond its records of average size */
+};
 
 /* Adds a record to the part, whose runs have room for it. */
 static void cut_extend(struct receipt_part *part, int32_t index)
@@ -256,7 +259,7 @@ enum err cut_parts(const struct cut_source *source,
 
             batch_builder_init(&builders[i], arena, &options,
                                share * (size_t)parts[i].count +
-                                   CUT_PART_BYTES_MIN);
+                                   CUT_SPARE_BYTES);
         }
     }
     cut_distribute(source, parts,

@@ -496,6 +496,10 @@ void lane_sent(struct lane *lane, struct lane_request *request, int32_t index,
     case LANE_PART_STORED:
     case LANE_PART_DELETED:
         lane_part_finish(lane, part);
+        /* Only a part for the lane itself lets other batches go on early. */
+        if (batch->moving > 0 && !lane_part_is_own(lane, part)) {
+            return;
+        }
         break;
     case LANE_PART_BUSY:
         lane_home_put(lane, lane_part_numbers(part)->home)->is_busy = true;
