@@ -49,7 +49,9 @@ struct splits_advice {
     struct str remedy;
 };
 
+/* Whether a batch with so many records and parts was split badly. */
 bool splits_is_bad(int32_t records, int32_t parts);
+/* Counts the batch, and keeps its client as the latest one. */
 void splits_note(struct splits *splits, const struct splits_batch *batch);
 /* The texts are in the arena. */
 struct splits_advice splits_advise(const struct splits *splits, int64_t now_ms,

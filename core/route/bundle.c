@@ -6,20 +6,30 @@
 #include "route/bundle.h"
 
 #include "base/mem.h"
-#include "wire/parts.h"
 
 struct bundle {
-    struct list node; /* in route_bundles() while it is open */
+    struct list node; /* in bundle_list() while it is open */
     struct mesh *mesh;
     struct mesh_call call;
     struct env_task task;
-    struct delivery **parts; /* NULL: the part has ended */
+    struct bundle_part **parts; /* NULL: the part has ended */
     int32_t count;
     int32_t capacity;
     int32_t waiting; /* parts that have not ended */
     int32_t holds;   /* by the task, and by callbacks that run */
     size_t bytes;
 };
+
+/* The open bundles of this loop. */
+static struct list *bundle_list(void)
+{
+    static _Thread_local struct list open;
+
+    if (open.next == NULL) {
+        list_init(&open);
+    }
+    return &open;
+}
 
 static void bundle_free_maybe(struct bundle *bundle)
 {
@@ -37,12 +47,12 @@ static void bundle_release(struct bundle *bundle)
     bundle_free_maybe(bundle);
 }
 
-void bundle_remove(struct delivery *delivery)
+void bundle_remove(struct bundle_part *part)
 {
-    struct bundle *bundle = delivery->bundle;
+    struct bundle *bundle = part->bundle;
 
-    delivery->bundle = NULL;
-    bundle->parts[delivery->place] = NULL;
+    part->bundle = NULL;
+    bundle->parts[part->place] = NULL;
     if (--bundle->waiting == 0) {
         list_remove(&bundle->node);
     }
@@ -53,12 +63,11 @@ void bundle_remove(struct delivery *delivery)
 static void bundle_finish_part(struct bundle *bundle, int32_t place,
                                enum err err)
 {
-    struct delivery *delivery = bundle->parts[place];
+    struct bundle_part *part = bundle->parts[place];
 
-    if (delivery != NULL) {
-        bundle_remove(delivery);
-        delivery->err = err;
-        delivery->done(delivery);
+    if (part != NULL) {
+        bundle_remove(part);
+        part->done(part, err);
     }
 }
 
@@ -71,7 +80,7 @@ static void bundle_take_results(struct bundle *bundle, struct str body)
     bool is_valid;
 
     reader_init(&reader, body.ptr, body.len);
-    remote_parts_reply_decode(&reader, &arena, DELIVERY_VERSION, &reply);
+    remote_parts_reply_decode(&reader, &arena, BUNDLE_VERSION, &reply);
     is_valid = reader_finish(&reader) == ERR_NONE;
     for (int32_t i = 0; is_valid && i < reply.results_count; i++) {
         const struct remote_parts_reply_result *result = &reply.results[i];
@@ -117,21 +126,16 @@ static void bundle_send(struct bundle *bundle)
 
     list_remove(&bundle->node);
     for (int32_t i = 0; i < bundle->count; i++) {
-        struct delivery *delivery = bundle->parts[i];
+        struct bundle_part *part = bundle->parts[i];
 
-        if (delivery != NULL) {
-            delivery->place = message.parts_count++;
-            bundle->parts[delivery->place] = delivery;
-            message.parts[delivery->place] = (struct remote_parts_part){
-                .topic_id = delivery->to.topic_id,
-                .partition = delivery->to.partition,
-                .leader_id = delivery->to.leader,
-                .leader_epoch = delivery->to.leader_epoch,
-                .batch = delivery->batch};
+        if (part != NULL) {
+            part->place = message.parts_count++;
+            bundle->parts[part->place] = part;
+            message.parts[part->place] = part->body;
         }
     }
     bundle->count = message.parts_count;
-    remote_parts_encode(mesh_call_begin(&bundle->call), DELIVERY_VERSION,
+    remote_parts_encode(mesh_call_begin(&bundle->call), BUNDLE_VERSION,
                         &message);
     mesh_call(bundle->mesh, &bundle->call);
 }
@@ -146,68 +150,69 @@ static void bundle_end_turn(struct env_task *task)
     bundle_release(bundle);
 }
 
-/* The open bundle for the broker; NULL: there is none. */
-static struct bundle *bundle_find(const struct route *route, int32_t via)
+/* The open bundle of the link; NULL: there is none. */
+static struct bundle *bundle_find(struct bundle_link link)
 {
-    list_each(node, route_bundles(route))
+    list_each(node, bundle_list())
     {
         struct bundle *bundle = container_of(node, struct bundle, node);
 
-        if (bundle->call.to == via) {
+        if (bundle->mesh == link.mesh && bundle->call.to == link.to &&
+            bundle->call.shard == link.shard) {
             return bundle;
         }
     }
     return NULL;
 }
 
-static struct bundle *bundle_open(const struct route *route, int32_t via)
+static struct bundle *bundle_open(struct bundle_link link)
 {
     struct bundle *bundle = MEM_NEW(struct bundle);
 
-    bundle->mesh = route_mesh(route);
-    bundle->call = (struct mesh_call){.to = via,
+    bundle->mesh = link.mesh;
+    bundle->call = (struct mesh_call){.to = link.to,
                                       .purpose = MESH_PARTS,
-                                      .shard = delivery_shard(),
-                                      .kind = DELIVERY_BUNDLE,
+                                      .shard = link.shard,
+                                      .kind = BUNDLE_KIND,
                                       .early = bundle_replied_early,
                                       .done = bundle_replied};
     bundle->task.run = bundle_end_turn;
     bundle->holds = 1;
-    list_push(route_bundles(route), &bundle->node);
+    list_push(bundle_list(), &bundle->node);
     env_soon(loop_env(loop_current()), &bundle->task);
     return bundle;
 }
 
-void bundle_flush(const struct route *route, int32_t via)
+void bundle_flush(struct bundle_link link)
 {
-    struct bundle *bundle = bundle_find(route, via);
+    struct bundle *bundle = bundle_find(link);
 
     if (bundle != NULL) {
         bundle_send(bundle);
     }
 }
 
-void bundle_add(const struct route *route, struct delivery *delivery)
+void bundle_add(struct bundle_link link, struct bundle_part *part)
 {
-    struct bundle *bundle = bundle_find(route, delivery->to.via);
+    struct bundle *bundle = bundle_find(link);
 
     if (bundle != NULL &&
         (bundle->count == BUNDLE_PARTS_MAX ||
-         bundle->bytes + delivery->batch.len > BUNDLE_BYTES_MAX)) {
+         bundle->bytes + part->body.batch.len > BUNDLE_BYTES_MAX)) {
         bundle_send(bundle);
         bundle = NULL;
     }
     if (bundle == NULL) {
-        bundle = bundle_open(route, delivery->to.via);
+        bundle = bundle_open(link);
     }
     if (bundle->count == bundle->capacity) {
         bundle->capacity = MAX(2 * bundle->capacity, 64);
         bundle->parts = mem_realloc(bundle->parts, (size_t)bundle->capacity *
                                                        sizeof(*bundle->parts));
     }
-    delivery->bundle = bundle;
-    delivery->place = bundle->count;
-    bundle->parts[bundle->count++] = delivery;
+    part->bundle = bundle;
+    part->place = bundle->count;
+    bundle->parts[bundle->count++] = part;
     bundle->waiting++;
-    bundle->bytes += delivery->batch.len;
+    bundle->bytes += part->body.batch.len;
 }

@@ -6,7 +6,6 @@
  * delivery_serve.c, which starts a delivery of its own. */
 #include "route/delivery.h"
 
-#include "route/bundle.h"
 #include "route/linger_core.h"
 #include "wire/parts.h"
 
@@ -176,6 +175,17 @@ static void delivery_start_here(const struct route *route,
 
 /* --- to another broker --- */
 
+/* Spreads the work over the loops of the receiver. */
+static uint8_t delivery_shard(void)
+{
+    return (uint8_t)loop_index(loop_current());
+}
+
+static struct bundle_link delivery_link(const struct route *route, int32_t via)
+{
+    return (struct bundle_link){route_mesh(route), via, delivery_shard()};
+}
+
 int32_t delivery_choose_via(const struct route *route, int32_t leader)
 {
     struct mesh *mesh = route_mesh(route);
@@ -229,7 +239,7 @@ static void delivery_send(const struct route *route, struct delivery *delivery)
     const struct delivery_target *to = &delivery->to;
     bool is_probe = str_is_null(delivery->batch);
 
-    bundle_flush(route, to->via);
+    bundle_flush(delivery_link(route, to->via));
     delivery->remote =
         (struct mesh_call){.to = to->via,
                            .purpose = MESH_PARTS,
@@ -256,6 +266,27 @@ static void delivery_send(const struct route *route, struct delivery *delivery)
     mesh_call(route_mesh(route), &delivery->remote);
 }
 
+static void delivery_bundle_replied(struct bundle_part *part, enum err err)
+{
+    delivery_finish(container_of(part, struct delivery, bundled), err);
+}
+
+static void delivery_send_bundled(const struct route *route,
+                                  struct delivery *delivery)
+{
+    const struct delivery_target *to = &delivery->to;
+
+    delivery->is_bundled = true;
+    delivery->bundled =
+        (struct bundle_part){.body = {.topic_id = to->topic_id,
+                                      .partition = to->partition,
+                                      .leader_id = to->leader,
+                                      .leader_epoch = to->leader_epoch,
+                                      .batch = delivery->batch},
+                             .done = delivery_bundle_replied};
+    bundle_add(delivery_link(route, to->via), &delivery->bundled);
+}
+
 void delivery_start(const struct route *route, struct delivery *delivery)
 {
     delivery->is_remote = delivery->to.leader != route_node_id(route);
@@ -263,7 +294,7 @@ void delivery_start(const struct route *route, struct delivery *delivery)
         delivery_start_here(route, delivery);
     } else if (!str_is_null(delivery->batch) &&
                route_image(route)->feature_level >= STATE_SCHEMA_OF_FEATURES) {
-        bundle_add(route, delivery);
+        delivery_send_bundled(route, delivery);
     } else {
         delivery_send(route, delivery);
     }
@@ -274,8 +305,8 @@ void delivery_cancel(struct delivery *delivery)
     if (!delivery->is_remote) {
         return;
     }
-    if (delivery->bundle != NULL) {
-        bundle_remove(delivery);
+    if (delivery->is_bundled) {
+        bundle_remove(&delivery->bundled);
     } else {
         mesh_call_end(&delivery->remote);
     }

@@ -12,10 +12,8 @@
 #ifndef ROUTE_DELIVERY_H
 #define ROUTE_DELIVERY_H
 
+#include "route/bundle.h"
 #include "route/route.h"
-#include "rpc/mesh.h"
-
-struct bundle;
 
 struct delivery_target {
     struct uuid topic_id;
@@ -42,15 +40,15 @@ struct delivery {
     int64_t base_offset;          /* out, if the leader is this broker */
     struct replica_sequence last; /* out, of a probe */
 
-    bool is_remote;            /* private from here on */
-    int32_t place;             /* in its bundle */
-    struct bundle *bundle;     /* NULL: it is in none */
+    bool is_remote; /* private from here on */
+    bool is_bundled;
     const struct route *route; /* NULL: it has not lingered */
     struct list node;          /* while it lingers */
     struct call call;
     union {
         struct replica_append append;
         struct mesh_call remote;
+        struct bundle_part bundled;
     };
 };
 
@@ -71,16 +69,11 @@ bool delivery_is_uncertain(enum err err);
 /* Control loop. Accepts deliveries of other brokers until the mesh stops. */
 void delivery_listen(struct route *route);
 
-/* --- private to delivery*.c and bundle.c --- */
+/* --- private to delivery*.c --- */
 
-/* The kinds of calls on a PARTS link, and the version of their bodies. */
-enum { DELIVERY_PART = 0, DELIVERY_PROBE = 1, DELIVERY_BUNDLE = 2 };
+/* The kinds of calls on a PARTS link beside BUNDLE_KIND, and the version of
+ * their bodies. */
+enum { DELIVERY_PART = 0, DELIVERY_PROBE = 1 };
 enum { DELIVERY_VERSION = 0 };
-
-/* Spreads the work over the loops of the receiver. */
-static inline uint8_t delivery_shard(void)
-{
-    return (uint8_t)loop_index(loop_current());
-}
 
 #endif

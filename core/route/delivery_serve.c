@@ -2,7 +2,6 @@
  * delivery for each, and replies with the results. */
 #include "route/delivery.h"
 
-#include "route/bundle.h"
 #include "wire/batch.h"
 #include "wire/parts.h"
 
@@ -141,12 +140,12 @@ static void delivery_bundle_reply(struct env_task *task)
 
     if (bundle->waiting == 0) {
         remote_parts_reply_encode(mesh_reply_begin(bundle->request),
-                                  DELIVERY_VERSION, &bundle->reply);
+                                  BUNDLE_VERSION, &bundle->reply);
         mesh_reply(bundle->request);
         return;
     }
     writer_init(&writer, &arena, 512);
-    remote_parts_reply_encode(&writer, DELIVERY_VERSION, &bundle->reply);
+    remote_parts_reply_encode(&writer, BUNDLE_VERSION, &bundle->reply);
     mesh_reply_early(bundle->request, writer_output(&writer));
     bundle->reply.results_count = 0;
     arena_reset(&arena);
@@ -198,7 +197,7 @@ static void delivery_receive_bundle(const struct route *route,
 
     reader_init(&reader, request->body.ptr, request->body.len);
     reader.arena_bytes_max = 2 * sizeof(*message.parts) * BUNDLE_PARTS_MAX;
-    remote_parts_decode(&reader, arena, DELIVERY_VERSION, &message);
+    remote_parts_decode(&reader, arena, BUNDLE_VERSION, &message);
     if (reader_finish(&reader) || message.parts_count < 1) {
         mesh_refuse(request, ERR_CORRUPT_MESSAGE);
         return;
@@ -228,7 +227,7 @@ static void delivery_gone(struct mesh_request *request)
 static void delivery_receive(void *route, struct mesh_request *request)
 {
     request->gone = delivery_gone;
-    if (request->kind == DELIVERY_BUNDLE) {
+    if (request->kind == BUNDLE_KIND) {
         delivery_receive_bundle(route, request);
     } else {
         delivery_receive_one(route, request);

@@ -10,7 +10,6 @@
 
 struct route {
     struct route_options options;
-    struct list *bundles; /* one list for each loop */
 };
 
 struct route *route_open(const struct route_options *options)
@@ -18,17 +17,12 @@ struct route *route_open(const struct route_options *options)
     struct route *route = MEM_NEW(struct route);
 
     route->options = *options;
-    route->bundles = mem_alloc(LOOPS_MAX * sizeof(*route->bundles));
-    for (int i = 0; i < LOOPS_MAX; i++) {
-        list_init(&route->bundles[i]);
-    }
     delivery_listen(route);
     return route;
 }
 
 void route_close(struct route *route)
 {
-    mem_free(route->bundles);
     mem_free(route);
 }
 
@@ -55,11 +49,6 @@ struct plugin_manager *route_plugins(const struct route *route)
 struct replicas *route_replicas(const struct route *route)
 {
     return route->options.replicas;
-}
-
-struct list *route_bundles(const struct route *route)
-{
-    return &route->bundles[loop_index(loop_current())];
 }
 
 static void route_run(struct call *call)

@@ -36,8 +36,6 @@ struct mesh *route_mesh(const struct route *route);
 const struct image *route_image(const struct route *route);
 struct plugin_manager *route_plugins(const struct route *route);
 struct replicas *route_replicas(const struct route *route);
-/* The open bundles of the calling loop. */
-struct list *route_bundles(const struct route *route);
 
 /* One batch of a client for a topic with lanes. Caller's memory, in use until
  * done. */

@@ -1,6 +1,6 @@
 /* bundle_test.c - parts share a call, and each gets its own result.
  *
- * The test stands in for the route and the mesh, and keeps the calls. */
+ * The test stands in for the mesh, and keeps the calls. */
 #include "route/bundle.h"
 
 #include "base/must.h"
@@ -11,23 +11,13 @@
 enum { CALLS_MAX = 4, PARTS = BUNDLE_PARTS_MAX + 1 };
 
 static struct {
-    struct list bundles;
     struct mesh_call *calls[CALLS_MAX]; /* NULL: it was ended */
     atomic_int calls_count;
-    struct delivery parts[PARTS];
+    struct bundle_part parts[PARTS];
+    enum err errs[PARTS];
     int done[PARTS];
     struct arena arena;
 } world;
-
-struct mesh *route_mesh(const struct route *route)
-{
-    return NULL;
-}
-
-struct list *route_bundles(const struct route *route)
-{
-    return &world.bundles;
-}
 
 struct writer *mesh_call_begin(struct mesh_call *call)
 {
@@ -50,9 +40,10 @@ void mesh_call_end(struct mesh_call *call)
     arena_reset(&call->arena);
 }
 
-static void part_done(struct delivery *delivery)
+static void part_done(struct bundle_part *part, enum err err)
 {
-    world.done[delivery - world.parts]++;
+    world.done[part - world.parts]++;
+    world.errs[part - world.parts] = err;
 }
 
 /* Adds a part for the partition with its number. */
@@ -60,11 +51,10 @@ static void add(int32_t number, int32_t via, size_t bytes)
 {
     static const char zeros[BUNDLE_BYTES_MAX + 1];
 
-    world.parts[number] =
-        (struct delivery){.to = {.partition = number, .via = via},
-                          .batch = str_sub(zeros, bytes),
-                          .done = part_done};
-    bundle_add(NULL, &world.parts[number]);
+    world.parts[number] = (struct bundle_part){
+        .body = {.partition = number, .batch = str_sub(zeros, bytes)},
+        .done = part_done};
+    bundle_add((struct bundle_link){.to = via}, &world.parts[number]);
 }
 
 static atomic_bool is_over;
@@ -97,7 +87,7 @@ static struct remote_parts sent(int call)
     struct reader reader;
 
     reader_init(&reader, body.ptr, body.len);
-    remote_parts_decode(&reader, &world.arena, DELIVERY_VERSION, &message);
+    remote_parts_decode(&reader, &world.arena, BUNDLE_VERSION, &message);
     assert_int_equal(reader_finish(&reader), ERR_NONE);
     return message;
 }
@@ -110,7 +100,7 @@ static struct str result(int32_t index, enum err err)
 
     writer_init(&writer, &world.arena, 64);
     remote_parts_reply_encode(
-        &writer, DELIVERY_VERSION,
+        &writer, BUNDLE_VERSION,
         &(struct remote_parts_reply){.results = &one, .results_count = 1});
     return writer_output(&writer);
 }
@@ -126,7 +116,6 @@ static void finish(int call, enum err err, struct str reply)
 static int setup(void **state)
 {
     memset(&world, 0, sizeof(world));
-    list_init(&world.bundles);
     return 0;
 }
 
@@ -170,8 +159,8 @@ static void a_result_does_not_wait_for_the_other_parts(void **state)
     assert_memory_equal(world.done, ((int[]){0, 0, 1, 0, 0}), 5 * sizeof(int));
     finish(0, ERR_NETWORK_EXCEPTION, STR_NULL);
     assert_memory_equal(world.done, ((int[]){1, 0, 1, 0, 1}), 5 * sizeof(int));
-    assert_int_equal(world.parts[0].err, ERR_NETWORK_EXCEPTION);
-    assert_int_equal(world.parts[2].err, ERR_NONE);
+    assert_int_equal(world.errs[0], ERR_NETWORK_EXCEPTION);
+    assert_int_equal(world.errs[2], ERR_NONE);
 }
 
 static void a_part_that_no_reply_names_is_not_stored(void **state)
@@ -183,8 +172,8 @@ static void a_part_that_no_reply_names_is_not_stored(void **state)
     world.calls[0]->early(world.calls[0], result(2, ERR_NOT_ENOUGH_REPLICAS));
     finish(0, ERR_NONE, result(2, ERR_NONE));
     assert_memory_equal(world.done, ((int[]){1, 0, 1, 0, 1}), 5 * sizeof(int));
-    assert_int_equal(world.parts[0].err, ERR_CORRUPT_MESSAGE);
-    assert_int_equal(world.parts[4].err, ERR_NOT_ENOUGH_REPLICAS);
+    assert_int_equal(world.errs[0], ERR_CORRUPT_MESSAGE);
+    assert_int_equal(world.errs[4], ERR_NOT_ENOUGH_REPLICAS);
 }
 
 static void add_and_remove(void)
@@ -227,7 +216,7 @@ static void add_large_and_flush(void)
     add(0, 2, 100);
     add(1, 2, BUNDLE_BYTES_MAX + 1);
     add(2, 2, 100);
-    bundle_flush(NULL, 2);
+    bundle_flush((struct bundle_link){.to = 2});
     add(3, 2, 100);
 }
 
