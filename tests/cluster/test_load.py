@@ -31,8 +31,9 @@ def create(cluster, count):
                 "Timestamp": -1}]}])
         return answer["Topics"][0]["Partitions"][0]["ErrorCode"] == 0
 
-    cluster[1].call("CreateTopics", 7, timeoutMs=1, Topics=[{
-        "Name": "t", "NumPartitions": count, "ReplicationFactor": 3}])
+    with cluster[1].connect(timeout=600) as connection:
+        connection.call("CreateTopics", 7, timeoutMs=600_000, Topics=[{
+            "Name": "t", "NumPartitions": count, "ReplicationFactor": 3}])
     state = until("the topic exists", lambda: partitions(cluster))
     until("all partitions are open", lambda: all(
         is_open(node, led_by(node, state)[0]) for node in cluster), 300)
@@ -70,11 +71,10 @@ def write_twice_without_election(cluster, count):
 
 
 def start_slow(new_cluster, **faults):
-    """Each broker has two disk threads, and a sync takes 10 ms."""
-    cluster = new_cluster(**{"limits.disk_threads": 2,
-                             "cluster.replica_lag": "1s"})
+    """Each broker has two disk threads, and a sync takes 40 ms."""
+    cluster = new_cluster(**{"limits.disk_threads": 2})
     for node in cluster:
-        node.spawn(**{**SLOW_SYNCS, "FAULT_MS": 10,
+        node.spawn(**{**SLOW_SYNCS, "FAULT_MS": 40,
                       **faults.get(f"n{node.id}", {})})
     for node in cluster:
         assert node.serves(60), node.told()
@@ -83,7 +83,7 @@ def start_slow(new_cluster, **faults):
 
 
 def test_a_long_queue_of_syncs_causes_no_election(new_cluster):
-    write_twice_without_election(start_slow(new_cluster), 180)
+    write_twice_without_election(start_slow(new_cluster), 90)
 
 
 def test_a_disk_that_hangs_behind_a_queue_loses_its_leadership(new_cluster):
