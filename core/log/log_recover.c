@@ -130,6 +130,19 @@ static enum err log_recover_probe(struct log_recover *r,
     return log_rebuild_indexes(&r->b, segment, plan, why);
 }
 
+/* Whether a compaction has merged later segments into this one since the list
+ * was written. Its size and its indexes may be the same as before. */
+static bool log_recover_is_merged(const struct log_recover *r,
+                                  struct segment *segment,
+                                  const struct recover_listed *entry)
+{
+    int64_t end = 0;
+
+    return entry->end < r->b.batches_end &&
+           !segment_end_before(segment, segment_bytes(segment), &end, NULL) &&
+           end == r->b.batches_end;
+}
+
 /* Loads the segment's indexes. The plan changes to reading all of it if it had
  * damage, or differs from its entry in the list. */
 static enum err log_recover_indexes(struct log_recover *r,
@@ -157,7 +170,11 @@ static enum err log_recover_indexes(struct log_recover *r,
                    !index_load(&segment->offsets, NULL) &&
                    !index_load(&segment->times, NULL) &&
                    segment_indexes_crc(segment) == entry->indexes;
-    if (folder->reads_all || (entry != NULL && entry->bytes != bytes) ||
+    /* The plan reads a trusted segment if the point's segment is missing. A
+     * restart was interrupted then, and the indexes were never synced. */
+    if (folder->reads_all ||
+        (plan->read && plan->index == RECOVER_INDEX_TRUST) ||
+        (entry != NULL && entry->bytes != bytes) ||
         (folder->damage != NULL &&
          damage_find(folder->damage, segment->base, r->b.batches_end, NULL))) {
         plan->index = RECOVER_INDEX_REBUILD;
@@ -169,7 +186,9 @@ static enum err log_recover_indexes(struct log_recover *r,
     }
     if (!plan->read) {
         segment->end_offset =
-            entry != NULL ? entry->batches_end : r->b.batches_end;
+            entry == NULL || err || log_recover_is_merged(r, segment, entry)
+                ? r->b.batches_end
+                : entry->batches_end;
     }
     return err;
 }
