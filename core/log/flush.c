@@ -263,7 +263,7 @@ enum err flush_lower(struct flush *flush, struct view_mark mark,
                                       .position = mark.position,
                                       .first_timestamp = -1};
     bool lowered = false;
-    enum err err = flush_wal_forget(flush, why);
+    enum err err = flush_wal_forget(flush, true, why);
 
     if (!err) {
         err = point_lower(&flush->point, &point, flush->synced.offset,
@@ -279,7 +279,7 @@ enum err flush_lower(struct flush *flush, struct view_mark mark,
 enum err flush_restart(struct flush *flush, struct view_mark mark,
                        struct why *why)
 {
-    enum err err = flush_wal_forget(flush, why);
+    enum err err = flush_wal_forget(flush, false, why);
 
     flush->flushed = mark; /* an empty log is wholly on disk */
     return err ? err : flush_lower(flush, mark, why);
@@ -375,6 +375,10 @@ static void flush_job_run(struct work *work)
     if (!err) {
         err = point_note(&flush->point, job->cuts, &job->point, &why);
     }
+    if (!err && job->leaves_wal) {
+        err = point_store(&flush->point, job->cuts, &job->point, &why);
+        err = file_err_passes(err) ? ERR_NONE : err;
+    }
     flush_keep(&job->why, err, &why);
     job->err = err;
 }
@@ -412,7 +416,7 @@ static void flush_job_end(struct flush *flush)
         if (job->mark.offset >= flush->synced.offset) {
             flush->synced = job->mark;
         }
-        flush_wal_synced(flush, sealed);
+        flush_wal_synced(flush);
         if (job->seals && !flush->broken) {
             flush->sealed = true;
             flush->stored.offset = -1; /* it does not say so yet */
@@ -455,6 +459,7 @@ static void flush_job_done(struct work *work)
         return;
     }
     flush->retries = true;
+    flush_wal_delayed(flush);
     env_timer_set(flush->env, &flush->retry, FLUSH_RETRY_MS);
 }
 
@@ -523,6 +528,7 @@ static void flush_kick(struct flush *flush)
     }
     flush_capture(flush);
     job->point = flush_point_at(flush, job->mark);
+    job->leaves_wal = flush_wal_must_leave(flush);
     job->work.run = flush_job_run;
     job->work.done = flush_job_done;
     flush->busy = true;
@@ -569,6 +575,7 @@ static void flush_point_done(struct work *work)
                                                .base = job->point.base,
                                                .position = job->point.position};
         }
+        flush_wal_stored(flush);
         flush_kick_point(flush);
     }
     flush_tell_idle(flush);

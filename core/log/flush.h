@@ -50,6 +50,7 @@ struct flush_item {
 struct flush_job {
     struct work work;
     bool seals; /* the log closes, and this completes what is on the disk */
+    bool leaves_wal; /* after a roll: it stores the point, not only notes it */
     uint32_t cuts;
     struct view_mark mark;
     struct flush_item *items;

@@ -23,14 +23,22 @@ void flush_wal_abandon(struct flush *flush);
 bool flush_wal_has_all(const struct flush *flush);
 /* A direct sync has begun (+1) or ended (-1). */
 void flush_wal_count(struct flush *flush, int change);
-/* A direct sync has succeeded. sealed: it has completed a segment. */
-void flush_wal_synced(struct flush *flush, bool sealed);
+/* Whether the captured job follows a roll, and so ends with wal_forget(). */
+bool flush_wal_must_leave(const struct flush *flush);
+/* A direct sync has succeeded. */
+void flush_wal_synced(struct flush *flush);
+/* A direct sync lacks space or descriptors, and will be tried again. */
+void flush_wal_delayed(struct flush *flush);
+/* A point job has ended, perhaps for lack of space or descriptors. */
+void flush_wal_stored(struct flush *flush);
 /* The high watermark has risen. */
 void flush_wal_shown(struct flush *flush, int64_t visible);
 /* Adds the high watermark, if it has risen since the last record. */
 void flush_wal_add_visible(struct flush *flush);
 /* Before bytes are cut: syncs the segments, and makes the log's records in the
- * write-ahead log obsolete. Blocks. */
-MUST_USE enum err flush_wal_forget(struct flush *flush, struct why *why);
+ * write-ahead log obsolete. keeps_visible: stores the point first, with the
+ * high watermark that only those records have. Blocks. */
+MUST_USE enum err flush_wal_forget(struct flush *flush, bool keeps_visible,
+                                   struct why *why);
 
 #endif

@@ -5,7 +5,10 @@
  *
  * Invariants:
  * 1. All bytes below wal.added are synced, or in records without a gap.
- * 2. While flushed is above synced, the write-ahead log holds this log. */
+ * 2. While flushed is above synced, the write-ahead log holds this log.
+ * 3. Records become obsolete only after a stored point has their high
+ *    watermark, unless the log is removed or space or descriptors are lacking.
+ */
 #include "log/flush_private.h"
 
 static const struct view_mark flush_no_mark = {.offset = -1};
@@ -40,15 +43,23 @@ static void flush_wal_refused(struct wal_member *member)
     flush_direct(flush);
 }
 
+static void flush_wal_end_checkpoint(struct flush_wal *wal)
+{
+    wal->checkpoint_end = -1;
+    wal_checkpointed(&wal->member);
+}
+
 static void flush_wal_checkpoint(struct wal_member *member)
 {
     struct flush *flush = flush_of(member);
 
-    if (flush->synced.offset >= flush->wal.added_end) {
-        wal_checkpointed(member);
-    } else {
-        flush->wal.checkpoint_end = flush->wal.added_end;
+    flush->wal.checkpoint_end = flush->wal.added_end;
+    if (flush->synced.offset < flush->wal.added_end) {
         flush_direct(flush);
+    } else if (flush->stored.offset < flush->wal.added_end) {
+        flush_point_now(flush);
+    } else {
+        flush_wal_end_checkpoint(&flush->wal);
     }
 }
 
@@ -208,9 +219,13 @@ void flush_wal_add_visible(struct flush *flush)
         return;
     }
     point = flush_point_at(flush, flush->flushed);
-    if (point.visible > flush->wal.visible &&
-        wal_takes(&flush->wal.member, 0)) {
+    if (point.visible <= flush->wal.visible) {
+        return;
+    }
+    if (wal_takes(&flush->wal.member, 0)) {
         flush_wal_add(flush, &point, NULL, 0);
+    } else {
+        flush_direct(flush);
     }
 }
 
@@ -221,38 +236,80 @@ void flush_wal_count(struct flush *flush, int change)
     }
 }
 
-void flush_wal_synced(struct flush *flush, bool sealed)
+bool flush_wal_must_leave(const struct flush *flush)
+{
+    return !flush->closing && wal_holds(&flush->wal.member) &&
+           flush_has_indexes(flush->job.items, flush->job.item_count);
+}
+
+void flush_wal_synced(struct flush *flush)
 {
     struct flush_wal *wal = &flush->wal;
 
     if (wal->checkpoint_end >= 0 &&
         flush->synced.offset >= wal->checkpoint_end) {
-        wal->checkpoint_end = -1;
         flush->point_due = true;
-        wal_checkpointed(&wal->member);
     }
     if (flush->synced.offset >= wal->added_end) {
         flush_wal_unreserve(wal);
         /* Compaction or a repair may replace a closed segment. */
-        if (sealed) {
+        if (flush->job.leaves_wal) {
             wal_forget(&wal->member);
         }
     }
 }
 
-enum err flush_wal_forget(struct flush *flush, struct why *why)
+/* The checkpoint must not wait for space: a removal, which would free some, may
+ * wait for the checkpoint. The job has usually synced the segments already. */
+void flush_wal_delayed(struct flush *flush)
+{
+    struct flush_wal *wal = &flush->wal;
+
+    if (wal->checkpoint_end >= 0 &&
+        flush_wal_sync_now(&wal->member, NULL) == ERR_NONE) {
+        flush_wal_end_checkpoint(wal);
+    }
+}
+
+void flush_wal_stored(struct flush *flush)
+{
+    struct flush_wal *wal = &flush->wal;
+
+    if (wal->checkpoint_end >= 0 &&
+        flush->point_job.point.offset >= wal->checkpoint_end &&
+        flush->point_job.cuts == point_cuts(&flush->point)) {
+        flush_wal_end_checkpoint(wal);
+    }
+}
+
+static enum err flush_wal_store_now(struct flush *flush, struct why *why)
+{
+    struct small_files_point point = flush_point_at(flush, flush->synced);
+    enum err err =
+        point_store(&flush->point, point_cuts(&flush->point), &point, why);
+
+    return file_err_passes(err) ? ERR_NONE : err;
+}
+
+enum err flush_wal_forget(struct flush *flush, bool keeps_visible,
+                          struct why *why)
 {
     struct flush_wal *wal = &flush->wal;
     enum err err = flush_wal_sync_now(&wal->member, why);
 
+    if (!err && wal->added.offset > flush->flushed.offset) {
+        flush->flushed = wal->added;
+    }
+    if (!err) {
+        flush->synced = flush->flushed;
+    }
+    if (!err && keeps_visible && flush->stored.offset < wal->added_end) {
+        err = flush_wal_store_now(flush, why);
+    }
     if (err) {
         wal_fail(wal->member.wal, why);
         return err;
     }
-    if (wal->added.offset > flush->flushed.offset) {
-        flush->flushed = wal->added;
-    }
-    flush->synced = flush->flushed;
     flush_wal_reset(wal);
     return wal_forget_now(&wal->member, why);
 }

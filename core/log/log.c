@@ -240,6 +240,10 @@ enum err log_open(struct env *env, const struct log_options *options,
                                        .topic_id = options->topic_id});
     if (log->loaded.offset < 0) {
         flush_created(&log->flush, options->parent);
+    } else if (!options->clean) {
+        /* A kill may have left a truncation or a new name unsynced, which a
+         * sync of the write-ahead log would not store. */
+        flush_renamed(&log->flush);
     }
     watch_init(&log->flushed_watch, log->end_offset);
     atomic_store(&log->view.flushed, log->end_offset);
@@ -462,17 +466,15 @@ void log_abandon(struct log *log)
 
 void log_close_step(struct log *log)
 {
-    bool has_left_wal;
-
     if (log->state == LOG_OPEN || !flush_is_idle(&log->flush) ||
         log_compact_is_busy(log) || log->repair != NULL) {
         return;
     }
-    has_left_wal = flush_leave_wal(&log->flush, log->removing);
     if (!log->broken && !log->removing && !log->unchanged) {
         flush_point_now(&log->flush);
     }
-    if (!has_left_wal || !flush_is_idle(&log->flush)) {
+    if (!flush_is_idle(&log->flush) ||
+        !flush_leave_wal(&log->flush, log->removing)) {
         return;
     }
     log_segments_update(log);

@@ -4,7 +4,7 @@
  * 2. Read them again, and write each later append to its place in its segment.
  *    That is done even if the segment seems to have it: after a failed sync,
  *    only the page cache does.
- * 3. Sync the segments, and note their flushed points.
+ * 3. Sync the segments, and store their flushed points.
  * 4. Remove the files, oldest first.
  *
  * An append is skipped if it lies below the log's flushed point, or if its
@@ -32,6 +32,7 @@ struct redo_log {
     bool is_foreign;
     struct small_files_point stored;
     struct wal_point end; /* of the appends so far */
+    int64_t visible;      /* the highest, also of appends below the point */
     bool has_appends;
     bool is_unsynced; /* the segment at end.base */
 };
@@ -176,11 +177,16 @@ static enum err redo_open_segment(struct redo *redo, const struct redo_log *log,
                                   struct file **out, struct why *why)
 {
     char path[NAMES_PATH_BYTES];
+    int64_t modified_ms;
+    enum err err;
 
     names_path(path, log->folder, log->end.base, NAMES_LOG);
-    return disk_exists(redo->disk, path)
-               ? file_open(redo->disk, path, FILE_WRITE, out, why)
-               : ERR_NONE;
+    /* disk_exists() would take a disk error for a missing file. */
+    err = disk_modified_ms(redo->disk, path, &modified_ms, why);
+    if (err) {
+        return err == ERR_NOT_FOUND ? ERR_NONE : err;
+    }
+    return file_open(redo->disk, path, FILE_WRITE, out, why);
 }
 
 static enum err redo_sync_segment(struct redo *redo, struct redo_log *log,
@@ -219,7 +225,6 @@ static enum err redo_append(struct redo *redo, struct redo_log *log,
                             const struct wal_record *record, struct why *why)
 {
     const struct wal_point *point = &record->point;
-    int64_t visible = MAX(log->end.visible, point->visible);
     enum err err = ERR_NONE;
 
     if (redo->number <= log->forget_number) {
@@ -228,8 +233,13 @@ static enum err redo_append(struct redo *redo, struct redo_log *log,
     if (!log->is_loaded) {
         err = redo_load_log(redo, log, record->topic_id, why);
     }
-    if (err || log->is_foreign || point->offset <= log->stored.offset) {
+    if (err || log->is_foreign) {
         return err;
+    }
+    log->visible = MAX(log->visible, point->visible);
+    log->has_appends = true;
+    if (point->offset <= log->stored.offset) {
+        return ERR_NONE;
     }
     if (point->base != log->end.base) {
         err = redo_sync_segment(redo, log, why);
@@ -237,34 +247,34 @@ static enum err redo_append(struct redo *redo, struct redo_log *log,
     if (point->offset > log->end.offset) {
         log->end = *point;
     }
-    log->end.visible = visible;
-    if (!log->has_appends) {
-        log->has_appends = true;
-        map_put(&redo->replayed, record->name, log);
-    }
+    map_put(&redo->replayed, record->name, log);
     return err || redo->is_preview || record->batches.len == 0
                ? err
                : redo_write(redo, log, record, why);
 }
 
-/* From now on, recovery takes a bad batch below the last append for damage. */
-static enum err redo_note_point(struct redo *redo, const struct redo_log *log,
-                                struct why *why)
+/* From now on, recovery takes a bad batch below the last append for damage. A
+ * point that has not moved is stored too: after a kill it may be unsynced. */
+static enum err redo_store_point(struct redo *redo, const struct redo_log *log,
+                                 struct why *why)
 {
-    struct small_files_point point = {
-        .offset = log->end.offset,
-        .base = log->end.base,
-        .position = log->end.position,
-        .first_timestamp = log->end.first_timestamp,
-        .created_ms = log->end.created_ms,
-        .seal = SMALL_FILES_OPEN,
-        .visible = MAX(log->end.visible, log->stored.visible),
-        .number = log->stored.number,
-        .epochs_crc = log->end.epochs_crc};
+    struct small_files_point point = {.offset = log->end.offset,
+                                      .base = log->end.base,
+                                      .position = log->end.position,
+                                      .first_timestamp =
+                                          log->end.first_timestamp,
+                                      .created_ms = log->end.created_ms,
+                                      .seal = SMALL_FILES_OPEN,
+                                      .number = log->stored.number,
+                                      .epochs_crc = log->end.epochs_crc};
     struct file *file = NULL;
-    enum err err =
-        small_files_note_point(redo->disk, log->folder, &file, &point, why);
+    enum err err;
 
+    if (point.offset <= log->stored.offset) {
+        point = log->stored;
+    }
+    point.visible = MAX(log->visible, log->stored.visible);
+    err = small_files_save_point(redo->disk, log->folder, &file, &point, why);
     file_close(file);
     return err == ERR_NOT_FOUND || err == ERR_FULL ? ERR_NONE : err;
 }
@@ -281,11 +291,11 @@ static enum err redo_sync_logs(struct redo *redo, struct why *why)
 
         if (log->has_appends) {
             err = redo_sync_segment(redo, log, why);
-            err = err ? err : redo_note_point(redo, log, why);
-            count++;
+            err = err ? err : redo_store_point(redo, log, why);
+            count += log->end.offset > log->stored.offset;
         }
     }
-    if (!err && count > 0) {
+    if (!err && redo->written_bytes > 0) {
         trace(TRACE_INFO,
               "replayed %llu bytes of the write-ahead log into %zu "
               "partition%s",
@@ -376,7 +386,9 @@ enum err redo_logs(struct disk *disk, const char *folder, struct why *why)
     enum err err = redo_read(&redo, why);
 
     if (redo.file_count == 0) {
-        return err;
+        /* A kill may have left the removal of the last file unsynced. */
+        err = err ? err : disk_sync_folder(disk, folder, why);
+        return err == ERR_NOT_FOUND ? ERR_NONE : err;
     }
     err = err ? err : redo_sync_logs(&redo, why);
     for (size_t i = 0; !err && i < redo.file_count; i++) {

@@ -325,6 +325,7 @@ static enum err wal_discard_now(struct wal *wal, struct why *why)
     }
     wal_unlock(wal);
     if (!err) {
+        wal_policy_checkpoint(&wal->policy, 0, 0, env_now_ms(wal->env));
         wal_policy_pause(&wal->policy, env_now_ms(wal->env));
         wal_release_all(wal);
     }
@@ -336,11 +337,12 @@ enum err wal_forget_now(struct wal_member *member, struct why *why)
     struct wal *wal = member->wal;
     enum err err;
 
+    /* A failure releases all logs, but their records stay. */
+    if (wal != NULL && wal->is_broken) {
+        return why_set(why, ERR_DISK, "the write-ahead log has failed");
+    }
     if (!wal_holds(member)) {
         return ERR_NONE;
-    }
-    if (wal->is_broken) {
-        return why_set(why, ERR_DISK, "the write-ahead log has failed");
     }
     wal_queue_forget(member);
     wal_member_abandon(member);
@@ -562,9 +564,12 @@ static void wal_rest(struct wal *wal)
 
 static bool wal_must_checkpoint(struct wal *wal)
 {
-    return !wal->has_checkpoint && wal_files_exist(&wal->files) &&
-           (wal->wants_checkpoint || wal->closed != NULL ||
-            wal_policy_wants_checkpoint(&wal->policy, env_now_ms(wal->env)));
+    bool is_due =
+        wal_files_exist(&wal->files) &&
+        (wal->closed != NULL ||
+         wal_policy_wants_checkpoint(&wal->policy, env_now_ms(wal->env)));
+
+    return !wal->has_checkpoint && (is_due || wal->wants_checkpoint);
 }
 
 /* At the end of each turn in which something has changed. */
@@ -573,9 +578,12 @@ static void wal_step(struct env_task *task)
     struct wal *wal = container_of(task, struct wal, task);
     bool discards;
 
-    if (wal->is_broken) {
-        wal_release_all(wal);
-    } else if (!wal->is_busy && wal_must_checkpoint(wal)) {
+    if (wal->is_broken && wal_first_held(wal) != NULL) {
+        wal_release_all(wal); /* a callback may close the write-ahead log */
+        env_soon(wal->env, task);
+        return;
+    }
+    if (!wal->is_broken && !wal->is_busy && wal_must_checkpoint(wal)) {
         wal_begin_checkpoint(wal);
     }
     wal_ask_members(wal);

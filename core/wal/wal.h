@@ -9,6 +9,9 @@
  * remove bytes of its segments then, because a start would bring the old bytes
  * back: it calls wal_forget() or wal_forget_now() first.
  *
+ * A log of one name and topic id must always use the same write-ahead log,
+ * because a replay knows no order between the files of different loops.
+ *
  * All calls and callbacks happen on the loop of the env. */
 #ifndef WAL_WAL_H
 #define WAL_WAL_H
@@ -62,7 +65,7 @@ struct wal_calls {
     void (*synced)(struct wal_member *member);
     /* No append since the last synced() is stored: sync them directly. */
     void (*refused)(struct wal_member *member);
-    /* Sync the segments, then call wal_checkpointed(). */
+    /* Sync the segments and store the point, then call wal_checkpointed(). */
     void (*checkpoint)(struct wal_member *member);
     /* Sync the segments now; blocks. */
     enum err (*sync_now)(struct wal_member *member, struct why *why);

@@ -147,25 +147,30 @@ void wal_reader_init(struct wal_reader *reader, struct str file, uint64_t salt)
         } else {
             reader->synced_end = bytes_get_u32(file.ptr + at + WAL_WRITE_AT);
             at += length;
+            reader->records_end = at;
         }
     }
 }
 
 bool wal_reader_next(struct wal_reader *reader, struct wal_record *out)
 {
-    for (;;) {
+    while (reader->position < reader->records_end) {
         size_t at = reader->position;
         size_t length = wal_reader_decode(reader, at, out);
 
         if (length > 0) {
             reader->position += length;
-            return true;
+            if (!reader->is_torn || out->kind == WAL_FORGET) {
+                return true;
+            }
+        } else if (at < reader->synced_end) {
+            reader->position =
+                MIN(wal_reader_search(reader, at + 1), reader->synced_end);
+            reader->damaged_bytes += reader->position - at;
+        } else {
+            reader->position = wal_reader_search(reader, at + 1);
+            reader->is_torn = true;
         }
-        if (at >= reader->synced_end) {
-            return false;
-        }
-        reader->position =
-            MIN(wal_reader_search(reader, at + 1), reader->synced_end);
-        reader->damaged_bytes += reader->position - at;
     }
+    return false;
 }

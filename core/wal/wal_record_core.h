@@ -66,12 +66,15 @@ struct wal_reader {
     struct str file;      /* private from here on */
     uint8_t salt[8];
     size_t position;
-    size_t synced_end; /* everything below it was on disk once */
+    size_t synced_end;  /* everything below it was on disk once */
+    size_t records_end; /* of the last good record */
+    bool is_torn;
 };
 
 /* file: borrowed; records point into it. */
 void wal_reader_init(struct wal_reader *reader, struct str file, uint64_t salt);
-/* Skips damage. False: the end of the records, or a torn tail. */
+/* Skips damage. Behind the first bad record of the last write it skips appends
+ * too, but not WAL_FORGET. False: there are no more records. */
 MUST_USE bool wal_reader_next(struct wal_reader *reader,
                               struct wal_record *out);
 
