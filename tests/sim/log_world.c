@@ -18,6 +18,8 @@
  *     and a repair brings that batch back, whatever interrupts it;
  *   - after a mere kill little more is read than the last second wrote.
  *
+ * Three seeds in four use a write-ahead log; wal_world.c has more about that.
+ *
  * Some logs are compacted. Then only the latest record of each key need be
  * there, and where that is a tombstone which went, no older one comes back. */
 #include "base/arena.h"
@@ -27,6 +29,8 @@
 #include "lib/simenv.h"
 #include "log/lazy_file.h"
 #include "log/log.h"
+#include "redo/redo.h"
+#include "wal/wal.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -82,6 +86,7 @@ static struct world {
     struct log_producers *state;
     struct log_config config;
     struct log *log;
+    struct wal *wal; /* NULL: none */
     struct sending *sendings;
     struct producer producers[PRODUCERS];
     int64_t ids[OFFSETS_MAX]; /* by offset, of what was flushed; 0: none */
@@ -712,6 +717,40 @@ static bool rot(void)
 
 /* ---- lives ---- */
 
+static void open_wal(void)
+{
+    struct wal_options options = {
+        .env = simenv_env(w.simenv), .folder = "/log", .failed = failed};
+    struct why why;
+
+    if (redo_logs(simdisk_disk(w.sim), "/log", &why)) {
+        wrong("could not replay: %s", why.text);
+    }
+    options.limits.log_bytes_max = 1000 + (uint32_t)below(8000);
+    options.limits.queue_bytes_max = 20000;
+    options.limits.checkpoint_bytes = 1000 + (uint32_t)below(40000);
+    options.limits.grow_bytes = 1 + (uint32_t)below(5000);
+    options.limits.idle_ms = 10 + (int64_t)below(1000);
+    options.limits.age_ms = 10 + (int64_t)below(5000);
+    w.wal = w.seed % 4 == 0 ? NULL : wal_open(&options);
+}
+
+static void do_close_wal(void *arg)
+{
+    wal_close(w.wal, closed, arg);
+}
+
+static void close_wal(void)
+{
+    w.closed = w.wal == NULL;
+    if (w.wal != NULL) {
+        simenv_run(w.simenv, do_close_wal, &w.closed);
+    }
+    if (!simclock_run_until_set(&w.clock, &w.closed, 100000)) {
+        wrong("the write-ahead log does not close");
+    }
+}
+
 static void start(bool clean, bool killed)
 {
     struct log_options options = {.folder = FOLDER,
@@ -724,6 +763,8 @@ static void start(bool clean, bool killed)
     struct log_recovery report;
     struct why why;
 
+    open_wal();
+    options.wal = w.wal;
     w.state->reset(w.state);
     if (log_open(simenv_env(w.simenv), &options, &w.log, &report, &why)) {
         wrong("could not open: %s", why.text);
@@ -753,8 +794,9 @@ static void start(bool clean, bool killed)
         wrong("read %llu bytes after a clean stop",
               (unsigned long long)report.scanned_bytes);
     }
-    /* Twice: for the batches, and for their producers. */
-    if (killed &&
+    /* Twice: for the batches, and for their producers. With a write-ahead log,
+     * a start reads all since the last checkpoint. */
+    if (killed && w.wal == NULL &&
         report.scanned_bytes > 2 * (w.bytes_at[1] + w.written_bytes) + 20000) {
         wrong("read %llu bytes after a kill, of %llu written lately",
               (unsigned long long)report.scanned_bytes,
@@ -783,10 +825,14 @@ static void end_life(void)
         if (!simclock_run_until_set(&w.clock, &w.closed, 100000)) {
             wrong("does not close");
         }
+        close_wal();
         say("closed");
     } else {
         simenv_crash(w.simenv);
         log_abandon(w.log);
+        if (w.wal != NULL) {
+            wal_abandon(w.wal);
+        }
         say("%s", killed ? "killed" : "power lost");
         if (!killed) {
             simdisk_crash(w.sim, simclock_random(&w.clock));
@@ -901,6 +947,7 @@ static void finish(void)
     if (!simclock_run_until_set(&w.clock, &w.closed, 100000)) {
         wrong("does not close at the end");
     }
+    close_wal();
     send_again(INT64_MAX);
 }
 

@@ -1,4 +1,4 @@
-/* open_files_test.c - however many files there are, so many stay open. */
+/* lazy_file_test.c - only so many files of the logs stay open. */
 #include "base/must.h"
 #include "lib/fixture.h"
 #include "log/segment.h"

@@ -1,0 +1,219 @@
+/* wal_disk.h - the disk of wal_world.c, and the planted bugs.
+ *
+ * A bug either makes the disk lie, or replaces a callback of a log. */
+#ifndef SIM_WAL_DISK_H
+#define SIM_WAL_DISK_H
+
+#include "base/bytes.h"
+#include "log/log_private.h"
+#include "sim/wal_model.h"
+#include "wal/wal_files.h"
+
+enum { RECORD_TOPIC_AT = 24 };
+
+static const struct disk_ops *honest_disk;
+static const struct wal_calls *honest_calls;
+
+static struct partition *partition_of(const char *path)
+{
+    for (int i = 0; i < w.count; i++) {
+        struct partition *p = &w.partitions[i];
+        size_t length = strlen(p->folder);
+
+        if (strncmp(path, p->folder, length) == 0 && path[length] == '/') {
+            return p;
+        }
+    }
+    return NULL;
+}
+
+static bool is_wal_path(const char *path, struct wal_name *name)
+{
+    return wal_name_parse(strrchr(path, '/') + 1, name);
+}
+
+static enum err lack_descriptors(struct why *why)
+{
+    return why_set(why, ERR_LIMIT, "too many open files");
+}
+
+static enum err disk_open(struct disk *disk, const char *path,
+                          enum file_mode mode, struct file **out,
+                          struct why *why)
+{
+    if (w.lacks_descriptors) {
+        return lack_descriptors(why);
+    }
+    if (w.is_replaying && mode == FILE_READ &&
+        ((w.bug == BUG_TOPIC && names_ends_with(path, NAMES_METADATA)) ||
+         (w.bug == BUG_POINT && names_ends_with(path, NAMES_POINT)))) {
+        return why_set(why, ERR_NOT_FOUND, "hidden from the replay");
+    }
+    return honest_disk->open(disk, path, mode, out, why);
+}
+
+static enum err disk_sync_names(struct disk *disk, const char *path,
+                                struct why *why)
+{
+    return w.lacks_descriptors ? lack_descriptors(why)
+                               : honest_disk->sync_folder(disk, path, why);
+}
+
+static enum err disk_sync(struct file *file, struct why *why)
+{
+    if (w.bug == BUG_REPLAY && w.is_replaying &&
+        names_ends_with(file->path, NAMES_LOG)) {
+        return ERR_NONE;
+    }
+    return honest_disk->sync(file, why);
+}
+
+/* Whether the planted bug leaves out the WAL_FORGET of this log. */
+static bool skips_forget(struct str name)
+{
+    static const enum bug bugs[] = {[IDLE] = BUG_ROLL,
+                                    [CUTTING] = BUG_CUT,
+                                    [CLOSING] = BUG_CLOSE,
+                                    [REMOVING] = BUG_REMOVE};
+
+    return w.bug == bugs[w.partitions[name.ptr[name.len - 1] - '0'].activity];
+}
+
+/* Gives such records another topic id, and seals the write again. */
+static void spoil_forgets(const struct iovec *part, uint64_t salt,
+                          uint32_t position)
+{
+    uint8_t *bytes = part->iov_base;
+    struct wal_reader reader;
+    struct wal_record record;
+
+    wal_records_seal(bytes, part->iov_len, salt, 0);
+    wal_reader_init(&reader, str_sub(bytes, part->iov_len), salt);
+    for (size_t at = 0; wal_reader_next(&reader, &record);
+         at += wal_record_head_bytes(&record) + record.batches.len) {
+        if (record.kind == WAL_FORGET && skips_forget(record.name)) {
+            bytes[at + RECORD_TOPIC_AT] ^= 0xff;
+        }
+    }
+    wal_records_seal(bytes, part->iov_len, salt, position);
+}
+
+static void check_replayed_write(const char *path, uint64_t position)
+{
+    const struct partition *p = partition_of(path);
+    struct small_files_point point;
+    int64_t base;
+
+    if (p != NULL && names_parse(strrchr(path, '/') + 1, NAMES_LOG, &base) &&
+        !small_files_load_point(simdisk_disk(w.sim), p->folder, &point, NULL) &&
+        (base < point.base ||
+         (base == point.base && position < point.position))) {
+        wrong("the replay writes below the flushed point, in %s", path);
+    }
+}
+
+static enum err disk_write(struct file *file, uint64_t position,
+                           const struct iovec *parts, int count,
+                           struct why *why)
+{
+    struct wal_name name;
+
+    if (w.is_replaying) {
+        check_replayed_write(file->path, position);
+    } else if (w.bug != BUG_NONE && is_wal_path(file->path, &name) &&
+               parts->iov_len >= WAL_HEADER_BYTES &&
+               bytes_get_u64(parts->iov_base) == name.salt) {
+        spoil_forgets(parts, name.salt, (uint32_t)position);
+    }
+    return honest_disk->write(file, position, parts, count, why);
+}
+
+/* Makes the old records of a reused file valid under its new name. */
+static void keep_salt(const char *path, uint64_t old_salt, uint64_t salt)
+{
+    struct disk *disk = simdisk_disk(w.sim);
+    struct iovec part = {0};
+    struct wal_reader reader;
+    struct wal_record record;
+    struct file *file = NULL;
+    char *bytes = NULL;
+    size_t count = 0;
+
+    must(!disk_read_all(disk, path, SIZE_MAX / 2, &bytes, &count, NULL));
+    wal_reader_init(&reader, str_sub(bytes, count), old_salt);
+    while (wal_reader_next(&reader, &record)) {
+        part.iov_len += wal_record_head_bytes(&record) + record.batches.len;
+    }
+    part.iov_base = bytes;
+    wal_records_seal(part.iov_base, part.iov_len, salt, 0);
+    must(!file_open(disk, path, FILE_WRITE, &file, NULL));
+    must(!file_write(file, 0, &part, 1, NULL) && !file_sync(file, NULL));
+    file_close(file);
+    mem_free(bytes);
+}
+
+static enum err disk_move(struct disk *disk, const char *from, const char *to,
+                          struct why *why)
+{
+    enum err err = honest_disk->rename(disk, from, to, why);
+    struct wal_name before;
+    struct wal_name after;
+
+    if (names_ends_with(to, ".wal.cut")) {
+        wrong("the replay reports false damage in %s", from);
+    }
+    if (!err && w.bug == BUG_SALT && is_wal_path(from, &before) &&
+        is_wal_path(to, &after)) {
+        keep_salt(to, before.salt, after.salt);
+    }
+    return err;
+}
+
+static void disk_init(void)
+{
+    static struct disk_ops ops;
+
+    w.sim = simdisk_open();
+    fault_init(&w.fault, simdisk_disk(w.sim));
+    honest_disk = w.fault.disk.ops;
+    ops = *honest_disk;
+    ops.open = disk_open;
+    ops.write = disk_write;
+    ops.sync = disk_sync;
+    ops.rename = disk_move;
+    ops.sync_folder = disk_sync_names;
+    w.fault.disk.ops = &ops;
+    must(!disk_make_folder(&w.fault.disk, ROOT, NULL));
+    must(!disk_sync_folder(&w.fault.disk, "/", NULL));
+}
+
+static void answer_early(struct wal_member *member)
+{
+    honest_calls->syncing(member);
+    honest_calls->synced(member);
+}
+
+static void checkpoint_without_point(struct wal_member *member)
+{
+    if (honest_calls->sync_now(member, NULL) == ERR_NONE) {
+        wal_checkpointed(member);
+    }
+}
+
+static void plant_in_log(struct log *log)
+{
+    static struct wal_calls calls;
+
+    honest_calls = log->flush.wal.member.calls;
+    calls = *honest_calls;
+    if (w.bug == BUG_ANSWER) {
+        calls.syncing = answer_early;
+    } else if (w.bug == BUG_DISCARD) {
+        calls.checkpoint = wal_checkpointed;
+    } else if (w.bug == BUG_WATERMARK) {
+        calls.checkpoint = checkpoint_without_point;
+    }
+    log->flush.wal.member.calls = &calls;
+}
+
+#endif

@@ -1,0 +1,755 @@
+/* wal_world.c - several logs that share write-ahead logs, under random faults.
+ *
+ *   wal_world FIRST LAST     prints a line for each seed that fails
+ *   wal_world SEED SEED      also prints the trace of that seed
+ *   BUG=cut wal_world ...    plants a bug, see below
+ *
+ * The logs, the write-ahead logs and the replay are the real code, with tiny
+ * limits. Logs are written, rolled, cut, compacted, closed and removed. The
+ * disk lacks space or descriptors, or fails. The process is killed or loses
+ * power at any disk call, also in a replay. log_world.c adds idempotent
+ * producers and repairs, for one log.
+ *
+ *   1. an acknowledged record stays where it was, unless it was cut;
+ *   2. no record comes back after a cut, or appears in another log;
+ *   3. no damage is reported;
+ *   4. a high watermark survives once it is a few seconds old;
+ *   5. flushes, closes and checkpoints end, and removals even on a full disk;
+ *   6. a clean stop, a replay and a long silence leave no write-ahead file.
+ *
+ * Each planted bug breaks a rule of core/wal/README.md. A run that begins with
+ * seed 1 fails unless it finds all of them.
+ *
+ *   answer     appends are acknowledged before the sync
+ *   replay     a replay does not sync the segments
+ *   discard    a file is discarded before its segments are synced
+ *   watermark  a file is discarded before the flushed points are stored
+ *   salt       the old records of a reused file stay valid
+ *   cut, remove, close, roll    no WAL_FORGET is stored for that event
+ *   topic      a replay ignores the topic id
+ *   point      a replay ignores the flushed point */
+#include "base/arena.h"
+#include "base/trace.h"
+#include "redo/redo.h"
+#include "sim/wal_disk.h"
+#include <stdlib.h>
+#include <sys/wait.h>
+
+enum {
+    STEPS = 300,
+    SETTLE_MS = 3200,   /* a high watermark is stored by then */
+    PATIENCE_MS = 3000, /* of a close */
+    BUG_SEEDS = 400,
+};
+
+static const char *const bug_names[BUG_COUNT] = {
+    [BUG_NONE] = "",         [BUG_ANSWER] = "answer",
+    [BUG_REPLAY] = "replay", [BUG_DISCARD] = "discard",
+    [BUG_SALT] = "salt",     [BUG_CUT] = "cut",
+    [BUG_REMOVE] = "remove", [BUG_CLOSE] = "close",
+    [BUG_ROLL] = "roll",     [BUG_TOPIC] = "topic",
+    [BUG_POINT] = "point",   [BUG_WATERMARK] = "watermark"};
+
+static struct partition *any_partition(void)
+{
+    return &w.partitions[below(w.count)];
+}
+
+static void failed(void *arg, const struct why *why)
+{
+    if (w.fault.failed == 0 && !w.is_full && !w.lacks_descriptors) {
+        wrong("failed without a fault: %s", why->text);
+    }
+    say("failed: %s", why->text);
+    w.has_failed = true;
+    w.fault.for_good = true;
+    w.fault.kinds = FAULT_ALL;
+    fault_arm(&w.fault, 1);
+    w.fault.failed = 1;
+}
+
+/* ---- time ---- */
+
+static void acknowledge(void)
+{
+    for (int i = 0; i < w.count && !is_dead(); i++) {
+        struct partition *p = &w.partitions[i];
+
+        if (p->log != NULL && p->activity != REMOVING &&
+            !(p->is_half_cut && log_flushed_end(p->log) <= p->opened_end)) {
+            p->acked_end = MAX(p->acked_end, log_flushed_end(p->log));
+            p->is_half_cut = false;
+        }
+    }
+}
+
+static void ignore_event(struct simevent *event)
+{
+}
+
+/* Lets time pass, until the process ends or the partition's log is closed. */
+static void run_until_closed(const struct partition *p, int64_t ms)
+{
+    struct simevent end = {.fire = ignore_event};
+
+    simclock_put(&w.clock, &end, w.clock.now_us + ms * 1000);
+    while (!is_dead() && simclock_is_waiting(&end) &&
+           (p == NULL || p->log != NULL)) {
+        must(simclock_step(&w.clock));
+        acknowledge();
+    }
+    simclock_remove(&w.clock, &end);
+}
+
+static void run_for(int64_t ms)
+{
+    run_until_closed(NULL, ms);
+}
+
+/* Calls an action of an open log as an event of the loop. */
+static void act(void (*action)(void *arg), struct partition *p)
+{
+    if (!is_dead() && p->log != NULL && p->activity == IDLE) {
+        simenv_run(w.simenv, action, p);
+        acknowledge();
+    }
+}
+
+/* ---- actions of a log ---- */
+
+static void sending_free(struct sending *sending)
+{
+    list_remove(&sending->node);
+    mem_free(sending->append.batch);
+    mem_free(sending);
+}
+
+static void appended(struct log_append *append, enum err err)
+{
+    if (err && err != ERR_CANCELLED && w.fault.failed == 0 && !w.is_full &&
+        !w.lacks_descriptors) {
+        wrong("an append failed: %s", err_name(err));
+    }
+    sending_free(container_of(append, struct sending, append));
+}
+
+static void append_one(struct partition *p)
+{
+    static const char value[1500];
+    int32_t id = ++w.last_id;
+    struct batch_record record = {
+        .timestamp = id,
+        .key = str_sub(&"abcdefgh"[id % KEYS], 1),
+        .value = str_sub(value, (size_t)below(chance(5) ? 1500 : 200))};
+    struct sending *sending = MEM_NEW(struct sending);
+    struct batch_options options = BATCH_OPTIONS;
+    struct batch_builder builder;
+    struct arena arena = {0};
+    struct str batch;
+
+    batch_builder_init(&builder, &arena, &options, 256);
+    batch_builder_add(&builder, &record);
+    must(batch_builder_finish(&builder, &batch) == ERR_NONE);
+    sending->append =
+        (struct log_append){.batch = (uint8_t *)mem_dup(batch.ptr, batch.len),
+                            .bytes = (uint32_t)batch.len,
+                            .leader_epoch = p->epoch,
+                            .done = appended};
+    arena_reset(&arena);
+    list_push(&w.sendings, &sending->node);
+    must(id < IDS_MAX && log_next_offset(p->log) < OFFSETS_MAX);
+    p->ids[log_next_offset(p->log)] = id;
+    w.owners[id] = p;
+    p->has_appended = true;
+    say("%s: record %d at %lld", p->folder, id,
+        (long long)log_next_offset(p->log));
+    log_append(p->log, &sending->append);
+}
+
+static void do_append(void *arg)
+{
+    for (int64_t n = below(3); n >= 0; n--) {
+        append_one(arg);
+    }
+}
+
+static void do_show(void *arg)
+{
+    struct partition *p = arg;
+
+    p->committed_end = MAX(p->committed_end, log_flushed_end(p->log));
+    log_set_visible_end(p->log, log_flushed_end(p->log));
+}
+
+static void do_epoch(void *arg)
+{
+    struct partition *p = arg;
+
+    say("%s: epoch %d", p->folder, ++p->epoch);
+    must(log_begin_epoch(p->log, p->epoch, NULL) == ERR_NONE);
+}
+
+static void do_clean_up(void *arg)
+{
+    struct partition *p = arg;
+    int64_t wall_ms = env_wall_ms(simenv_env(w.simenv));
+
+    (void)log_retain(p->log, wall_ms);
+    (void)log_close_idle(p->log);
+    log_compact(p->log, wall_ms);
+}
+
+static void do_truncate(void *arg)
+{
+    struct partition *p = arg;
+    int64_t end = log_end_offset(p->log);
+    int64_t lowest =
+        MAX(log_start_offset(p->log), p->config.compact ? p->committed_end : 0);
+    int64_t to = end - below(chance(80) ? 6 : 40);
+    enum err err;
+
+    to = MAX(to, MIN(lowest, end));
+    say("%s: truncate %lld to %lld", p->folder, (long long)end, (long long)to);
+    p->acked_end = MIN(p->acked_end, to);
+    p->stored_end = MIN(p->stored_end, to);
+    p->activity = CUTTING;
+    err = log_truncate(p->log, to, NULL);
+    p->activity = IDLE;
+    if (err || is_dead()) {
+        p->is_half_cut = true;
+        p->opened_end = end;
+    } else {
+        model_cut(p, log_end_offset(p->log));
+    }
+}
+
+static void do_restart(void *arg)
+{
+    struct partition *p = arg;
+    int64_t to = log_end_offset(p->log) + below(12) - 8;
+    enum err err;
+
+    to = MAX(to, 0);
+    say("%s: restart at %lld", p->folder, (long long)to);
+    p->acked_end = p->stored_end = 0;
+    p->is_half_cut = true;
+    p->activity = CUTTING;
+    err = log_restart_at(p->log, to, NULL);
+    p->activity = IDLE;
+    if (!err && !is_dead()) {
+        model_cut(p, 0);
+        p->committed_end = to;
+        p->is_half_cut = false;
+    }
+}
+
+static void closed(void *arg)
+{
+    struct partition *p = arg;
+
+    if (p->activity == REMOVING && !is_dead() && w.fault.failed == 0 &&
+        !w.lacks_descriptors) {
+        model_cut(p, 0);
+        p->is_half_cut = false;
+    }
+    say("%s: closed", p->folder);
+    p->log = NULL;
+    p->activity = IDLE;
+}
+
+static void do_close(void *arg)
+{
+    struct partition *p = arg;
+
+    say("%s: close", p->folder);
+    p->activity = CLOSING;
+    log_close(p->log, closed, p);
+}
+
+static void do_remove(void *arg)
+{
+    struct partition *p = arg;
+
+    say("%s: remove", p->folder);
+    p->acked_end = p->stored_end = 0;
+    p->is_half_cut = true;
+    p->activity = REMOVING;
+    log_remove(p->log, closed, p);
+}
+
+/* ---- starts and stops ---- */
+
+static void open_log(struct partition *p, bool is_clean)
+{
+    struct log_options options = {.folder = p->folder,
+                                  .topic = STR_LIT("t"),
+                                  .partition = p->number,
+                                  .topic_id = p->topic_id,
+                                  .config = p->config,
+                                  .wal = w.wals[p->number / 3],
+                                  .clean = is_clean,
+                                  .failed = failed};
+    uint64_t fault_at = w.fault.at;
+    struct log_recovery report;
+    struct why why;
+
+    if (log_open(simenv_env(w.simenv), &options, &p->log, &report, &why)) {
+        failed(NULL, &why);
+    }
+    if (is_dead()) {
+        return;
+    }
+    say("%s: opened [%lld, %lld)", p->folder, (long long)report.start_offset,
+        (long long)report.end_offset);
+    plant_in_log(p->log);
+    fault_heal(&w.fault);
+    check_recovery(p, &report);
+    w.fault.at = fault_at == 0 ? 0 : w.fault.calls + 1 + (uint64_t)below(40);
+    p->committed_end = MAX(p->committed_end, report.start_offset);
+    if (p->is_half_cut) {
+        p->committed_end = report.end_offset;
+    }
+    log_set_visible_end(p->log, report.visible_end);
+}
+
+static void see_name(void *arg, const char *name, bool is_folder)
+{
+    if (strstr(name, ".wal") != NULL) {
+        wrong("%s leaves %s", (const char *)arg, name);
+    }
+}
+
+static void check_no_file(const char *after)
+{
+    must(!disk_list(simdisk_disk(w.sim), ROOT, see_name, (void *)after, NULL));
+}
+
+static void start(bool is_clean)
+{
+    struct why why;
+    enum err err;
+
+    w.had_shortage = false;
+    w.is_replaying = true;
+    err = redo_logs(&w.fault.disk, ROOT, &why);
+    w.is_replaying = false;
+    if (err) {
+        failed(NULL, &why);
+        return;
+    }
+    check_no_file("a replay");
+    w.fault.kinds &= w.fault.for_good ? FAULT_ALL : ~(unsigned)FAULT_READ;
+    for (int i = 0; i < LOOPS; i++) {
+        w.wals[i] = wal_open(&(struct wal_options){.env = simenv_env(w.simenv),
+                                                   .folder = ROOT,
+                                                   .limits = w.limits,
+                                                   .failed = failed});
+    }
+    for (int i = 0; i < w.count && !is_dead(); i++) {
+        open_log(&w.partitions[i], is_clean);
+    }
+}
+
+/* The process ends at one of the next disk calls, or a call of these kinds
+ * fails once. */
+static void arm_fault(int64_t calls, unsigned kinds)
+{
+    if (w.fault.at == 0 && w.fault.failed == 0) {
+        w.fault.for_good = chance(75);
+        w.fault.tears = chance(50);
+        w.fault.kinds = w.fault.for_good ? FAULT_ALL : kinds;
+        fault_arm(&w.fault, 1 + (uint64_t)below(calls));
+    }
+}
+
+static void new_topic_id(struct partition *p)
+{
+    p->topic_id = env_uuid(simenv_env(w.simenv));
+}
+
+static void end_process(void)
+{
+    simenv_crash(w.simenv);
+    for (int i = 0; i < w.count; i++) {
+        struct partition *p = &w.partitions[i];
+
+        if (p->log != NULL) {
+            log_abandon(p->log);
+        }
+        p->log = NULL;
+        p->activity = IDLE;
+    }
+    for (int i = 0; i < LOOPS; i++) {
+        if (w.wals[i] != NULL) {
+            wal_abandon(w.wals[i]);
+        }
+        w.wals[i] = NULL;
+    }
+    list_each_safe(node, &w.sendings)
+    {
+        sending_free(container_of(node, struct sending, node));
+    }
+    fault_arm(&w.fault, 0);
+    w.has_failed = false;
+}
+
+/* While the process is down, another topic's log takes the folder's name. */
+static void replace_folder(struct partition *p)
+{
+    char aside[NAMES_PATH_BYTES];
+    enum err err;
+
+    (void)snprintf(aside, sizeof(aside), ROOT "/aside-%llx",
+                   (unsigned long long)simclock_random(&w.clock));
+    err = disk_rename(&w.fault.disk, p->folder, aside, NULL);
+    must(err == ERR_NONE || err == ERR_NOT_FOUND);
+    must(!disk_sync_folder(&w.fault.disk, ROOT, NULL));
+    say("%s: replaced", p->folder);
+    model_cut(p, 0);
+    new_topic_id(p);
+    open_log(p, false);
+    act(do_append, p);
+    act(do_close, p);
+    run_until_closed(p, PATIENCE_MS);
+}
+
+/* Only WAL_FORGET protects the compacted segments of such a log. */
+static void lose_point(struct partition *p)
+{
+    char path[NAMES_PATH_BYTES];
+
+    names_join(path, p->folder, NAMES_POINT);
+    if (!w.had_shortage && !disk_remove(&w.fault.disk, path, NULL)) {
+        say("%s: lost its flushed point", p->folder);
+        p->stored_end = 0;
+    }
+}
+
+static void crash(void)
+{
+    bool loses_power = chance(65);
+
+    say("%s", loses_power ? "power cut" : "killed");
+    end_process();
+    for (int i = 0; i < w.count && w.had_shortage && !loses_power; i++) {
+        struct partition *p = &w.partitions[i];
+
+        /* A log cuts a refused write off without a sync. */
+        p->is_half_cut = true;
+        p->opened_end = OFFSETS_MAX;
+    }
+    if (loses_power) {
+        simdisk_crash(w.sim, simclock_random(&w.clock));
+    }
+    if (chance(8)) {
+        replace_folder(any_partition());
+    } else if (chance(10)) {
+        lose_point(&w.partitions[0]);
+    }
+    if (chance(30)) {
+        arm_fault(150, FAULT_ALL);
+    }
+    start(false);
+}
+
+static void wait_closed(const struct partition *p)
+{
+    run_until_closed(p, PATIENCE_MS);
+    if (p->log != NULL && !is_dead()) {
+        wrong("%s does not close", p->folder);
+    }
+}
+
+static void wal_closed(void *arg)
+{
+    *(struct wal **)arg = NULL;
+}
+
+static void do_close_wal(void *arg)
+{
+    wal_close(*(struct wal **)arg, wal_closed, arg);
+}
+
+static void stop(void)
+{
+    for (int i = 0; i < w.count; i++) {
+        act(do_close, &w.partitions[i]);
+    }
+    for (int i = 0; i < w.count; i++) {
+        wait_closed(&w.partitions[i]);
+    }
+    for (int i = 0; i < LOOPS && !is_dead(); i++) {
+        simenv_run(w.simenv, do_close_wal, &w.wals[i]);
+    }
+    run_for(500);
+    if (is_dead()) {
+        return;
+    }
+    if (w.wals[0] != NULL || w.wals[1] != NULL || !simenv_is_idle(w.simenv)) {
+        wrong("a write-ahead log does not close");
+    }
+    check_no_file("a clean stop");
+}
+
+/* ---- events ---- */
+
+static void traffic(int64_t ms)
+{
+    for (int64_t n = below(4); n >= 0; n--) {
+        act(do_append, any_partition());
+    }
+    run_for(below(ms));
+}
+
+static void stop_and_start(void)
+{
+    stop();
+    if (!is_dead()) {
+        say("stopped");
+        if (chance(50)) {
+            simdisk_crash(w.sim, simclock_random(&w.clock));
+        }
+        start(true);
+    }
+}
+
+/* Closes or removes a log while the others go on, and opens it again. */
+static void reopen(struct partition *p, bool removes)
+{
+    act(removes ? do_remove : do_close, p);
+    traffic(10);
+    wait_closed(p);
+    if (is_dead()) {
+        return;
+    }
+    if (removes && chance(40)) {
+        model_cut(p, 0);
+        new_topic_id(p);
+    }
+    open_log(p, false);
+    if (chance(50)) {
+        act(do_truncate, p);
+    }
+    act(do_append, p);
+}
+
+/* Space or descriptors are lacking for a while. */
+static void shortage(void)
+{
+    struct partition *victim = any_partition();
+
+    w.is_full = chance(60);
+    w.lacks_descriptors = !w.is_full;
+    w.had_shortage = true;
+    say("%s", w.is_full ? "the disk is full" : "no descriptor is left");
+    if (w.is_full) {
+        simdisk_limit(w.sim, simdisk_used_bytes(w.sim) + (uint64_t)below(2000));
+    }
+    for (int i = 0; i < w.count; i++) {
+        w.partitions[i].stored_end = 0;
+    }
+    for (int64_t n = below(8); n >= 0; n--) {
+        act(chance(85) ? do_epoch : do_truncate, any_partition());
+        traffic(chance(10) ? 1500 : 20);
+        traffic(20);
+    }
+    if (w.is_full && chance(40)) {
+        act(do_remove, victim);
+        wait_closed(victim);
+    }
+    say("the shortage is over");
+    w.is_full = w.lacks_descriptors = false;
+    simdisk_limit(w.sim, UINT64_MAX);
+    if (victim->log == NULL && !is_dead()) {
+        open_log(victim, false);
+    }
+}
+
+/* All appends get flushed, and the high watermarks get stored. */
+static void settle(void)
+{
+    run_for(500);
+    for (int i = 0; i < w.count && !is_dead(); i++) {
+        struct partition *p = &w.partitions[i];
+
+        if (log_flushed_end(p->log) < log_end_offset(p->log)) {
+            wrong("%s is not flushed", p->folder);
+        }
+        act(do_show, p);
+    }
+    run_for(SETTLE_MS);
+    for (int i = 0; i < w.count && !is_dead() && !w.had_shortage; i++) {
+        struct partition *p = &w.partitions[i];
+
+        if (p->has_appended) {
+            p->stored_end = log_visible_end(p->log);
+        }
+    }
+}
+
+static void fall_silent(void)
+{
+    run_for(SETTLE_MS + 3 * w.limits.idle_ms);
+    if (!is_dead()) {
+        check_no_file("a long silence");
+    }
+}
+
+static void step(void)
+{
+    struct partition *p = any_partition();
+    int64_t what = below(100);
+
+    if (what < 14) {
+        act(do_show, p);
+        act(do_clean_up, p);
+    } else if (what < 20) {
+        act(do_truncate, p);
+    } else if (what < 21) {
+        act(do_restart, p);
+    } else if (what < 23) {
+        act(do_epoch, p);
+    } else if (what < 27) {
+        reopen(p, chance(50));
+    } else if (what < 29) {
+        shortage();
+    } else if (what < 33) {
+        settle();
+    } else if (what < 34) {
+        (chance(50) ? fall_silent : stop_and_start)();
+    } else if (what < 38) {
+        arm_fault(chance(50) ? 12 : 100,
+                  chance(50) ? FAULT_SYNC : FAULT_ALL & ~FAULT_READ);
+    } else if (what < 41) {
+        crash();
+    }
+    if (chance(80)) {
+        traffic(chance(50) ? 4 : 25);
+    }
+    while (is_dead()) {
+        crash();
+    }
+}
+
+static void partition_init(struct partition *p, int number)
+{
+    (void)snprintf(p->folder, sizeof(p->folder), ROOT "/t-%d", number);
+    p->number = number;
+    new_topic_id(p);
+    p->config = (struct log_config){
+        .segment_bytes = 1700 + below(chance(50) ? 3000 : 30000),
+        .segment_ms = INT64_MAX / 4,
+        .segment_index_bytes = 1 << 20,
+        .index_interval_bytes = below(2000),
+        .retention_ms = -1,
+        .retention_bytes = chance(50) ? below(8000) : -1,
+        .file_delete_delay_ms = below(500),
+        .flush_messages = INT64_MAX,
+        .flush_ms = INT64_MAX,
+        .flush_commit = true,
+        .retain = number > 0,
+        .compact = number == 0,
+        .compaction_lag_ms_max = INT64_MAX,
+        .compact_keys_max = (int64_t)2 * KEYS};
+}
+
+static void world_init(void)
+{
+    simclock_init(&w.clock, w.seed);
+    w.clock.wall_start_ms = 1000;
+    list_init(&w.sendings);
+    disk_init();
+    w.simenv = simenv_open(&w.clock, &w.fault.disk);
+    w.limits.overlaps_min = chance(80) ? 0 : 1 + (uint32_t)below(3);
+    w.limits.log_bytes_max = 400 + (uint32_t)below(2000);
+    w.limits.queue_bytes_max = 1000 + (uint32_t)below(8000);
+    w.limits.checkpoint_bytes =
+        500 + (uint32_t)below(chance(50) ? 5000 : 60000);
+    w.limits.grow_bytes = 1 + (uint32_t)below(3000);
+    w.limits.idle_ms = 5 + below(chance(30) ? 100 : 8000);
+    w.limits.age_ms = 5 + below(chance(30) ? 300 : 30000);
+    w.count = 2 + (int)below(PARTITIONS_MAX - 1);
+    for (int i = 0; i < w.count; i++) {
+        partition_init(&w.partitions[i], i);
+    }
+    open_files_limit(chance(20) ? 2 + (uint32_t)below(8) : 0);
+}
+
+static void run(uint64_t seed, bool loud, enum bug bug)
+{
+    w.seed = seed;
+    w.loud = loud;
+    w.bug = bug;
+    trace_level_set(loud ? TRACE_DEBUG : (enum trace_level) - 1);
+    world_init();
+    start(false);
+    for (int i = 0; i < STEPS; i++) {
+        step();
+    }
+    end_process();
+    start(false);
+    stop();
+    open_files_limit(2);
+    if (!open_files_reserve()) {
+        wrong("a log has not returned its reserved descriptor");
+    }
+    simenv_close(w.simenv);
+    simdisk_close(w.sim);
+    simclock_fini(&w.clock);
+}
+
+/* Runs a seed in its own process, so that a crash counts as one failure. */
+static int run_apart(uint64_t seed, bool loud, enum bug bug, bool silent)
+{
+    int status = 0;
+    pid_t child;
+
+    (void)fflush(stdout);
+    child = fork();
+    if (child == 0) {
+        if (silent && freopen("/dev/null", "w", stdout) == NULL) {
+            _exit(2);
+        }
+        run(seed, loud, bug);
+        exit(0);
+    }
+    must(child > 0 && waitpid(child, &status, 0) == child);
+    if (!WIFEXITED(status)) {
+        printf("seed %llu: died of signal %d\n", (unsigned long long)seed,
+               WTERMSIG(status));
+    }
+    return WIFEXITED(status) ? WEXITSTATUS(status) : 1;
+}
+
+static bool finds(enum bug bug)
+{
+    for (uint64_t seed = 1; seed <= BUG_SEEDS; seed++) {
+        if (run_apart(seed, false, bug, true) == EXIT_WRONG) {
+            return true;
+        }
+    }
+    printf("the planted bug \"%s\" is not found\n", bug_names[bug]);
+    return false;
+}
+
+int main(int argc, char **argv)
+{
+    uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
+    uint64_t last = argc > 2 ? strtoull(argv[2], NULL, 10) : first;
+    const char *planted = getenv("BUG");
+    enum bug bug = BUG_NONE;
+    int counts[2] = {0}; /* failed, passed */
+
+    for (int i = 1; planted != NULL && i < BUG_COUNT; i++) {
+        bug = strcmp(planted, bug_names[i]) == 0 ? (enum bug)i : bug;
+    }
+    for (uint64_t seed = first; seed <= last; seed++) {
+        counts[run_apart(seed, first == last, bug, false) == 0]++;
+    }
+    for (int i = 1; first == 1 && last > 1 && bug == BUG_NONE && i < BUG_COUNT;
+         i++) {
+        counts[finds((enum bug)i)]++;
+    }
+    printf("wal_world: %d passed, %d failed\n", counts[1], counts[0]);
+    return counts[0] != 0;
+}
