@@ -59,6 +59,14 @@ def stop(trio: TidemarkTrio) -> None:
         child.wait(STOP_LIMIT_S)
 
 
+def incomplete_stops(trio: TidemarkTrio) -> Iterator[str]:
+    """A stop that gives up at its deadline would hide how its time grows."""
+    for node, child in zip(NODES, trio.children, strict=True):
+        log = pathlib.Path(trio.dir, f"{node}.log").read_text()
+        if child.returncode or "not sealed" in log:
+            yield f"broker {node}: {log.splitlines()[-1]}"
+
+
 def start(trio: TidemarkTrio) -> None:
     trio.start()
     trio.wait_serving()
@@ -80,10 +88,8 @@ def measure(size: int) -> tuple[dict[str, Step], list[str]]:
         # The retry of a write without a producer id may store it twice.
         expect(stored >= 2 * size, True, "whether all records are stored")
         steps["an orderly stop of all brokers"] = timed(lambda: stop(trio))
-        missed = [f"an orderly stop of broker {node} with {size:,} partitions: "
-                  + pathlib.Path(trio.dir, f"{node}.log").read_text()[-200:]
-                  for node, child in zip(NODES, trio.children, strict=True)
-                  if child.returncode]
+        missed = [f"a complete stop with {size:,} partitions: {line}"
+                  for line in incomplete_stops(trio)]
         steps["a start, until all replicas are in sync"] = timed(
             lambda: start(trio))
         expect(layout.record_count(trio.port, trio.topic), stored,
