@@ -312,7 +312,7 @@ static enum err redo_remove_file(struct redo *redo,
     char *path = wal_name_path(redo->folder, file->name);
     char *kept = mem_printf("%s.cut", path);
     enum err err = file->damaged_bytes == 0
-                       ? disk_remove(redo->disk, path, why)
+                       ? wal_path_remove(redo->disk, path, why)
                        : disk_rename(redo->disk, path, kept, why);
 
     if (!err && file->damaged_bytes > 0) {
@@ -386,9 +386,7 @@ enum err redo_logs(struct disk *disk, const char *folder, struct why *why)
     enum err err = redo_read(&redo, why);
 
     if (redo.file_count == 0) {
-        /* A kill may have left the removal of the last file unsynced. */
-        err = err ? err : disk_sync_folder(disk, folder, why);
-        return err == ERR_NOT_FOUND ? ERR_NONE : err;
+        return err;
     }
     err = err ? err : redo_sync_logs(&redo, why);
     for (size_t i = 0; !err && i < redo.file_count; i++) {

@@ -337,8 +337,11 @@ enum err wal_forget_now(struct wal_member *member, struct why *why)
     struct wal *wal = member->wal;
     enum err err;
 
+    if (wal == NULL) {
+        return ERR_NONE;
+    }
     /* A failure releases all logs, but their records stay. */
-    if (wal != NULL && wal->is_broken) {
+    if (wal->is_broken) {
         return why_set(why, ERR_DISK, "the write-ahead log has failed");
     }
     if (!wal_holds(member)) {
@@ -578,10 +581,9 @@ static void wal_step(struct env_task *task)
     struct wal *wal = container_of(task, struct wal, task);
     bool discards;
 
-    if (wal->is_broken && wal_first_held(wal) != NULL) {
-        wal_release_all(wal); /* a callback may close the write-ahead log */
-        env_soon(wal->env, task);
-        return;
+    if (wal->is_broken && wal->closed == NULL) {
+        wal_release_all(wal);
+        return; /* a callback may have queued this task again, by wal_close() */
     }
     if (!wal->is_broken && !wal->is_busy && wal_must_checkpoint(wal)) {
         wal_begin_checkpoint(wal);

@@ -33,6 +33,17 @@ char *wal_name_path(const char *folder, struct wal_name name)
                       name.number, name.salt);
 }
 
+enum err wal_path_remove(struct disk *disk, const char *path, struct why *why)
+{
+    struct file *file = NULL;
+    enum err err = file_open(disk, path, FILE_WRITE, &file, why);
+
+    err = err ? err : file_truncate(file, 0, why);
+    err = err ? err : file_sync(file, why);
+    file_close(file);
+    return err && !file_err_passes(err) ? err : disk_remove(disk, path, why);
+}
+
 static struct wal_name wal_files_next_name(struct wal_files *files)
 {
     files->number++;
@@ -139,7 +150,7 @@ static enum err wal_files_remove(struct wal_files *files, struct wal_file *file,
         return ERR_NONE;
     }
     path = wal_name_path(files->folder, file->name);
-    err = disk_remove(files->disk, path, why);
+    err = wal_path_remove(files->disk, path, why);
     mem_free(path);
     if (err && err != ERR_NOT_FOUND) {
         return err;

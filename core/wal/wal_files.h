@@ -45,6 +45,11 @@ struct wal_files {
 bool wal_name_parse(const char *name, struct wal_name *out);
 /* The caller frees the path. */
 char *wal_name_path(const char *folder, struct wal_name name);
+/* Empties a file durably, and removes it; the caller syncs the folder. If a
+ * kill prevents that sync, a later power cut can bring back only an empty file.
+ * Errors: ERR_NOT_FOUND, ERR_FULL, ERR_DISK. */
+MUST_USE enum err wal_path_remove(struct disk *disk, const char *path,
+                                  struct why *why);
 
 /* Seals the records, writes them and syncs them.
  * Errors: ERR_FULL, ERR_LIMIT, ERR_DISK. */

@@ -141,7 +141,8 @@ static void keep_salt(const char *path, uint64_t old_salt, uint64_t salt)
 
     must(!disk_read_all(disk, path, SIZE_MAX / 2, &bytes, &count, NULL));
     wal_reader_init(&reader, str_sub(bytes, count), old_salt);
-    while (wal_reader_next(&reader, &record)) {
+    while (wal_reader_next(&reader, &record) &&
+           record.name.ptr == bytes + part.iov_len + WAL_HEADER_BYTES) {
         part.iov_len += wal_record_head_bytes(&record) + record.batches.len;
     }
     part.iov_base = bytes;

@@ -223,10 +223,12 @@ static void do_truncate(void *arg)
     }
 }
 
+/* As a follower does, whose leader's log lies wholly above or below its own. */
 static void do_restart(void *arg)
 {
     struct partition *p = arg;
-    int64_t to = log_end_offset(p->log) + below(12) - 8;
+    int64_t to = chance(50) ? log_end_offset(p->log) + below(4)
+                            : log_start_offset(p->log) - below(8);
     enum err err;
 
     to = MAX(to, 0);

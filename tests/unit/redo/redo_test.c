@@ -238,18 +238,35 @@ static void do_truncate(void *arg)
     must(log_truncate(((struct partition *)arg)->log, 3, NULL) == ERR_NONE);
 }
 
-/* The kill came between the removal of the last file and the folder's sync. A
- * file that came back would undo later truncations. */
-static void a_start_without_files_syncs_their_removal(void **state)
+static enum err refuse_folder_sync(struct disk *disk, const char *path,
+                                   struct why *why)
 {
-    append(0);
+    return strcmp(path, "/log") == 0 ? why_set(why, ERR_DISK, "killed")
+                                     : disk_sync_folder(w.disk, path, why);
+}
+
+/* A kill comes between the removal of the last file and the folder's sync. */
+static void a_removed_file_does_not_undo_a_later_truncation(void **state)
+{
+    struct disk_ops ops;
+    struct fault fault;
+
+    for (int i = 0; i < 3; i++) {
+        append(0);
+    }
     kill_process();
-    assert_true(find_file(".wal"));
-    must(!disk_remove(w.disk, w.path, NULL));
-    assert_int_equal(redo_logs(w.disk, "/log", NULL), ERR_NONE);
-    simdisk_crash_losing_all(w.sim);
+    fault_init(&fault, w.disk);
+    ops = *fault.disk.ops;
+    ops.sync_folder = refuse_folder_sync;
+    fault.disk.ops = &ops;
+    assert_int_equal(redo_logs(&fault.disk, "/log", NULL), ERR_DISK);
     assert_false(find_file(".wal"));
     start();
+    simenv_run(w.simenv, do_truncate, &w.partitions[0]);
+    lose_power();
+    assert_true(find_file(".wal"));
+    start();
+    expect_log(0, 3, -1);
 }
 
 /* The kill may have come between a truncation and its sync. */
@@ -299,7 +316,7 @@ int main(void)
         cmocka_unit_test(no_failing_call_of_a_replay_loses_a_record),
         TEST(a_damaged_record_is_reported_and_the_rest_replayed),
         TEST(a_replay_does_not_create_a_deleted_segment),
-        TEST(a_start_without_files_syncs_their_removal),
+        TEST(a_removed_file_does_not_undo_a_later_truncation),
         TEST(the_first_sync_after_a_crash_is_direct),
         TEST(a_truncation_keeps_the_high_watermark),
         TEST(logs_beyond_half_of_the_open_files_sync_directly),
