@@ -240,7 +240,7 @@ enum err log_open(struct env *env, const struct log_options *options,
                                        .topic_id = options->topic_id});
     if (log->loaded.offset < 0) {
         flush_created(&log->flush, options->parent);
-    } else if (!options->clean) {
+    } else if (!options->clean && options->wal != NULL) {
         /* A kill may have left a truncation or a new name unsynced, which a
          * sync of the write-ahead log would not store. */
         flush_renamed(&log->flush);

@@ -51,7 +51,8 @@ static enum err log_cut_done(struct log *log, struct view_mark mark,
     if (!err) {
         err = disk_sync_folder(log->env->disk, log->folder, why);
     }
-    if (!err && log->flush.parent_dirty) {
+    if (!err && (log->flush.parent_dirty ||
+                 (log->flush.busy && log->flush.job.parent))) {
         /* There is a point now: the next life takes the folder for durable. */
         err = disk_sync_parent(log->env->disk, log->folder, why);
     }
