@@ -350,6 +350,12 @@ static enum err segment_sync_log(struct segment *segment, struct why *why)
     if (writes > 0 && writes == atomic_load(&segment->log.synced)) {
         return ERR_NONE;
     }
+    /* A closed file has no unsynced write. Opening a segment that a truncation
+     * has dropped would create it again. */
+    if (atomic_load(&segment->is_retired) &&
+        !lazy_file_is_open(&segment->log)) {
+        return ERR_NONE;
+    }
     err = segment_take(segment, &handle, why);
     if (!err) {
         err = file_sync(handle->file, why);

@@ -49,6 +49,10 @@ static enum err disk_open(struct disk *disk, const char *path,
          (w.bug == BUG_POINT && names_ends_with(path, NAMES_POINT)))) {
         return why_set(why, ERR_NOT_FOUND, "hidden from the replay");
     }
+    if (w.loud && mode != FILE_READ && names_ends_with(path, NAMES_LOG) &&
+        !disk_exists(simdisk_disk(w.sim), path)) {
+        say("%s is created", path);
+    }
     return honest_disk->open(disk, path, mode, out, why);
 }
 

@@ -194,7 +194,8 @@ static void check_records(struct partition *p)
     for (int64_t o = end - 1; o >= log_start_offset(p->log); o--) {
         int32_t id = found[o];
 
-        if (id == 0 && p->config.compact && is_replaced[p->ids[o] % KEYS]) {
+        if (id == 0 && p->config.compact &&
+            (is_replaced[p->ids[o] % KEYS] || p->is_half_cut)) {
             continue;
         }
         if (id == 0 || (o < p->acked_end && id != p->ids[o])) {
