@@ -29,7 +29,7 @@
 
 enum {
     /* Logs that sync for a checkpoint at one time. */
-    WAL_CHECKPOINT_WIDTH = 2,
+    WAL_CHECKPOINT_WIDTH = 4,
     WAL_RETRY_MS = 200,
     /* A flipped bit must not bring obsolete records back. */
     WAL_FORGET_COPIES = 2,
