@@ -51,6 +51,8 @@ void flush_init(struct flush *flush, const struct flush_options *options)
                                        .position = point->position}};
     point_init(&flush->point, options->env->disk, options->folder, point);
     must(pthread_mutex_init(&flush->sync_lock, NULL) == 0);
+    flush->sibling =
+        options->sibling == NULL ? NULL : mem_dupz(options->sibling);
     flush_wal_init(flush, options);
     flush->timer.fire = flush_fire;
     flush->retry.fire = flush_retry_fire;
@@ -76,6 +78,7 @@ void flush_fini(struct flush *flush)
     flush_items_free(flush->items, flush->item_count);
     point_files_free(flush->files);
     point_fini(&flush->point);
+    mem_free(flush->sibling);
     mem_free(flush->job.why);
     mem_free(flush->point_job.why);
     *flush = (struct flush){0};
@@ -343,6 +346,17 @@ enum err flush_sync_logs(struct flush *flush, const struct flush_item *items,
     return err;
 }
 
+/* A sibling that has no folder yet is not an error. */
+static enum err flush_sync_sibling(const struct flush *flush, struct why *why)
+{
+    struct disk *disk = flush->env->disk;
+    enum err err = small_files_sync_claim(disk, flush->sibling, why);
+
+    err = err ? err : disk_sync_folder(disk, flush->sibling, why);
+    err = err ? err : disk_sync_parent(disk, flush->sibling, why);
+    return err == ERR_NOT_FOUND ? ERR_NONE : err;
+}
+
 /* On a disk thread. */
 static void flush_job_run(struct work *work)
 {
@@ -371,6 +385,9 @@ static void flush_job_run(struct work *work)
     if (!err && job->parent) {
         err = disk_names_sync(disk, flush->parent, flush->name_number,
                               flush->folder, &why);
+    }
+    if (!err && job->parent && flush->sibling != NULL) {
+        err = flush_sync_sibling(flush, &why);
     }
     if (!err) {
         err = point_note(&flush->point, job->cuts, &job->point, &why);

@@ -87,6 +87,7 @@ struct flush_wal {
 struct flush {
     struct env *env; /* private from here on */
     const char *folder;
+    char *sibling; /* may be NULL */
     const struct flush_calls *calls;
     void *arg;
     struct view_mark written;
@@ -104,11 +105,11 @@ struct flush {
     struct flush_job job;
     struct flush_point_job point_job;
     struct env_timer timer;
-    struct env_timer retry; /* of the job, which is busy meanwhile */
-    uint64_t client;        /* of the next sync; 0: not known yet */
+    struct env_timer retry;    /* of the job, which is busy meanwhile */
+    uint64_t client;           /* of the next sync; 0: not known yet */
     struct disk_names *parent; /* may be NULL */
     uint64_t name_number;      /* of the folder there */
-    bool retries;           /* and that was told */
+    bool retries;              /* and that was told */
     bool folder_dirty;
     bool parent_dirty;
     bool wanted;
@@ -132,6 +133,7 @@ struct flush_options {
     uint64_t key;                   /* of the jobs on disk threads; even */
     struct view_mark mark;          /* all below it is on the disk */
     struct small_files_point point; /* as stored */
+    const char *sibling;            /* as in struct log_options; copied */
     struct wal *wal;                /* borrowed; NULL: none */
     struct uuid topic_id;
 };

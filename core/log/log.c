@@ -236,6 +236,7 @@ enum err log_open(struct env *env, const struct log_options *options,
                                        .key = (uint64_t)(uintptr_t)log,
                                        .mark = log_end_mark(log),
                                        .point = log->loaded,
+                                       .sibling = options->sibling,
                                        .wal = options->wal,
                                        .topic_id = options->topic_id});
     if (log->loaded.offset < 0) {

@@ -77,6 +77,9 @@ struct log_options {
     int64_t start_offset; /* of a new log: 0, the quorum's 1 */
     struct log_config config;
     struct log_producers *producers; /* borrowed until close; NULL: none */
+    /* The folder of another log, which must exist after a power cut if this one
+     * has records. This log's first sync stores it too. Copied; may be NULL. */
+    const char *sibling;
     /* Of the owner loop, in the parent of the folder. Borrowed until close;
      * NULL: every sync is a direct one. */
     struct wal *wal;
