@@ -103,7 +103,7 @@ enum err replica_open(const struct replica_options *options,
                                   : str_dup(str_of(options->records_marker));
     replica->opened_end = log_end_offset(replica->log);
     replica_core_init(&replica->core, options->node_id, report->visible_end);
-    replica->core.is_unproven = !options->clean;
+    replica->core.is_unproven = !options->clean && !options->is_new;
     if (options->leader_epoch >= 0) {
         replica_lead_alone(replica, options->leader_epoch);
     }

@@ -39,6 +39,7 @@ struct replica_options {
     struct wal *wal;        /* of the owner loop; borrowed; may be NULL */
     struct disk_names *parent; /* as in struct log_options */
     bool clean;             /* the last stop was clean */
+    bool is_new;            /* its topic was created during this run */
     /* A disk failure: ends the process. */
     void (*failed)(void *arg, const struct why *why);
     void *failed_arg;

@@ -18,7 +18,8 @@
  * A follower's high watermark lags, so it does not cover the last batches. A
  * replica is therefore *unproven* from a crash until it follows in the ISR: its
  * files may be an older copy. An unproven leader hands over to a follower that
- * has its whole log and more. Other followers save what they cut for it.
+ * has its whole log and more. Other followers save what they cut for it. A
+ * topic that was created after the start has no older copy, and is proven.
  *
  * Invariants:
  * 1. The high watermark is at most the durable end of the leader, of all
@@ -97,8 +98,8 @@ struct replica_follower {
     bool is_proposed;
     bool is_conflicting; /* the metadata says so */
     bool keeps_up;       /* it reached its last goal quickly */
-    /* The caller sets it: both brokers are overloaded (load_core.h), and this
-     * one makes progress in other partitions. */
+    /* The caller sets it: the leader's broker is overloaded (load_core.h), and
+     * this follower makes progress in some partition. */
     bool is_overloaded;
     bool has_session;
     bool awaits_repair;

@@ -163,6 +163,7 @@ static void replica_manager_start(
         struct local_topic *local = replica_manager_add_topic(manager, topic);
 
         local->is_starting = true;
+        local->is_from_start = true;
         manager->starting_count++;
         replica_manager_touch(local);
         if (!topic->is_lanes) {

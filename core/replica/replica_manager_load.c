@@ -28,6 +28,7 @@ struct opening {
     struct topic *topic;
     int32_t partition;
     bool takes_role;
+    bool is_new;
     char *folder;
     struct replica *replica;
     enum err err;
@@ -116,6 +117,7 @@ static void load_run(struct call *call)
         .parent = &part->manager->log_names,
         .producers_max = options->producers_max,
         .clean = controller_was_clean(part->manager->controller),
+        .is_new = part->is_new,
         .failed = options->failed,
         .failed_arg = options->arg,
         .damage_changed = replica_manager_note_damage,
@@ -226,6 +228,7 @@ static void load_start(struct local_topic *local, int32_t partition)
     part->topic = topic_ref(local->topic);
     part->partition = partition;
     part->takes_role = replica_manager_takes_role(local, partition);
+    part->is_new = !local->is_from_start;
     part->folder = replica_manager_folder(local, partition);
     part->err =
         replica_manager_check_lost(local, partition, part->folder, &part->why);

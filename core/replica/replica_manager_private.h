@@ -74,6 +74,7 @@ struct local_topic {
     bool is_published;         /* the topic has a row in replicas.h */
     bool may_lead;       /* controller_may_lead(), as the replicas know it */
     bool is_starting;    /* counted in manager->starting_count */
+    bool is_from_start;  /* the name existed when the manager started */
     bool is_settled;     /* it matches the state */
     struct list touched; /* in manager->touched */
     struct list waits;   /* of struct controller_replicas_wait */
