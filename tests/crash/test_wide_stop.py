@@ -1,11 +1,13 @@
 """The syncs that many small partitions cost, from the first write to a stop."""
 import collections
+import random
 import re
 import socket
 import subprocess
+import time
 
 from ask import append_to_all, offsets
-from calls import create
+from calls import create, produce
 from records import batch
 from test_full import soon
 from test_stop import stored_point
@@ -74,6 +76,37 @@ def test_a_start_makes_again_what_a_stop_did_not_sync(node):
     check = subprocess.run([node.program, "log", "check", node.data / "log"],
                            capture_output=True, text=True, check=False)
     assert check.returncode == 0, check.stdout
+    assert "damage" not in node.log.read_text()
+
+
+def test_a_power_cut_after_a_stop_loses_no_producer_and_no_time(node):
+    """An earlier stop has left shorter indexes and an older producer state."""
+    some = range(8)
+    now = time.time_ns() // 1_000_000
+    sent = [batch([b"x" * 5000], producer=(7, 0, n), timestamp=now + n)
+            for n in range(7)]
+    with node.start().connect() as connection:
+        create(connection, "t", partitions=len(some))
+        for data in sent[:3]:
+            append_to_all(connection, "t", data, some)
+    node.stop()
+    with node.start(journal=True).connect() as connection:
+        for data in sent[3:]:
+            append_to_all(connection, "t", data, some)
+    node.stop()
+    cut = node.power_cut()
+    left = cut.left("nothing")["data"]
+    assert ".clean" in left
+    assert f"{len(sent):020}.producers" not in left["log"]["t-0"]
+    for seed, how in enumerate(("nothing", "some", "some", "some")):
+        node.restore(cut.left(how, random.Random(seed)))
+        with node.start().connect() as connection:
+            for n, data in enumerate(sent):
+                assert set(offsets(connection, "t", now + n, some)) == {n}
+                for index in some if n >= len(sent) - 5 else ():  # retries
+                    part = produce(connection, "t", data, partition=index)
+                    assert (part["ErrorCode"], part["BaseOffset"]) == (0, n)
+        node.kill()
     assert "damage" not in node.log.read_text()
 
 
