@@ -222,8 +222,7 @@ bool follower_take(struct copy *copy, const struct copy_reply_update *update)
     if (update->records.bytes > 0) {
         enum err err;
 
-        /* Leaders take turns, with each other and with this broker's clients.
-         */
+        /* Each leader gets the same share of the disk threads as a client. */
         log_sync_for(replica->log, (uintptr_t)copy->fetcher);
         err = follower_append(replica, update);
         if (err) {

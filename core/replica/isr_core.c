@@ -8,7 +8,7 @@ enum {
     ISR_OWN_LAGS = 2,    /* the leader's own sync may take so long */
     ISR_FAULT_LAGS = 4,  /* a fault is remembered */
     ISR_NEEDED_LAGS = 6, /* a follower may lag if acks=all fails without it */
-    ISR_OVERLOAD_LAGS = 25, /* ... if both brokers are overloaded */
+    ISR_OVERLOAD_LAGS = 25, /* a follower may lag while is_overloaded */
 };
 
 /* What the next ISR depends on, beside each follower's own state. */

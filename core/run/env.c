@@ -293,7 +293,7 @@ static void fences_send_on(struct loop *loop, struct mail *leaving)
     }
 }
 
-/* It only marks a place among the postponed tasks. */
+/* Does nothing: once it has run, all tasks postponed before it have run too. */
 static void fences_release(struct env_task *task)
 {
     (void)task;

@@ -157,7 +157,7 @@ struct disk_names {
 
 /* Call it once the name exists. Gives its number. names: NULL is accepted. */
 uint64_t disk_names_add(struct disk_names *names);
-/* disk_sync_parent(), unless one that began after disk_names_add() has
+/* Calls disk_sync_parent(), unless a sync that began after disk_names_add() has
  * succeeded. With NULL names it always syncs. */
 MUST_USE enum err disk_names_sync(struct disk *disk, struct disk_names *names,
                                   uint64_t number, const char *path,

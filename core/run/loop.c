@@ -1,8 +1,8 @@
 /* loop.c - the loops of the process: made, run, stopped.
  *
  * A turn of a loop, as libuv makes it: timers; closed handles; loop_prepare
- * (tasks), then it sleeps until a descriptor, the mail or a deadline wakes it;
- * sockets and mail; loop_check (tasks, then fences leave).
+ * (tasks, then fences leave), then it sleeps until a descriptor, the mail or a
+ * deadline wakes it; sockets and mail; loop_check (the same as loop_prepare).
  *
  * The life of all:
  * 1. loops_open() makes the loops and starts the threads of all but loop 0.
@@ -33,7 +33,7 @@
 
 enum {
     LOOP_SLICE_NS = 10 * 1000 * 1000,
-    LOOP_SLICE_FREE = 16, /* things that need no look at the clock */
+    LOOP_SLICE_FREE = 16, /* mails or tasks before the clock is read */
 };
 
 static _Thread_local struct loop *loop_here;

@@ -14,7 +14,7 @@ struct work_pool;
 /* The time that a turn may spend on mail, or on tasks that may wait. Zero is a
  * new one. */
 struct loop_slice {
-    unsigned count; /* of things done */
+    unsigned count; /* of mails or tasks */
     uint64_t end_ns;
     bool is_over;
 };
@@ -63,7 +63,7 @@ void env_timers_fire(struct loop *loop);
 void env_soon_run(struct loop *loop);
 void env_fences_leave(struct loop *loop);
 
-/* Call it before each thing. False: this one is for a later turn. */
+/* Call it before each mail or task. False: that must wait for a later turn. */
 bool loop_slice_allows(struct loop_slice *slice);
 
 /* mail.c: delivers what has come until now, for at most one slice. */
