@@ -381,6 +381,22 @@ static void log_wrote(struct log *log, struct log_append *append)
     log_answer(log, append, ERR_NONE);
 }
 
+/* Removes what a write left on a full disk. Any other failure ends the log. */
+static void log_undo_write(struct log *log, enum err err, struct why *why)
+{
+    if (err == ERR_LIMIT) {
+        return; /* the file was not even open */
+    }
+    if (err != ERR_FULL || segment_take_back(log_active(log), why)) {
+        log_fail(log, why);
+        return;
+    }
+    /* Only a direct sync stores the new length. Without it, a power cut could
+     * leave refused batches behind those that the write-ahead log restores. */
+    flush_wrote(&log->flush, log_active(log), log_end_mark(log));
+    flush_renamed(&log->flush);
+}
+
 static enum err log_write_gathered(struct log *log, struct log_gather *gather)
 {
     struct segment *active = log_active(log);
@@ -393,12 +409,7 @@ static enum err log_write_gathered(struct log *log, struct log_gather *gather)
     }
     err = segment_write(active, gather->parts, gather->count, &why);
     if (err) {
-        bool wrote_nothing = err == ERR_LIMIT; /* it was not even open */
-
-        if (!wrote_nothing &&
-            (err != ERR_FULL || segment_take_back(active, &why))) {
-            log_fail(log, &why);
-        }
+        log_undo_write(log, err, &why);
         return err;
     }
     segment_note_fresh(active, segment_bytes(active), env_wall_ms(log->env));

@@ -218,7 +218,7 @@ static void do_truncate(void *arg)
     if (err || is_dead()) {
         p->is_half_cut = true;
         p->opened_end = end;
-    } else {
+    } else if (to < end) { /* else a refused batch may outlive a power cut */
         model_cut(p, log_end_offset(p->log));
     }
 }
