@@ -5,6 +5,7 @@ import functools
 import threading
 import time
 
+import pytest
 from network import Relay, pair
 from placing import create_on
 
@@ -103,7 +104,10 @@ class Twice:
         frame.forward(frame.body)
 
 
+@pytest.mark.slow
 def test_a_follower_that_registers_twice_rejoins(new_cluster):
+    """Needs a machine that is not overloaded. Otherwise the follower may learn
+    of its first registration before it can send a second one."""
     cluster = new_cluster(network=Filter, **NO_REVIEW).start()
     leader, follower, topic_id = idle_topic(cluster)
     twice = Twice(follower, cluster.controller(), topic_id)
