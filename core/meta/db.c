@@ -232,6 +232,10 @@ static enum err db_configure(struct db *db, struct why *why)
                       "pragma trusted_schema = off",
                       why);
     }
+    /* Fails the start, and not the first write after clients have come. */
+    if (err == ERR_NONE && sqlite3_db_readonly(db->sql, "main") == 1) {
+        err = db_exec(db, "begin; pragma user_version = 0; rollback", why);
+    }
     sqlite3_wal_hook(db->sql, db_wal_hook, db);
     return err;
 }
