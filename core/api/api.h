@@ -98,6 +98,9 @@ enum api_client {
     /* As API_CLIENT_KEEPS_NO_OFFSET. A version of kafka-python that survives a
      * rejection if it looks like a sequence error (produce.c). */
     API_CLIENT_KAFKA_PYTHON_3,
+    /* As API_CLIENT_KEEPS_NO_OFFSET. It writes to a new leader while a batch
+     * still waits for the old one, so a retry can follow many later batches. */
+    API_CLIENT_JAVA,
     /* librdkafka, or a library on top of it. */
     API_CLIENT_LIBRDKAFKA,
     /* @platformatic/kafka from version 2 on (handover.h). */

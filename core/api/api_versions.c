@@ -101,9 +101,11 @@ static bool api_versions_is_tested_python(struct str name, struct str version)
 
 static enum api_client api_versions_client(struct str name, struct str version)
 {
-    static const char *const keeping[] = {"apache-kafka-java", "kafka-python",
-                                          "kgo"};
+    static const char *const keeping[] = {"kafka-python", "kgo"};
 
+    if (str_eq(name, str_of("apache-kafka-java"))) {
+        return API_CLIENT_JAVA;
+    }
     if (api_versions_is_tested_python(name, version)) {
         return API_CLIENT_KAFKA_PYTHON_3;
     }

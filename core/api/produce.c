@@ -89,6 +89,15 @@ static struct validate_rules produce_rules(const struct produce *p,
         .level = level};
 }
 
+/* Whether a retry of a stored batch, which is older than the producer's last
+ * five, gets DUPLICATE_SEQUENCE_NUMBER. Clients report that as a success. Only
+ * Java needs it; some others reuse sequences for new records after a failure,
+ * and would lose those. */
+static bool produce_may_retry_late(const struct api_request *r)
+{
+    return conn_mark(r->request->conn) == API_CLIENT_JAVA;
+}
+
 /* The batch goes through the partition's lane. */
 static void produce_take_lane(struct produce_part *part,
                               const struct lookup_partition *found,
@@ -116,6 +125,7 @@ static void produce_take_lane(struct produce_part *part,
                                                    settings->segment_bytes)},
         .rules = *rules,
         .needs_check = part->lane->needs_check,
+        .may_retry_late = produce_may_retry_late(r),
         .context = api_plugin_context(r, found->topic->name),
         .software = arena_str(r->arena, conn_software(r->request->conn)),
         .budget = r->arena->budget,
@@ -223,6 +233,7 @@ static enum err produce_check_part(struct produce *p,
     part->append.client = (uint64_t)(uintptr_t)p->r->request->conn;
     part->append.acks = p->body.acks;
     part->append.timeout_ms = p->body.timeout_ms;
+    part->append.may_retry_late = produce_may_retry_late(p->r);
     part->append.follows_refusal = produce_order_follows_refusal(part);
     return ERR_NONE;
 }
@@ -254,8 +265,9 @@ static void produce_part_done(struct produce_part *part, enum err err)
 {
     struct produce *p = part->produce;
 
-    part->err = err;
-    if (err != ERR_NONE) {
+    part->is_late_retry = err == ERR_DUPLICATE_SEQUENCE_NUMBER;
+    part->err = part->is_late_retry ? ERR_NONE : err;
+    if (part->err != ERR_NONE) {
         produce_order_note(part);
     }
     if (--p->pending == 0) {
@@ -397,10 +409,15 @@ static void produce_answer_part(struct produce *p,
     out->error_code = produce_wire_err(part->err);
     out->base_offset = -1;
     out->log_append_time_ms = -1;
+    if (part->err == ERR_NONE && part->is_late_retry) {
+        out->error_code = ERR_DUPLICATE_SEQUENCE_NUMBER;
+        return;
+    }
     if (part->err == ERR_NONE) {
         out->base_offset = part->append.base_offset;
         if (out->base_offset == PRODUCE_NO_OFFSET &&
             (client == API_CLIENT_KEEPS_NO_OFFSET ||
+             client == API_CLIENT_JAVA ||
              client == API_CLIENT_KAFKA_PYTHON_3)) {
             out->base_offset = -1;
         }

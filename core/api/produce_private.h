@@ -26,6 +26,7 @@ struct produce_part {
     struct produce_lane *lane; /* NULL: its records stay */
     struct validate_result checked;
     enum err err;
+    bool is_late_retry;     /* a success without an offset */
     int64_t append_time_ms; /* -1: the topic keeps the producer's time */
 };
 

@@ -236,6 +236,7 @@ void log_append(struct log *log, struct log_append *append)
 struct point_file *log_state_file(struct log *log, const char *name,
                                   int64_t offset, bool deep)
 {
+    const struct wal *wal = log->flush.wal.member.wal;
     struct point_file *file = NULL;
     char path[NAMES_PATH_BYTES];
     char *kafka = NULL;
@@ -246,6 +247,7 @@ struct point_file *log_state_file(struct log *log, const char *name,
     if (log->producers == NULL || log_lacks_producers(log)) {
         return NULL;
     }
+    log->producers->saves_runs = wal != NULL && wal_is_allowed(wal);
     log->producers->save(log->producers, offset, &kafka, &kafka_bytes, &ours,
                          &our_bytes);
     mem_free(deep ? kafka : ours);

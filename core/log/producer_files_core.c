@@ -8,7 +8,9 @@
  * Deep: int32 count, then of each: int64 id, int16 epoch, int64 seen at,
  * int32 coordinator epoch, int64 first offset of the open transaction, int8
  * count of batches, and of each of these, oldest first: int32 last sequence,
- * int64 last offset, int32 offset delta, int64 timestamp. */
+ * int64 last offset, int32 offset delta, int64 timestamp. From feature level 8
+ * on, the runs of older batches may follow, one for each producer in the same
+ * order: int32 first sequence, int32 count. */
 #include "log/producer_files_core.h"
 
 #include "base/bytes.h"
@@ -21,6 +23,7 @@ enum {
     PRODUCER_FILES_ENTRY_BYTES = 46,
     PRODUCER_FILES_DEEP_BYTES = 31,
     PRODUCER_FILES_BATCH_BYTES = 24,
+    PRODUCER_FILES_RUN_BYTES = 8,
 };
 
 /* What an entry says as of an offset. */
@@ -94,10 +97,31 @@ char *producer_files_encode_kafka(const struct producer_state *state,
     return all;
 }
 
+/* Returns the end of the runs, which is `at` if all are empty. */
+static uint8_t *producer_files_encode_runs(const struct producer_state *state,
+                                           int64_t before_offset, uint8_t *at)
+{
+    uint8_t *end = at;
+    bool has_runs = false;
+
+    list_each(node, &state->oldest)
+    {
+        struct producer_view it;
+
+        if (producer_files_view(state, node, before_offset, &it)) {
+            bytes_put_i32(end, it.entry->older.first);
+            bytes_put_i32(end + 4, it.entry->older.count);
+            end += PRODUCER_FILES_RUN_BYTES;
+            has_runs = has_runs || it.entry->older.count > 0;
+        }
+    }
+    return has_runs ? end : at;
+}
+
 char *producer_files_encode_deep(const struct producer_state *state,
                                  int64_t before_offset, size_t *bytes)
 {
-    size_t each = PRODUCER_FILES_DEEP_BYTES +
+    size_t each = PRODUCER_FILES_DEEP_BYTES + PRODUCER_FILES_RUN_BYTES +
                   PRODUCER_STATE_DEPTH * PRODUCER_FILES_BATCH_BYTES;
     char *all = mem_zalloc(4 + (size_t)state->count * each);
     uint8_t *at = (uint8_t *)all + 4;
@@ -127,6 +151,9 @@ char *producer_files_encode_deep(const struct producer_state *state,
             at += PRODUCER_FILES_BATCH_BYTES;
         }
         count++;
+    }
+    if (state->producers.saves_runs) {
+        at = producer_files_encode_runs(state, before_offset, at);
     }
     *bytes = (size_t)(at - (uint8_t *)all);
     bytes_put_i32(all, count);
@@ -172,9 +199,18 @@ enum err producer_files_decode_kafka(struct producer_state *state,
     return ERR_NONE;
 }
 
-/* Whether count entries end where the bytes do. */
+static struct sequence_run producer_files_run(const uint8_t *runs,
+                                              int32_t index)
+{
+    const uint8_t *at = runs + (size_t)index * PRODUCER_FILES_RUN_BYTES;
+
+    return (struct sequence_run){bytes_get_i32(at), bytes_get_i32(at + 4)};
+}
+
+/* Whether the bytes are count entries, with or without their runs. *runs is
+ * NULL without them. */
 static bool producer_files_is_deep(const uint8_t *at, size_t left,
-                                   int32_t count)
+                                   int32_t count, const uint8_t **runs)
 {
     for (int32_t i = 0; i < count; i++) {
         size_t batches;
@@ -191,7 +227,16 @@ static bool producer_files_is_deep(const uint8_t *at, size_t left,
         left -= batches;
         at += batches;
     }
-    return left == 0;
+    *runs = left > 0 ? at : NULL;
+    if (left > 0 && left != (size_t)count * PRODUCER_FILES_RUN_BYTES) {
+        return false;
+    }
+    for (int32_t i = 0; left > 0 && i < count; i++) {
+        if (!sequence_run_is_valid(producer_files_run(at, i))) {
+            return false;
+        }
+    }
+    return true;
 }
 
 enum err producer_files_decode_deep(struct producer_state *state,
@@ -199,8 +244,10 @@ enum err producer_files_decode_deep(struct producer_state *state,
 {
     const uint8_t *at = (const uint8_t *)bytes.ptr;
     int32_t count = bytes.len < 4 ? -1 : bytes_get_i32(at);
+    const uint8_t *runs = NULL;
 
-    if (count < 0 || !producer_files_is_deep(at + 4, bytes.len - 4, count)) {
+    if (count < 0 ||
+        !producer_files_is_deep(at + 4, bytes.len - 4, count, &runs)) {
         return ERR_CORRUPT;
     }
     producer_state_clear(state);
@@ -214,6 +261,9 @@ enum err producer_files_decode_deep(struct producer_state *state,
         entry->coordinator_epoch = bytes_get_i32(at + 18);
         entry->txn_first_offset = bytes_get_i64(at + 22);
         entry->count = at[30];
+        if (runs != NULL) {
+            entry->older = producer_files_run(runs, i);
+        }
         at += PRODUCER_FILES_DEEP_BYTES;
         for (uint8_t b = 0; b < entry->count; b++) {
             entry->batches[b] =

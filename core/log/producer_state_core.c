@@ -303,14 +303,56 @@ enum err producer_state_check(const struct producer_state *state,
     return ERR_NONE;
 }
 
+static int32_t producer_batch_first_sequence(const struct producer_batch *batch)
+{
+    return (int32_t)sequence_distance(batch->offset_delta,
+                                      batch->last_sequence);
+}
+
+bool producer_state_has_older(const struct producer_state *state,
+                              const struct batch_header *batch,
+                              int64_t *last_offset)
+{
+    const struct producer_entry *entry =
+        producer_state_entry(state, batch->producer_id);
+
+    if (entry == NULL || entry->count == 0 ||
+        entry->epoch != batch->producer_epoch) {
+        return false;
+    }
+    *last_offset =
+        entry->batches[0].last_offset - entry->batches[0].offset_delta - 1;
+    return sequence_run_has(entry->older, batch->base_sequence,
+                            (int64_t)batch->last_offset_delta + 1);
+}
+
+/* Makes room for another batch. */
+static void producer_state_drop_oldest(struct producer_entry *entry)
+{
+    const struct producer_batch *oldest = &entry->batches[0];
+
+    sequence_run_add(&entry->older, producer_batch_first_sequence(oldest),
+                     (int64_t)oldest->offset_delta + 1);
+    memmove(entry->batches, entry->batches + 1,
+            sizeof(entry->batches[0]) * (PRODUCER_STATE_DEPTH - 1));
+    entry->count--;
+}
+
+static void producer_state_begin_epoch(struct producer_entry *entry,
+                                       int16_t epoch)
+{
+    entry->epoch = epoch;
+    entry->count = 0;
+    entry->older = (struct sequence_run){0};
+}
+
 /* A marker: int16 key version and type, then int16 value version and the
  * coordinator's epoch lie in the record; here only the header is looked at. */
 static void producer_state_note_marker(struct producer_entry *entry,
                                        const struct batch_header *batch)
 {
     if (batch->producer_epoch > entry->epoch) {
-        entry->epoch = batch->producer_epoch;
-        entry->count = 0;
+        producer_state_begin_epoch(entry, batch->producer_epoch);
     }
     entry->txn_first_offset = -1;
 }
@@ -336,13 +378,10 @@ void producer_state_note(struct producer_state *state,
         return;
     }
     if (batch->producer_epoch != entry->epoch) {
-        entry->epoch = batch->producer_epoch;
-        entry->count = 0;
+        producer_state_begin_epoch(entry, batch->producer_epoch);
     }
     if (entry->count == PRODUCER_STATE_DEPTH) {
-        memmove(entry->batches, entry->batches + 1,
-                sizeof(entry->batches[0]) * (PRODUCER_STATE_DEPTH - 1));
-        entry->count--;
+        producer_state_drop_oldest(entry);
     }
     newest = &entry->batches[entry->count++];
     *newest =

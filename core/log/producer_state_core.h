@@ -1,5 +1,6 @@
 /* producer_state_core.h - which batches of idempotent producers a partition
- * has seen: the last five of each, as Kafka keeps them.
+ * has seen: the last five of each, as Kafka keeps them. Of older batches it
+ * remembers only the latest unbroken run of sequences.
  *
  * For the ids under which lanes send clients' records on (wire/lane_id.h) two
  * rules differ: one that is unknown must begin with sequence 0, and all up to
@@ -23,6 +24,7 @@
 
 #include "base/list.h"
 #include "log/producers.h"
+#include "log/sequence_run.h"
 
 enum { PRODUCER_STATE_DEPTH = 5 };
 
@@ -65,7 +67,8 @@ struct producer_entry {
     bool awaits;   /* nothing of it is in the log: its first was refused */
     uint8_t count; /* of batches */
     struct producer_batch batches[PRODUCER_STATE_DEPTH]; /* oldest first */
-    struct list node;                                    /* private */
+    struct sequence_run older; /* of this epoch, before batches[0] */
+    struct list node;          /* private */
 };
 
 /* expiration_ms: producer.id.expiration.ms. */
@@ -77,6 +80,11 @@ void producer_state_fini(struct producer_state *state);
 MUST_USE enum err producer_state_check(const struct producer_state *state,
                                        const struct batch_header *batch,
                                        bool *duplicate, int64_t *base_offset);
+/* Whether the log has the batch before the producer's last five. Its place is
+ * not known: *last_offset is the highest that it can have. */
+bool producer_state_has_older(const struct producer_state *state,
+                              const struct batch_header *batch,
+                              int64_t *last_offset);
 /* The rest is as producers.h says. */
 void producer_state_refuse(struct producer_state *state,
                            const struct batch_header *batch, int64_t seen_ms);

@@ -58,6 +58,8 @@ struct log_producers {
     /* Forget who has been silent for too long. From log_retain(). NULL is
      * accepted. */
     void (*expire)(struct log_producers *producers, int64_t wall_ms);
+    /* Set by the log: save() may add what older programs cannot read. */
+    bool saves_runs;
 };
 
 #endif

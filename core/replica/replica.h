@@ -150,6 +150,9 @@ struct replica_append {
     /* The first batch of its producer was refused a moment ago. */
     bool follows_refusal;
     bool is_in_order; /* the guest has checked the producer's sequence */
+    /* A stored batch that is older than its producer's last five gets
+     * ERR_DUPLICATE_SEQUENCE_NUMBER, once it has what acks asks for. */
+    bool may_retry_late;
     bool on_disk;     /* waits for the disk, also with flush = "async" */
     /* On the owner loop: the batch is in the log, at base_offset, and waits for
      * the disk. done follows. NULL: nobody wants to know. */
@@ -166,6 +169,7 @@ struct replica_append {
     struct list node;
     int64_t deadline_ms;
     bool waits;
+    bool is_late_retry;
 };
 
 /* Appends and waits for what acks asks for. Answers by mail.

@@ -82,6 +82,8 @@ static bool replica_append_wait(struct replica_append *append)
     } else if (append->acks == -1 &&
                watch_wait(&replica->committed, &append->waiter, end)) {
         return true;
+    } else if (append->is_late_retry) {
+        err = ERR_DUPLICATE_SEQUENCE_NUMBER;
     }
     replica_append_finish(append, err);
     return false;
@@ -110,6 +112,25 @@ static void replica_append_refused(struct replica_append *append, enum err err)
         append, err == ERR_LIMIT || err == ERR_NOT_FOUND ? ERR_DISK : err);
 }
 
+/* Whether a batch that is out of order repeats one that the log has. If so, it
+ * waits like any duplicate, for the highest offset that it can have. */
+static bool replica_append_find_older(struct replica_append *append)
+{
+    const struct replica *replica = append->replica;
+    struct batch_header batch;
+    int64_t last_offset;
+
+    if (!append->may_retry_late ||
+        batch_header_parse(append->batch, append->bytes, &batch) ||
+        !producer_state_has_older(&replica->producers, &batch, &last_offset) ||
+        last_offset >= log_end_offset(replica->log)) {
+        return false;
+    }
+    append->log_append.duplicate = true;
+    append->log_append.last_offset = last_offset;
+    return true;
+}
+
 static void replica_append_written(struct log_append *log_append, enum err err)
 {
     struct replica_append *append =
@@ -117,7 +138,9 @@ static void replica_append_written(struct log_append *log_append, enum err err)
     struct replica *replica = append->replica;
 
     append->base_offset = log_append->base_offset;
-    if (err != ERR_NONE) {
+    append->is_late_retry = err == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER &&
+                            replica_append_find_older(append);
+    if (err != ERR_NONE && !append->is_late_retry) {
         replica_append_refused(append, err);
         return;
     }

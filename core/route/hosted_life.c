@@ -120,6 +120,8 @@ static enum err hosted_seed(struct hosted *hosted, const struct str *entries,
     struct lane *lane;
 
     options.partition = hosted->own.partition;
+    options.saves_runs =
+        route_image(hosted->route)->feature_level >= STATE_SCHEMA_OF_FEATURES;
     lane = lane_open(&options);
     for (size_t i = 0; i < count; i++) {
         enum err err = lane_seed_journal(lane, entries[i], why);

@@ -37,6 +37,7 @@ struct job *job_new(struct hosted *hosted, struct route_append *asker,
         .crc = asker->source.payload_header.crc,
         /* Newer clients know what to do after a rejection (KIP-467). */
         .may_skip = asker->rules.produce_version < REFUSAL_PRODUCE_VERSION,
+        .may_retry_late = asker->may_retry_late,
     };
     list_init(&job->node);
     list_init(&job->result.node);

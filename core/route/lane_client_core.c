@@ -190,6 +190,7 @@ void lane_client_begin(struct lane *lane, struct lane_client *client,
     client->epoch = epoch;
     client->is_resuming = false;
     client->next_sequence = 0;
+    client->stored = (struct sequence_run){0};
     list_each(node, &client->batches)
     {
         lane_parts_count_holes(lane_batch_of(node));
@@ -316,10 +317,28 @@ static void lane_client_advance(struct lane *lane, struct lane_client *client,
     }
 }
 
+/* Remembers the sequences of stored batches, before these are dropped. */
+static void lane_client_note_stored(struct lane_client *client)
+{
+    list_each(node, &client->batches)
+    {
+        const struct lane_batch *batch = lane_batch_of(node);
+
+        if (batch->epoch != client->epoch) {
+            continue;
+        }
+        if (!batch->is_stored) {
+            break;
+        }
+        sequence_run_add(&client->stored, batch->base_sequence, batch->count);
+    }
+}
+
 void lane_client_follow(struct lane *lane, struct lane_client *client,
                         struct lane_effects *out)
 {
     lane_answer_client(lane, client, out);
+    lane_client_note_stored(client);
     lane_client_trim(client);
     lane_probe_client(lane, client, out);
     lane_client_advance(lane, client, out);

@@ -262,7 +262,14 @@ static enum err lane_check_sequence(struct lane *lane,
         return lane_try_skip(client, request->crc);
     }
     *batch = lane_find_batch(client, request);
-    return *batch != NULL ? ERR_NONE : ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    if (*batch != NULL) {
+        return ERR_NONE;
+    }
+    return request->may_retry_late &&
+                   sequence_run_has(client->stored, request->base_sequence,
+                                    request->count)
+               ? ERR_DUPLICATE_SEQUENCE_NUMBER
+               : ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
 }
 
 void lane_arrive(struct lane *lane, struct lane_request *request,

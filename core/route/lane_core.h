@@ -82,6 +82,8 @@ struct lane_options {
     uint64_t bytes_max;     /* of requests; see lane_is_full() */
     uint32_t note_bytes;    /* of one entry of a note, about */
     uint64_t journal_bytes; /* after so many a note is written */
+    bool saves_runs; /* the journal says which sequences are stored; brokers of
+                        feature level 7 cannot read that */
 };
 
 /* The usual ones: a day, 64 MiB of requests. */
@@ -104,6 +106,7 @@ struct lane_request {
     bool answer_written; /* acks 0 or 1: answer when all is written, not when it
                             is below the high watermarks */
     bool may_skip; /* its client may skip the numbers of a rejected batch */
+    bool may_retry_late;  /* see lane_arrive() */
     bool follows_refusal; /* the caller may just have refused an earlier batch
                              of this client, which the lane never saw */
     bool is_answered;     /* private from here on */
@@ -247,7 +250,9 @@ void lane_seeded(struct lane *lane, int64_t now_ms);
  * Answers: OUT_OF_ORDER_SEQUENCE_NUMBER and INVALID_PRODUCER_EPOCH as Kafka,
  * INVALID_RECORD to a producer id without epoch or sequence, and to an id of a
  * lane; NOT_LEADER_OR_FOLLOWER to the first try to skip a rejected batch, and
- * to the first try of an unknown client that does not begin with sequence 0. */
+ * to the first try of an unknown client that does not begin with sequence 0.
+ * With may_retry_late, DUPLICATE_SEQUENCE_NUMBER to a batch that is older than
+ * the client's last five and known to be stored. */
 void lane_arrive(struct lane *lane, struct lane_request *request,
                  int64_t now_ms, struct lane_effects *out);
 /* The result of LANE_ASK and LANE_CUT; they may come in any order. */

@@ -50,13 +50,15 @@ void lane_journal_receipt(struct lane *lane, struct lane_batch *batch,
                           struct lane_effects *out)
 {
     struct lane_journal_write *write = MEM_NEW(struct lane_journal_write);
+    struct receipt_entry entry = {.kind = RECEIPT_BATCH,
+                                  .batch = lane_receipt_of(batch)};
 
+    if (lane->options.saves_runs) {
+        entry.batch.stored = batch->client->stored;
+    }
     write->client_id = batch->client->id;
     write->batch = batch;
-    lane_journal(lane,
-                 &(struct receipt_entry){.kind = RECEIPT_BATCH,
-                                         .batch = lane_receipt_of(batch)},
-                 write, out);
+    lane_journal(lane, &entry, write, out);
 }
 
 void lane_journal_restart(struct lane *lane,
@@ -91,7 +93,8 @@ static int32_t lane_client_certain_sequence(const struct lane_client *client)
 }
 
 /* The client as a note has it, in the arena. Gives its bytes, about. */
-static size_t lane_note_client(const struct lane_client *client,
+static size_t lane_note_client(const struct lane *lane,
+                               const struct lane_client *client,
                                struct arena *arena, struct receipt_client *out)
 {
     size_t bytes = LANE_NOTE_CLIENT_BYTES;
@@ -107,6 +110,9 @@ static size_t lane_note_client(const struct lane_client *client,
         .streams_count = client->streams_count,
         .receipts = arena_array(arena, (size_t)client->batches_count,
                                 sizeof(*out->receipts))};
+    if (lane->options.saves_runs) {
+        out->stored = client->stored;
+    }
     for (int32_t i = 0; i < client->streams_count; i++) {
         out->streams[i] = client->streams[i].now;
         bytes += LANE_NOTE_STREAM_BYTES;
@@ -171,7 +177,7 @@ void lane_journal_note(struct lane *lane, struct lane_effects *out)
             }
             entry.note.clients = clients;
         }
-        bytes += lane_note_client(client, &arena,
+        bytes += lane_note_client(lane, client, &arena,
                                   &clients[entry.note.clients_count++]);
     }
     entry.note.index = lane->note_index++;

@@ -118,6 +118,7 @@ struct lane_client {
     int64_t id;
     int16_t epoch; /* -1: none yet */
     int32_t next_sequence;
+    struct sequence_run stored; /* of this epoch; nothing in it is presumed */
     enum lane_skip skip;
     int32_t skip_to;   /* the sequence behind the rejected batch */
     uint32_t skip_crc; /* of the batch that has tried */

@@ -55,6 +55,8 @@ static void lane_seed_receipt(struct lane *lane, const struct receipt *receipt)
     if (receipt->producer_epoch < client->epoch) {
         return;
     }
+    sequence_run_add(&client->stored, receipt->stored.first,
+                     receipt->stored.count);
     lane_client_drop_from(client, receipt->base_sequence);
     batch = lane_seed_batch(client, receipt->base_sequence, receipt->count);
     batch->is_split = true;
@@ -107,6 +109,7 @@ static void lane_seed_note(struct lane *lane, const struct receipt_note *note)
             in->streams_count > 0 ||
             lane_epoch_is_after(in->part_epoch, note->first_epoch);
         client->next_sequence = in->next_sequence;
+        client->stored = in->stored;
         client->part_epoch = in->part_epoch;
         client->seen_ms = in->seen_ms;
     }
@@ -177,6 +180,7 @@ static void lane_seed_wholes(struct lane *lane,
     if (entry->epoch < client->epoch) {
         return;
     }
+    sequence_run_add(&client->stored, entry->older.first, entry->older.count);
     for (uint8_t i = 0; i < entry->count; i++) {
         const struct producer_batch *seen = &entry->batches[i];
         struct lane_batch *batch = lane_seed_batch(

@@ -5,7 +5,7 @@
 #include "wire/lane_id.h"
 #include "wire/receipts.h"
 
-enum { RECEIPT_VERSION = 0, RECEIPT_VERSION_MEMO = 1 };
+enum { RECEIPT_VERSION = 0, RECEIPT_VERSION_MEMO = 1, RECEIPT_VERSION_RUN = 2 };
 
 /* The topics that an entry names, each once. */
 struct receipt_topics {
@@ -83,6 +83,8 @@ static void receipt_write_batch(struct writer *w, int8_t version,
                                 .count = receipt->count,
                                 .generation = receipt->generation,
                                 .append_time_ms = receipt->append_time_ms,
+                                .stored_first = receipt->stored.first,
+                                .stored_count = receipt->stored.count,
                                 .parts = parts,
                                 .parts_count = receipt->parts_count};
 
@@ -129,6 +131,8 @@ receipt_note_client(struct writer *w, int8_t version,
         .next_sequence = client->next_sequence,
         .part_epoch = client->part_epoch,
         .seen_ms = client->seen_ms,
+        .stored_first = client->stored.first,
+        .stored_count = client->stored.count,
         .streams = arena_array(w->arena, (size_t)client->streams_count,
                                sizeof(*out.streams)),
         .streams_count = client->streams_count,
@@ -183,14 +187,20 @@ static void receipt_write_note(struct writer *w, int8_t version,
 static int8_t receipt_choose_version(const struct receipt_entry *entry)
 {
     bool has_memo = entry->kind == RECEIPT_BATCH && entry->batch.memo.len > 0;
+    bool has_run =
+        entry->kind == RECEIPT_BATCH && entry->batch.stored.count > 0;
 
     for (int32_t i = 0;
          entry->kind == RECEIPT_NOTE && i < entry->note.clients_count; i++) {
         const struct receipt_client *client = &entry->note.clients[i];
 
+        has_run = has_run || client->stored.count > 0;
         for (int32_t k = 0; k < client->receipts_count; k++) {
             has_memo = has_memo || client->receipts[k].memo.len > 0;
         }
+    }
+    if (has_run) {
+        return RECEIPT_VERSION_RUN;
     }
     return has_memo ? RECEIPT_VERSION_MEMO : RECEIPT_VERSION;
 }
@@ -271,6 +281,14 @@ static enum err receipt_check_producer(const struct receipt_reading *reading,
     return ERR_NONE;
 }
 
+static enum err receipt_check_stored(const struct receipt_reading *reading,
+                                     struct sequence_run stored)
+{
+    return sequence_run_is_valid(stored)
+               ? ERR_NONE
+               : receipt_wrong(reading, "stored sequences", stored.count);
+}
+
 /* limit: records of the whole batch. */
 static enum err receipt_read_runs(const struct receipt_reading *reading,
                                   struct str bytes, int32_t limit,
@@ -343,12 +361,14 @@ static enum err receipt_read_batch(struct receipt_reading *reading,
                             .generation = in.generation,
                             .append_time_ms = in.append_time_ms,
                             .memo = in.memo,
+                            .stored = {in.stored_first, in.stored_count},
                             .parts_count = MAX(in.parts_count, 0)};
     err = receipt_check_producer(reading, in.producer_id, in.producer_epoch,
                                  in.base_sequence);
     if (err == ERR_NONE && in.count <= 0) {
         err = receipt_wrong(reading, "records of a batch", in.count);
     }
+    err = err ? err : receipt_check_stored(reading, out->stored);
     out->parts = arena_array(reading->arena, (size_t)out->parts_count,
                              sizeof(*out->parts));
     for (int32_t i = 0; i < out->parts_count && err == ERR_NONE; i++) {
@@ -393,13 +413,16 @@ static enum err receipt_read_client(struct receipt_reading *reading,
     enum err err = receipt_check_producer(
         reading, in->producer_id, in->producer_epoch, in->next_sequence);
 
-    *out = (struct receipt_client){.producer_id = in->producer_id,
-                                   .producer_epoch = in->producer_epoch,
-                                   .next_sequence = in->next_sequence,
-                                   .part_epoch = in->part_epoch,
-                                   .seen_ms = in->seen_ms,
-                                   .streams_count = MAX(in->streams_count, 0),
-                                   .receipts_count = MAX(in->batches_count, 0)};
+    *out =
+        (struct receipt_client){.producer_id = in->producer_id,
+                                .producer_epoch = in->producer_epoch,
+                                .next_sequence = in->next_sequence,
+                                .part_epoch = in->part_epoch,
+                                .seen_ms = in->seen_ms,
+                                .stored = {in->stored_first, in->stored_count},
+                                .streams_count = MAX(in->streams_count, 0),
+                                .receipts_count = MAX(in->batches_count, 0)};
+    err = err ? err : receipt_check_stored(reading, out->stored);
     out->streams = arena_array(reading->arena, (size_t)out->streams_count,
                                sizeof(*out->streams));
     out->receipts = arena_array(reading->arena, (size_t)out->receipts_count,
@@ -477,8 +500,8 @@ enum err receipt_decode(struct str value, struct arena *arena,
                        value.len);
     }
     if (kind < RECEIPT_BATCH || kind > RECEIPT_NOTE || version < 0 ||
-        version > (kind == RECEIPT_RESTART ? RECEIPT_VERSION
-                                           : RECEIPT_VERSION_MEMO)) {
+        version >
+            (kind == RECEIPT_RESTART ? RECEIPT_VERSION : RECEIPT_VERSION_RUN)) {
         return why_set(why, ERR_UNSUPPORTED,
                        "this version does not know entries of kind %d in "
                        "version %d: a newer one wrote it",

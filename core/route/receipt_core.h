@@ -22,6 +22,7 @@
 #include "base/err.h"
 #include "base/uuid.h"
 #include "base/why.h"
+#include "log/sequence_run.h"
 
 /* A partition that gets records. */
 struct receipt_home {
@@ -59,6 +60,8 @@ struct receipt {
     struct receipt_part *parts;
     int32_t parts_count;
     struct str memo; /* memo_core.h; may be empty */
+    struct sequence_run
+        stored; /* earlier batches of this epoch; may be empty */
 };
 
 /* Parts of this client for this home that have old_epoch and at least
@@ -89,6 +92,7 @@ struct receipt_client {
     int32_t streams_count;
     struct receipt *receipts; /* the latest, oldest first */
     int32_t receipts_count;
+    struct sequence_run stored; /* as in a receipt */
 };
 
 /* One of the entries that a note consists of. */

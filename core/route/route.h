@@ -48,6 +48,7 @@ struct route_append {
     /* Of the topic. The refusal is allocated in rules.keep. */
     struct validate_rules rules;
     bool needs_check; /* some keys or timestamps break the rules as sent */
+    bool may_retry_late; /* as in struct replica_append */
     struct plugin_context context;
     struct str software;    /* the client's library; may be null */
     struct budget *budget;  /* pays for parts; NULL: none */

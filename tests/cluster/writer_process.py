@@ -33,15 +33,16 @@ class WriterProcess:
     """Calls on_report(number, error) on a thread of its own; the error of a
     delivered record is None."""
 
-    def __init__(self, cluster, client, name, on_report, timeout_ms=None):
+    def __init__(self, cluster, client, name, on_report, timeout_ms=None,
+                 bootstrap=None):
         self.name = name
         self.ready = threading.Event()
         self.log = cluster.folder / f"{name}.log"
         with open(self.log, "w") as log:
             self.process = subprocess.Popen(
                 [*COMMANDS[client],
-                 ",".join(n.bootstrap for n in cluster.running()), name,
-                 *([str(timeout_ms)] if timeout_ms else [])],
+                 bootstrap or ",".join(n.bootstrap for n in cluster.running()),
+                 name, *([str(timeout_ms)] if timeout_ms else [])],
                 text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                 stderr=log, env={**os.environ, "IT_BUILD": str(clients.BUILD)},
                 preexec_fn=die_with_parent)

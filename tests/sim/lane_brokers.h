@@ -210,6 +210,7 @@ static void leader_begin(struct leader *leader)
     say("lane %d begins", leader->partition);
     options.partition = leader->partition;
     options.expiration_ms = EXPIRATION_MS;
+    options.saves_runs = true;
     options.note_bytes = 1 + (uint32_t)below(400);
     options.journal_bytes = 200 + below(2000);
     leader->lane = lane_open(&options);

@@ -261,6 +261,7 @@ static void client_send(struct stream *stream)
                               .base_sequence = batch->numbers.sequence,
                               .count = batch->count,
                               .may_skip = family->may_skip,
+                              .may_retry_late = family == &families[JAVA],
                               .crc = (uint32_t)batch->first,
                               .bytes = 100};
     for (struct batch *it = &stream->batches[stream->open]; it < batch; it++) {
@@ -275,7 +276,8 @@ static void client_send(struct stream *stream)
 
 /* Whether the oldest batch may expire although the faults have ended. A batch
  * behind a failed one cannot succeed. Java also lets five batches overtake a
- * batch, whose retry is then out of order, as with Kafka (KAFKA-9199). */
+ * batch, whose retry is out of order unless the lane knows that it is stored.
+ */
 static bool is_doomed(const struct stream *stream)
 {
     return stream->has_gap ||

@@ -284,7 +284,9 @@ static void perform(struct leader *leader, const struct lane_effect *effect)
     case LANE_ANSWER:
         say("lane %d answers %s: %s", leader->partition,
             text_of(request->batch), err_name(effect->err));
-        answer(request, effect->err);
+        answer(request, effect->err == ERR_DUPLICATE_SEQUENCE_NUMBER
+                            ? ERR_NONE
+                            : effect->err);
         break;
     case LANE_RELEASE:
         release(request);

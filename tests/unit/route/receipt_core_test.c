@@ -226,9 +226,9 @@ static void what_is_not_an_entry_is_refused_with_a_reason(void **state)
                    "a receipt is cut short or too long");
     assert_refused(str_sub(copy, bytes.len + 1), ERR_MALFORMED,
                    "a receipt is cut short or too long");
-    copy[1] = 2;
+    copy[1] = 3;
     assert_refused(str_sub(copy, bytes.len), ERR_UNSUPPORTED,
-                   "this version does not know entries of kind 1 in version 2: "
+                   "this version does not know entries of kind 1 in version 3: "
                    "a newer one wrote it");
     copy[1] = 0;
     copy[0] = 4;
