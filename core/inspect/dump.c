@@ -516,6 +516,22 @@ static enum err dump_segment(struct dump *d, size_t at, struct why *why)
 
 /* ---- the small files ---- */
 
+enum { DUMP_SECTOR_BYTES = 512 };
+
+/* Whether the file looks as a power cut leaves an unsynced one: it ends at the
+ * end of a sector, or a sector has only zeros. */
+static bool dump_is_torn(const char *bytes, size_t count)
+{
+    static const char zeros[DUMP_SECTOR_BYTES];
+
+    for (size_t at = 0; at < count; at += sizeof(zeros)) {
+        if (memcmp(bytes + at, zeros, MIN(count - at, sizeof(zeros))) == 0) {
+            return true;
+        }
+    }
+    return count % sizeof(zeros) == 0;
+}
+
 static void dump_state(struct dump *d, const char *name, bool is_deep)
 {
     char path[NAMES_PATH_BYTES];
@@ -539,9 +555,10 @@ static void dump_state(struct dump *d, const char *name, bool is_deep)
                 : producer_files_decode_kafka(&state, str_sub(bytes, count), 0);
     }
     /* These are not synced: a power failure may leave producer-state in any
-     * shape, and a new snapshot empty. */
+     * shape, and a new snapshot torn. */
     if (err && err != ERR_NOT_FOUND && err != ERR_DISK &&
-        (is_deep ? strcmp(name, NAMES_STATE) == 0 : count == 0)) {
+        (is_deep ? strcmp(name, NAMES_STATE) == 0
+                 : dump_is_torn(bytes, count))) {
         dump_tell(d, (struct dump_event){
                          .kind = DUMP_TAIL,
                          .file = name,
@@ -756,7 +773,9 @@ static void dump_begin(struct dump *d)
     dump_start(d);
     dump_lists(d);
     if (d->mark >= 0 && recover_list_end(&d->list) <= d->last_base) {
-        small_files_raise_point(&d->point, &d->list);
+        small_files_raise_point(
+            &d->point, &d->list,
+            dump_next_base(d, recover_list_end(&d->list) - 1));
     }
 }
 

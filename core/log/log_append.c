@@ -270,6 +270,24 @@ struct point_file *log_state_file(struct log *log, const char *name,
     return file;
 }
 
+/* A failed roll may leave an empty file. If the old segment grew beyond that
+ * file's base, a start would report damage, so the log ends instead. */
+static enum err log_create_segment(struct log *log, struct segment **out,
+                                   struct why *why)
+{
+    struct disk *disk = log->env->disk;
+    enum err err = segment_create(disk, log->folder, log->end_offset, out, why);
+    char path[NAMES_PATH_BYTES];
+    int64_t wall_ms;
+
+    names_path(path, log->folder, log->end_offset, NAMES_LOG);
+    if (err == ERR_DISK &&
+        disk_modified_ms(disk, path, &wall_ms, NULL) != ERR_NOT_FOUND) {
+        log_fail(log, why);
+    }
+    return err;
+}
+
 /* Begins a segment at the log's end. The old one's indexes are complete before
  * it ends: a start takes a sealed segment's as they are. Errors: ERR_FULL,
  * ERR_LIMIT, ERR_DISK: nothing has changed. */
@@ -281,7 +299,7 @@ enum err log_roll(struct log *log, struct why *why)
     enum err err = segment_seal(old, why);
 
     if (!err) {
-        err = segment_create(log->env->disk, log->folder, base, &fresh, why);
+        err = log_create_segment(log, &fresh, why);
     } else if (!file_err_passes(err)) {
         log_fail(log, why);
     }

@@ -215,6 +215,32 @@ static void log_forget_state(struct log *log, int64_t offset)
     }
 }
 
+/* Stores the new start, and removes all segments. Meanwhile the flushed point
+ * lies before them, so a start takes no part of them for damage. */
+static enum err log_restart_drop(struct log *log, struct view_mark mark,
+                                 struct why *why)
+{
+    int64_t base = MIN(log->segments[0]->base, mark.offset);
+    struct view_mark lowest = {.offset = base, .base = base};
+    struct disk *disk = log->env->disk;
+    enum err err = log_segments_cut(log, 0, why);
+
+    err = err ? err : log_mark_start(log, -1, why);
+    err =
+        err ? err : small_files_save_start(disk, log->folder, mark.offset, why);
+    err = err ? err : flush_restart(&log->flush, lowest, why);
+    if (err) {
+        return err;
+    }
+    err = log_drop_segments(log, 0, log->segment_count, true, why);
+    log_forget_state(log, mark.offset);
+    if (err || base == mark.offset) {
+        return err;
+    }
+    err = disk_sync_folder(disk, log->folder, why);
+    return err ? err : flush_restart(&log->flush, mark, why);
+}
+
 enum err log_restart_at(struct log *log, int64_t offset, struct why *why)
 {
     struct view_mark mark = {.offset = offset, .base = offset};
@@ -227,23 +253,12 @@ enum err log_restart_at(struct log *log, int64_t offset, struct why *why)
     log_append_drop(log, ERR_CANCELLED);
     err = log_repair_void(log, why);
     err = err ? err : log_compact_void(log, why);
-    err = err ? err : log_segments_cut(log, 0, why);
-    err = err ? err : log_mark_start(log, -1, why);
-    err =
-        err ? err
-            : small_files_save_start(log->env->disk, log->folder, offset, why);
-    err = err ? err : flush_restart(&log->flush, mark, why);
-    if (err) {
-        return log_cut_failed(log, err, why);
-    }
-    err = log_drop_segments(log, 0, log->segment_count, true, why);
-    log_forget_state(log, offset);
+    err = err ? err : log_restart_drop(log, mark, why);
     if (!err) {
         err =
             segment_create(log->env->disk, log->folder, offset, &segment, why);
     }
     if (err) {
-        log->segment_count = 0;
         return log_cut_failed(log, err, why);
     }
     segment->created_ms = env_wall_ms(log->env);

@@ -284,6 +284,19 @@ static enum err log_folder_load_lists(struct log_folder *folder,
     return err == ERR_CORRUPT ? ERR_NONE : err;
 }
 
+/* INT64_MAX: no segment begins at or above the end of the list. */
+static int64_t log_folder_base_behind_list(const struct log_folder *folder)
+{
+    int64_t end = recover_list_end(&folder->list);
+
+    for (uint32_t i = 0; i < folder->count; i++) {
+        if (folder->found[i].base >= end) {
+            return folder->found[i].base;
+        }
+    }
+    return INT64_MAX;
+}
+
 enum err log_folder_load(struct log_folder *folder, struct why *why)
 {
     struct log *log = folder->log;
@@ -295,7 +308,8 @@ enum err log_folder_load(struct log_folder *folder, struct why *why)
         err = small_files_load_point(log->env->disk, log->folder, point, why);
     }
     if (folder->mark >= 0) {
-        small_files_raise_point(point, &folder->list);
+        small_files_raise_point(point, &folder->list,
+                                log_folder_base_behind_list(folder));
     }
     folder->clean = point->seal == SMALL_FILES_SEALED ||
                     (point->seal == SMALL_FILES_SEAL_OLD && folder->clean);

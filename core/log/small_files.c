@@ -137,11 +137,12 @@ enum err small_files_load_point(struct disk *disk, const char *folder,
 }
 
 void small_files_raise_point(struct small_files_point *point,
-                             const struct recover_list *list)
+                             const struct recover_list *list, int64_t next_base)
 {
     int64_t end = recover_list_end(list);
 
     if (list->count > 0 && (point->offset < 0 || point->base < end)) {
+        end = next_base == INT64_MAX ? end : next_base;
         *point = (struct small_files_point){.offset = end,
                                             .base = end,
                                             .first_timestamp = -1,

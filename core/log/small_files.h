@@ -58,9 +58,12 @@ MUST_USE enum err small_files_load_point(struct disk *disk, const char *folder,
                                          struct small_files_point *out,
                                          struct why *why);
 /* The list has only segments below a stored point. A lower point is from an
- * older file, or was lost: it moves to the end of the list. */
+ * older file, or was lost: it moves to the end of the list. If a compaction has
+ * since merged the segment there, it moves to next_base: the lowest base of a
+ * file at or above that end, or INT64_MAX if there is none. */
 void small_files_raise_point(struct small_files_point *point,
-                             const struct recover_list *list);
+                             const struct recover_list *list,
+                             int64_t next_base);
 /* Counts point->number up where it succeeds. *file: NULL, or open from the last
  * call; the caller closes it. */
 MUST_USE enum err small_files_save_point(struct disk *disk, const char *folder,

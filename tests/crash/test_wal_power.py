@@ -133,12 +133,13 @@ def cut_in_use(node, load, chance, logs):
 
 
 def check_files(node):
-    """No segment is damaged. A cut may tear files that are never synced."""
+    """Nothing is damaged. A cut may tear files that are never synced."""
     node.stop(60)
     assert not list(node.data.glob("log/*.wal*"))
     *rows, summary = map(json.loads, tidemark(
         "log", "check", node.data, "--json", status=None).stdout.splitlines())
     assert summary["batches"] > 0
+    assert summary["problems"] == 0, rows
     assert not [row for row in rows if (row["file"] or ".log").endswith(".log")]
 
 

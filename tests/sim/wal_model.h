@@ -195,7 +195,9 @@ static void check_records(struct partition *p)
         int32_t id = found[o];
 
         if (id == 0 && p->config.compact &&
-            (is_replaced[p->ids[o] % KEYS] || p->is_half_cut)) {
+            (is_replaced[p->ids[o] % KEYS] || p->is_half_cut ||
+             p->ids[o] == 0)) {
+            p->ids[o] = p->is_half_cut ? 0 : p->ids[o];
             continue;
         }
         if (id == 0 || (o < p->acked_end && id != p->ids[o])) {

@@ -223,12 +223,12 @@ static void do_truncate(void *arg)
     }
 }
 
-/* As a follower does, whose leader's log lies wholly above or below its own. */
+/* As a follower does, whose leader's log begins or ends anywhere. */
 static void do_restart(void *arg)
 {
     struct partition *p = arg;
-    int64_t to = chance(50) ? log_end_offset(p->log) + below(4)
-                            : log_start_offset(p->log) - below(8);
+    int64_t start = log_start_offset(p->log);
+    int64_t to = start - 8 + below(log_end_offset(p->log) - start + 16);
     enum err err;
 
     to = MAX(to, 0);
@@ -340,7 +340,6 @@ static void start(bool is_clean)
         return;
     }
     check_no_file("a replay");
-    w.fault.kinds &= w.fault.for_good ? FAULT_ALL : ~(unsigned)FAULT_READ;
     for (int i = 0; i < LOOPS; i++) {
         w.wals[i] = wal_open(&(struct wal_options){.env = simenv_env(w.simenv),
                                                    .folder = ROOT,
@@ -421,7 +420,7 @@ static void lose_point(struct partition *p)
     char path[NAMES_PATH_BYTES];
 
     names_join(path, p->folder, NAMES_POINT);
-    if (!w.had_shortage && !disk_remove(&w.fault.disk, path, NULL)) {
+    if (!disk_remove(&w.fault.disk, path, NULL)) {
         say("%s: lost its flushed point", p->folder);
         p->stored_end = 0;
     }
@@ -445,8 +444,8 @@ static void crash(void)
     }
     if (chance(8)) {
         replace_folder(any_partition());
-    } else if (chance(10)) {
-        lose_point(&w.partitions[0]);
+    } else if (chance(30)) {
+        lose_point(any_partition());
     }
     if (chance(30)) {
         arm_fault(150, FAULT_ALL);
@@ -608,6 +607,7 @@ static void step(void)
     } else if (what < 20) {
         act(do_truncate, p);
     } else if (what < 21) {
+        arm_fault(60, FAULT_ALL);
         act(do_restart, p);
     } else if (what < 23) {
         act(do_epoch, p);
@@ -620,8 +620,7 @@ static void step(void)
     } else if (what < 34) {
         (chance(50) ? fall_silent : stop_and_start)();
     } else if (what < 38) {
-        arm_fault(chance(50) ? 12 : 100,
-                  chance(50) ? FAULT_SYNC : FAULT_ALL & ~FAULT_READ);
+        arm_fault(chance(50) ? 12 : 100, chance(50) ? FAULT_SYNC : FAULT_ALL);
     } else if (what < 41) {
         crash();
     }
