@@ -364,6 +364,19 @@ static void broker_open_replicas(struct server *server)
         replica_manager_open(server->controller, &options);
 }
 
+/* Only a broker with peers starts although a write-ahead file is missing. */
+static void broker_replay(struct server *server, struct disk *disk)
+{
+    const char *folder = folder_log_path(server->folder);
+    struct why why = {""};
+
+    if (server->settings->cluster.mesh.peer_count > 1
+            ? redo_replicated_logs(disk, folder, &why)
+            : redo_logs(disk, folder, &why)) {
+        broker_failed(server, &why);
+    }
+}
+
 static void broker_start(void *arg)
 {
     struct server *server = arg;
@@ -392,9 +405,7 @@ static void broker_start(void *arg)
     notify_starting(server->notify, "Starting: opening the data");
     reserve_watch(server->reserve, env);
     broker_listen_open(server);
-    if (redo_logs(env->disk, folder_log_path(server->folder), &why)) {
-        broker_failed(server, &why);
-    }
+    broker_replay(server, env->disk);
     if (settings->cluster.mesh.peer_count > 0) {
         server->start_timer.fire = broker_turn_away;
         env_timer_set(env, &server->start_timer, START_QUEUE_MS);

@@ -376,7 +376,10 @@ static int log_verb_run(const struct args *args, bool dump, bool records)
 
     log_verb_progress(&verb, true);
     redo_free(verb.redo);
-    if (verb.redo_err) {
+    if (!err && verb.redo_err == ERR_DAMAGED) {
+        err = ERR_DAMAGED;
+        why = verb.redo_why;
+    } else if (verb.redo_err) {
         fprintf(stderr, "The write-ahead log was not checked: %s\n",
                 verb.redo_why.text);
     }

@@ -1,11 +1,12 @@
 /* redo.c - replays the write-ahead files that a crash has left.
  *
+ * 0. Report more marks than files: a file was deleted.
  * 1. Read all files, oldest first, and note each log's last WAL_FORGET.
  * 2. Read them again, and write each later append to its place in its segment.
  *    That is done even if the segment seems to have it: after a failed sync,
  *    only the page cache does.
  * 3. Sync the segments, and store their flushed points.
- * 4. Remove the files, oldest first.
+ * 4. Remove the marks, and then the files, oldest first.
  *
  * An append is skipped if it lies below the log's flushed point, or if its
  * segment or folder is gone, or if the folder is another topic's. */
@@ -23,6 +24,7 @@
 enum {
     REDO_FILE_BYTES_MAX = 256 << 20, /* three times what a broker writes */
     REDO_CLAIM_BYTES_MAX = 4096,
+    REDO_LISTINGS_MAX = 3,
 };
 
 struct redo_log {
@@ -47,9 +49,12 @@ struct redo {
     const char *folder;
     struct redo_file *files;
     size_t file_count;
+    uint64_t *marks;
+    size_t mark_count;
     struct map logs; /* struct redo_log, by topic id and name */
     uint64_t number; /* of the current record, over all files, from 1 */
     uint64_t written_bytes;
+    bool has_replicas;   /* other brokers supply what missing files had */
     bool is_preview;     /* nothing is written */
     struct map replayed; /* the logs with appends, by name */
 };
@@ -61,12 +66,57 @@ static void redo_see_name(void *arg, const char *name, bool is_folder)
 {
     struct redo *redo = arg;
     struct redo_file file = {0};
+    uint64_t mark;
 
+    if (!is_folder && wal_mark_parse(name, &mark)) {
+        redo->marks =
+            mem_realloc(redo->marks, (redo->mark_count + 1) * sizeof(mark));
+        redo->marks[redo->mark_count++] = mark;
+    }
     if (!is_folder && wal_name_parse(name, &file.name)) {
         redo->files =
             mem_realloc(redo->files, (redo->file_count + 1) * sizeof(file));
         redo->files[redo->file_count++] = file;
     }
+}
+
+static enum err redo_report_missing(const struct redo *redo, struct why *why)
+{
+    size_t missing = redo->mark_count - redo->file_count;
+    const char *files = missing == 1 ? "file (*.wal) is" : "files (*.wal) are";
+
+    if (redo->has_replicas) {
+        trace(TRACE_ERROR,
+              "%zu write-ahead %s missing in \"%s\". After a power cut, this "
+              "broker may lack acknowledged records of its last 30 seconds. It "
+              "fetches them from the other replicas: start all brokers, and "
+              "run `tidemark cluster verify`. Partitions without another "
+              "replica have lost them",
+              missing, files, redo->folder);
+        return ERR_NONE;
+    }
+    return why_set(why, ERR_DAMAGED,
+                   "%zu write-ahead %s missing in \"%s\". After a power cut, "
+                   "such files may have the only copy of acknowledged records: "
+                   "put them back. To go on without those records, run `rm "
+                   "%s/*" WAL_MARK "`",
+                   missing, files, redo->folder, redo->folder);
+}
+
+/* Lists the folder again if a file seems to be missing, because a listing can
+ * miss a file that a running broker renames. */
+static enum err redo_list(struct redo *redo, struct why *why)
+{
+    for (int i = 0; i < REDO_LISTINGS_MAX; i++) {
+        enum err err;
+
+        redo->file_count = redo->mark_count = 0;
+        err = disk_list(redo->disk, redo->folder, redo_see_name, redo, why);
+        if (err || redo->mark_count <= redo->file_count) {
+            return err;
+        }
+    }
+    return redo_report_missing(redo, why);
 }
 
 static int redo_compare_files(const void *a, const void *b)
@@ -340,13 +390,13 @@ static void redo_fini(struct redo *redo)
     map_fini(&redo->logs);
     map_fini(&redo->replayed);
     mem_free(redo->files);
+    mem_free(redo->marks);
 }
 
-/* Steps 1 and 2. */
+/* Steps 0 to 2. */
 static enum err redo_read(struct redo *redo, struct why *why)
 {
-    enum err err =
-        disk_list(redo->disk, redo->folder, redo_see_name, redo, why);
+    enum err err = redo_list(redo, why);
 
     if (redo->file_count == 0) {
         return err == ERR_NOT_FOUND ? ERR_NONE : err;
@@ -380,17 +430,23 @@ void redo_free(struct redo *redo)
     }
 }
 
-enum err redo_logs(struct disk *disk, const char *folder, struct why *why)
+static enum err redo_run(struct redo redo, struct why *why)
 {
-    struct redo redo = {.disk = disk, .folder = folder};
     enum err err = redo_read(&redo, why);
 
-    if (redo.file_count == 0) {
+    if (redo.file_count + redo.mark_count == 0 || err == ERR_DAMAGED) {
+        redo_fini(&redo);
         return err;
     }
     err = err ? err : redo_sync_logs(&redo, why);
+    for (size_t i = 0; !err && i < redo.mark_count; i++) {
+        err = wal_mark_remove(redo.disk, redo.folder, redo.marks[i], why);
+    }
     for (size_t i = 0; !err && i < redo.file_count; i++) {
         err = redo_remove_file(&redo, &redo.files[i], why);
+    }
+    if (!err && redo.file_count == 0) {
+        err = disk_sync_folder(redo.disk, redo.folder, why);
     }
     redo_fini(&redo);
     return err ? why_wrap(why, err,
@@ -398,4 +454,17 @@ enum err redo_logs(struct disk *disk, const char *folder, struct why *why)
                           "acknowledged records; keep its files, remove the "
                           "cause and start again")
                : ERR_NONE;
+}
+
+enum err redo_logs(struct disk *disk, const char *folder, struct why *why)
+{
+    return redo_run((struct redo){.disk = disk, .folder = folder}, why);
+}
+
+enum err redo_replicated_logs(struct disk *disk, const char *folder,
+                              struct why *why)
+{
+    return redo_run(
+        (struct redo){.disk = disk, .folder = folder, .has_replicas = true},
+        why);
 }

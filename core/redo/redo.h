@@ -8,15 +8,19 @@
 /* folder: that of all logs, none of which is open; it may be absent. Afterwards
  * the segments have all acknowledged batches on disk, and there is no
  * write-ahead file. After an error or a crash, call it again. Blocks.
- * Errors: ERR_DISK, ERR_FULL, ERR_LIMIT, ERR_TOO_LARGE. */
+ * Errors: ERR_DAMAGED (a file is missing; nothing was changed), ERR_DISK,
+ * ERR_FULL, ERR_LIMIT, ERR_TOO_LARGE. */
 MUST_USE enum err redo_logs(struct disk *disk, const char *folder,
                             struct why *why);
+/* The same for a broker of a cluster: it logs a missing file, and goes on. */
+MUST_USE enum err redo_replicated_logs(struct disk *disk, const char *folder,
+                                       struct why *why);
 
 /* What redo_logs() would do, for commands that change no file. */
 struct redo;
 
 /* Reads the write-ahead files, also beside a running broker. Blocks. *out is
- * set also after an error. Errors: ERR_DISK, ERR_LIMIT, ERR_TOO_LARGE. */
+ * set also after an error. Errors: as redo_logs(). */
 MUST_USE enum err redo_preview(struct disk *disk, const char *folder,
                                struct redo **out, struct why *why);
 /* The offset up to which a replay fills the log with this folder name; -1: it

@@ -9,9 +9,47 @@
 
 enum { WAL_DIGITS = 16 }; /* of the number and of the salt, in hex */
 
+static const char digits[] = "0123456789abcdef";
+
+bool wal_mark_parse(const char *name, uint64_t *mark)
+{
+    if (strspn(name, digits) != WAL_DIGITS ||
+        strcmp(name + WAL_DIGITS, WAL_MARK) != 0) {
+        return false;
+    }
+    *mark = strtoull(name, NULL, 16);
+    return true;
+}
+
+static char *wal_mark_path(const char *folder, uint64_t mark)
+{
+    return mem_printf("%s/%016" PRIx64 WAL_MARK, folder, mark);
+}
+
+static enum err wal_mark_create(struct disk *disk, const char *folder,
+                                uint64_t mark, struct why *why)
+{
+    char *path = wal_mark_path(folder, mark);
+    struct file *file = NULL;
+    enum err err = file_open(disk, path, FILE_WRITE, &file, why);
+
+    file_close(file);
+    mem_free(path);
+    return err;
+}
+
+enum err wal_mark_remove(struct disk *disk, const char *folder, uint64_t mark,
+                         struct why *why)
+{
+    char *path = wal_mark_path(folder, mark);
+    enum err err = disk_remove(disk, path, why);
+
+    mem_free(path);
+    return err == ERR_NOT_FOUND ? ERR_NONE : err;
+}
+
 bool wal_name_parse(const char *name, struct wal_name *out)
 {
-    static const char digits[] = "0123456789abcdef";
     const char *salt;
 
     if (strspn(name, digits) != WAL_DIGITS || name[WAL_DIGITS] != '.') {
@@ -64,6 +102,7 @@ static enum err wal_files_open(struct wal_files *files, struct why *why)
     }
     if (current->name.number == 0) {
         current->name = wal_files_next_name(files);
+        current->mark = current->name.salt;
     }
     if (current->file == NULL) {
         char *path = wal_name_path(files->folder, current->name);
@@ -72,7 +111,8 @@ static enum err wal_files_open(struct wal_files *files, struct why *why)
         mem_free(path);
     }
     if (!err && !current->is_named) {
-        err = disk_sync_folder(files->disk, files->folder, why);
+        err = wal_mark_create(files->disk, files->folder, current->mark, why);
+        err = err ? err : disk_sync_folder(files->disk, files->folder, why);
         current->is_named = !err;
     }
     /* The logs notice a deleted folder themselves, and create it again. */
@@ -150,7 +190,8 @@ static enum err wal_files_remove(struct wal_files *files, struct wal_file *file,
         return ERR_NONE;
     }
     path = wal_name_path(files->folder, file->name);
-    err = wal_path_remove(files->disk, path, why);
+    err = wal_mark_remove(files->disk, files->folder, file->mark, why);
+    err = err ? err : wal_path_remove(files->disk, path, why);
     mem_free(path);
     if (err && err != ERR_NOT_FOUND) {
         return err;
@@ -168,8 +209,9 @@ static void wal_files_keep_spare(struct wal_files *files)
     char *to = wal_name_path(files->folder, name);
 
     if (disk_rename(files->disk, from, to, NULL) == ERR_NONE) {
-        files->spare =
-            (struct wal_file){.name = name, .bytes = files->previous.bytes};
+        files->spare = (struct wal_file){.name = name,
+                                         .bytes = files->previous.bytes,
+                                         .mark = files->previous.mark};
         files->previous = (struct wal_file){0};
         files->has_removed = true;
     }

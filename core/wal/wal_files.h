@@ -7,11 +7,18 @@
  * Records overwrite zeros or old records, so that a sync need not store a new
  * length and wait for the file system's journal.
  *
+ * Each file has a mark: an empty file <salt>.expected, which is created after
+ * it and removed before it, and keeps its name. A crash keeps the order of
+ * these changes, so more marks than files mean that somebody has deleted a
+ * file.
+ *
  * All calls that return an error block. One thread at a time. */
 #ifndef WAL_WAL_FILES_H
 #define WAL_WAL_FILES_H
 
 #include "run/file.h"
+
+#define WAL_MARK ".expected"
 
 struct wal_name {
     uint64_t number; /* rises from file to file of one loop; 0: no file */
@@ -23,7 +30,8 @@ struct wal_file {
     struct file *file; /* NULL: not open */
     uint64_t end;      /* of its records */
     uint64_t bytes;    /* its length */
-    bool is_named;     /* its name is on disk */
+    uint64_t mark;     /* the salt of its first name */
+    bool is_named;     /* its name and its mark are on disk */
 };
 
 /* Zero is valid once the fields up to `salt` are set. */
@@ -43,6 +51,12 @@ struct wal_files {
 
 /* Whether this is the name of a write-ahead file. */
 bool wal_name_parse(const char *name, struct wal_name *out);
+/* Whether this is the name of a mark. */
+bool wal_mark_parse(const char *name, uint64_t *mark);
+/* The caller syncs the folder. A missing mark is not an error.
+ * Errors: ERR_FULL, ERR_DISK. */
+MUST_USE enum err wal_mark_remove(struct disk *disk, const char *folder,
+                                  uint64_t mark, struct why *why);
 /* The caller frees the path. */
 char *wal_name_path(const char *folder, struct wal_name name);
 /* Empties a file durably, and removes it; the caller syncs the folder. If a

@@ -262,6 +262,8 @@ def test_a_damaged_file_is_harmless(new_cluster, injure, role, crash):
         if any(wal_records(path)):
             injure(path, random.Random(role))
     cluster.start().wait_in_sync()
+    assert ("missing in" in victim.log.read_text(errors="replace")) == (
+        injure is injuries.delete)
     victim.cli("cluster", "verify", status=None)
     check(cluster, wide)
     verify(victim)

@@ -185,6 +185,7 @@ def test_an_idle_broker_removes_the_files_and_has_synced_all(node):
         assert time.monotonic() < deadline
         time.sleep(0.1)
     node.restore(node.power_cut().left("nothing"))
-    for path in wal_files(node):  # the removal may not be on disk yet
+    # The removal may not be on disk yet.
+    for path in (*wal_files(node), *node.data.glob("log/*.expected")):
         path.unlink()
     wide.check(node.start())

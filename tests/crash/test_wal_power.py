@@ -190,7 +190,7 @@ def cut_with_records_only_in_wal(node):
 def test_records_are_lost_without_the_files(node):
     """The other tests would notice a start that does not replay."""
     wide = cut_with_records_only_in_wal(node)
-    for path in wal_files(node):
+    for path in (*wal_files(node), *node.data.glob("log/*.expected")):
         path.unlink()
     with pytest.raises(AssertionError, match=r"acknowledged, \d+ there"):
         wide.check(node.start())

@@ -12,7 +12,7 @@
  *
  *   1. an acknowledged record stays where it was, unless it was cut;
  *   2. no record comes back after a cut, or appears in another log;
- *   3. no damage is reported;
+ *   3. no damage and no missing write-ahead file is reported;
  *   4. a high watermark survives once it is a few seconds old;
  *   5. flushes, closes and checkpoints end, and removals even on a full disk;
  *   6. a clean stop, a replay and a long silence leave no write-ahead file.
@@ -316,7 +316,7 @@ static void open_log(struct partition *p, bool is_clean)
 
 static void see_name(void *arg, const char *name, bool is_folder)
 {
-    if (strstr(name, ".wal") != NULL) {
+    if (strstr(name, ".wal") != NULL || strstr(name, WAL_MARK) != NULL) {
         wrong("%s leaves %s", (const char *)arg, name);
     }
 }
@@ -335,6 +335,9 @@ static void start(bool is_clean)
     w.is_replaying = true;
     err = redo_logs(&w.fault.disk, ROOT, &why);
     w.is_replaying = false;
+    if (err == ERR_DAMAGED) {
+        wrong("a false alarm: %s", why.text);
+    }
     if (err) {
         failed(NULL, &why);
         return;

@@ -233,6 +233,27 @@ static void a_replay_does_not_create_a_deleted_segment(void **state)
     expect_log(0, 2, 0);
 }
 
+static void a_deleted_file_fails_the_replay_until_its_mark_goes(void **state)
+{
+    struct redo *preview;
+    struct why why;
+
+    append(0);
+    lose_power();
+    assert_true(find_file(".wal"));
+    must(!disk_rename(w.disk, w.path, "/log/aside", NULL));
+    assert_int_equal(redo_preview(w.disk, "/log", &preview, NULL), ERR_DAMAGED);
+    redo_free(preview);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(redo_logs(w.disk, "/log", &why), ERR_DAMAGED);
+        assert_non_null(strstr(why.text, "rm /log/*.expected"));
+    }
+    assert_true(find_file(".expected"));
+    must(!disk_remove(w.disk, w.path, NULL));
+    start();
+    expect_log(0, 1, -1);
+}
+
 static void do_truncate(void *arg)
 {
     must(log_truncate(((struct partition *)arg)->log, 3, NULL) == ERR_NONE);
@@ -316,6 +337,7 @@ int main(void)
         cmocka_unit_test(no_failing_call_of_a_replay_loses_a_record),
         TEST(a_damaged_record_is_reported_and_the_rest_replayed),
         TEST(a_replay_does_not_create_a_deleted_segment),
+        TEST(a_deleted_file_fails_the_replay_until_its_mark_goes),
         TEST(a_removed_file_does_not_undo_a_later_truncation),
         TEST(the_first_sync_after_a_crash_is_direct),
         TEST(a_truncation_keeps_the_high_watermark),

@@ -123,7 +123,7 @@ static int set_up(void **state)
 
 static void count_file(void *arg, const char *name, bool is_folder)
 {
-    ++*(int *)arg;
+    *(int *)arg += strstr(name, ".wal") != NULL;
 }
 
 static int file_count(void)
