@@ -11,8 +11,9 @@
  * after its end. The signal itself may come late: then its thread runs no
  * script, or another one, which checks its time once more than needed.
  *
- * While no slot is set the watchdog sleeps: an idle process does not wake up.
- */
+ * The watchdog sleeps until the earliest time that it knows of. A later script
+ * is usually due later, so a busy process wakes it seldom, and an idle one
+ * never. */
 #include "script/watchdog.h"
 
 #include "base/base.h"
@@ -26,10 +27,7 @@
 #include <stdbool.h>
 #include <time.h>
 
-enum {
-    WATCHDOG_SLOTS = 256,      /* threads that run a script at one time */
-    WATCHDOG_IDLE_ROUNDS = 50, /* without a slot, before it sleeps */
-};
+enum { WATCHDOG_SLOTS = 256 }; /* threads that run a script at one time */
 
 enum watchdog_state { WATCHDOG_FREE, WATCHDOG_SET, WATCHDOG_SIGNALLING };
 
@@ -43,11 +41,11 @@ static struct {
     pthread_once_t once;
     pthread_mutex_t lock;
     pthread_cond_t wake;
-    _Atomic bool is_asleep;
+    _Atomic int64_t look_ns; /* INT64_MAX: never; changes under the lock */
     struct watchdog_slot slots[WATCHDOG_SLOTS];
 } watchdog = {.once = PTHREAD_ONCE_INIT,
               .lock = PTHREAD_MUTEX_INITIALIZER,
-              .wake = PTHREAD_COND_INITIALIZER};
+              .look_ns = INT64_MAX};
 
 /* What this thread runs; slot NULL: nothing. */
 static _Thread_local struct {
@@ -79,70 +77,81 @@ static void watchdog_signalled(int unused)
     }
 }
 
-/* Signals who is due; gives whether any slot is set. */
-static bool watchdog_look(void)
+/* Signals the threads that are due. Returns the time of the next look. */
+static int64_t watchdog_look(int64_t now_ns)
 {
-    int64_t now_ns = watchdog_read(CLOCK_MONOTONIC);
-    bool is_any_set = false;
+    int64_t next_ns = INT64_MAX;
 
     for (size_t i = 0; i < WATCHDOG_SLOTS; i++) {
         struct watchdog_slot *slot = &watchdog.slots[i];
         int set = WATCHDOG_SET;
+        int64_t due_ns;
 
         if (atomic_load(&slot->state) != WATCHDOG_SET) {
             continue;
         }
-        is_any_set = true;
-        if (atomic_load(&slot->due_ns) <= now_ns &&
-            atomic_compare_exchange_strong(&slot->state, &set,
-                                           WATCHDOG_SIGNALLING)) {
+        due_ns = atomic_load(&slot->due_ns);
+        next_ns = MIN(next_ns, MAX(due_ns, now_ns + ALLOWANCE_TICK_NS));
+        if (due_ns <= now_ns && atomic_compare_exchange_strong(
+                                    &slot->state, &set, WATCHDOG_SIGNALLING)) {
             pthread_kill(slot->thread, SIGUSR2);
             atomic_store(&slot->state, WATCHDOG_SET);
         }
     }
-    return is_any_set;
+    return next_ns;
 }
 
-/* Sleeps until a slot is set. is_asleep is published before the last look, a
- * slot before the look at is_asleep: one of the two sees the other. */
-static void watchdog_sleep(void)
-{
-    must(pthread_mutex_lock(&watchdog.lock) == 0);
-    atomic_store(&watchdog.is_asleep, true);
-    if (watchdog_look()) {
-        atomic_store(&watchdog.is_asleep, false);
-    }
-    while (atomic_load(&watchdog.is_asleep)) {
-        must(pthread_cond_wait(&watchdog.wake, &watchdog.lock) == 0);
-    }
-    must(pthread_mutex_unlock(&watchdog.lock) == 0);
-}
-
+/* look_ns is raised before a look, and a slot is set before its thread reads
+ * look_ns. So one of the two threads sees the other. */
 static void *watchdog_run(void *unused)
 {
-    const struct timespec period = {.tv_nsec = ALLOWANCE_TICK_NS};
-    int idle_rounds = 0;
-
     (void)unused;
+    must(pthread_mutex_lock(&watchdog.lock) == 0);
     for (;;) {
-        idle_rounds = watchdog_look() ? 0 : idle_rounds + 1;
-        if (idle_rounds > WATCHDOG_IDLE_ROUNDS) {
-            watchdog_sleep();
-            idle_rounds = 0;
+        int64_t look_ns = atomic_load(&watchdog.look_ns);
+        int64_t now_ns = watchdog_read(CLOCK_MONOTONIC);
+
+        if (look_ns == INT64_MAX) {
+            must(pthread_cond_wait(&watchdog.wake, &watchdog.lock) == 0);
+        } else if (look_ns > now_ns) {
+            struct timespec until = {.tv_sec = look_ns / 1000000000,
+                                     .tv_nsec = look_ns % 1000000000};
+
+            pthread_cond_timedwait(&watchdog.wake, &watchdog.lock, &until);
+        } else {
+            atomic_store(&watchdog.look_ns, INT64_MAX);
+            atomic_store(&watchdog.look_ns, watchdog_look(now_ns));
         }
-        nanosleep(&period, NULL);
     }
     return NULL;
+}
+
+/* Makes the watchdog look at due_ns, or earlier. */
+static void watchdog_look_by(int64_t due_ns)
+{
+    if (due_ns >= atomic_load(&watchdog.look_ns)) {
+        return;
+    }
+    must(pthread_mutex_lock(&watchdog.lock) == 0);
+    atomic_store(&watchdog.look_ns,
+                 MIN(due_ns, atomic_load(&watchdog.look_ns)));
+    must(pthread_mutex_unlock(&watchdog.lock) == 0);
+    must(pthread_cond_signal(&watchdog.wake) == 0);
 }
 
 static void watchdog_start(void)
 {
     struct sigaction action = {.sa_handler = watchdog_signalled,
                                .sa_flags = SA_RESTART};
+    pthread_condattr_t clock;
     pthread_t thread;
     sigset_t all;
     sigset_t before;
 
+    must(pthread_condattr_init(&clock) == 0);
+    must(pthread_condattr_setclock(&clock, CLOCK_MONOTONIC) == 0);
+    must(pthread_cond_init(&watchdog.wake, &clock) == 0);
+    must(pthread_condattr_destroy(&clock) == 0);
     must(sigaction(SIGUSR2, &action, NULL) == 0);
     sigfillset(&all);
     must(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
@@ -163,7 +172,7 @@ static void watchdog_take_signals(void)
 }
 
 /* A free slot: there are more than threads. */
-static struct watchdog_slot *watchdog_take_slot(int64_t delay_ns)
+static struct watchdog_slot *watchdog_take_slot(int64_t due_ns)
 {
     for (size_t i = 0;; i = (i + 1) % WATCHDOG_SLOTS) {
         struct watchdog_slot *slot = &watchdog.slots[i];
@@ -173,8 +182,7 @@ static struct watchdog_slot *watchdog_take_slot(int64_t delay_ns)
         if (atomic_compare_exchange_strong(&slot->state, &free,
                                            WATCHDOG_SIGNALLING)) {
             slot->thread = pthread_self();
-            atomic_store(&slot->due_ns,
-                         watchdog_read(CLOCK_MONOTONIC) + delay_ns);
+            atomic_store(&slot->due_ns, due_ns);
             atomic_store(&slot->state, WATCHDOG_SET);
             return slot;
         }
@@ -183,6 +191,9 @@ static struct watchdog_slot *watchdog_take_slot(int64_t delay_ns)
 
 void watchdog_begin(int64_t delay_ns, void (*interrupt)(void *arg), void *arg)
 {
+    int64_t due_ns = watchdog_read(CLOCK_MONOTONIC) +
+                     MAX(delay_ns, (int64_t)ALLOWANCE_TICK_NS);
+
     must(watchdog_own.slot == NULL);
     must(pthread_once(&watchdog.once, watchdog_start) == 0);
     if (!watchdog_own.takes_signals) {
@@ -191,13 +202,8 @@ void watchdog_begin(int64_t delay_ns, void (*interrupt)(void *arg), void *arg)
     watchdog_own.interrupt = interrupt;
     watchdog_own.arg = arg;
     atomic_signal_fence(memory_order_seq_cst);
-    watchdog_own.slot = watchdog_take_slot(delay_ns);
-    if (atomic_load(&watchdog.is_asleep)) {
-        must(pthread_mutex_lock(&watchdog.lock) == 0);
-        atomic_store(&watchdog.is_asleep, false);
-        must(pthread_cond_signal(&watchdog.wake) == 0);
-        must(pthread_mutex_unlock(&watchdog.lock) == 0);
-    }
+    watchdog_own.slot = watchdog_take_slot(due_ns);
+    watchdog_look_by(due_ns);
 }
 
 void watchdog_end(void)

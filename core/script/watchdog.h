@@ -2,8 +2,8 @@
  * does not.
  *
  * A thread that runs a script says when it wants to check its time. Nothing in
- * the script counts: one other thread looks at all of these times, once a
- * millisecond while there are any, and sends SIGUSR2 to a thread that is due.
+ * the script counts: one other thread sleeps until the earliest of these times,
+ * and sends SIGUSR2 to a thread that is due.
  * If the script is late, it gets an error between two instructions (vm.c).
  *
  * Any thread. */
