@@ -9,7 +9,7 @@ struct splits_family {
     const char *batching;
 };
 
-/* The last one matches every client. */
+/* The last one matches every client. kafka-python 2 announces no name. */
 static const struct splits_family splits_families[] = {
     {"rdkafka", "partitioner=murmur2_random", "partitioner=consistent_random",
      "linger.ms"},
@@ -17,7 +17,9 @@ static const struct splits_family splits_families[] = {
      "partitioner=consistent_random", "linger.ms"},
     {"apache-kafka-java", NULL, NULL, "linger.ms and batch.size"},
     {"kafka-python", NULL, NULL, "linger_ms and batch_size"},
-    {"", NULL, NULL, "the linger time and the batch size"},
+    {"", NULL, NULL,
+     "the linger time and the batch size (linger_ms and batch_size in "
+     "kafka-python)"},
 };
 
 bool splits_is_bad(int32_t records, int32_t parts)
@@ -49,9 +51,12 @@ static struct str splits_remedy(const struct splits *splits,
 {
     const struct splits_family *family = splits_families;
     bool is_murmur2 = splits->hash == SPLITS_MURMUR2;
+    /* Many libraries have their name in the default client id. */
+    const char *name =
+        splits->software[0] != 0 ? splits->software : splits->client_id;
     const char *setting;
 
-    while (strstr(splits->software, family->software) == NULL) {
+    while (strstr(name, family->software) == NULL) {
         family++;
     }
     if (splits->hash == SPLITS_NO_HASH) {
@@ -86,10 +91,12 @@ struct splits_advice splits_advise(const struct splits *splits, int64_t now_ms,
             "the partitioner split %lld recent batches into small "
             "parts, which is slow: %.1f parts for each batch, %.1f "
             "records for each part; the last came from client "
-            "\"%s\" (%s)",
+            "\"%s\" (%s); this advice stays for %d minutes after the last such "
+            "batch",
             (long long)splits->batches,
             (double)splits->parts / (double)splits->batches,
             (double)splits->records / (double)splits->parts, splits->client_id,
-            splits->software[0] != 0 ? splits->software : "unknown library"),
+            splits->software[0] != 0 ? splits->software : "unknown library",
+            SPLITS_FORGET_MS / 60000),
         splits_remedy(splits, arena)};
 }

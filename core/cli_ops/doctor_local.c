@@ -10,11 +10,11 @@
 
 #include "admin/ask.h"
 #include "cli/print.h"
+#include "cli/split_advice.h"
 #include "cli/sql_ask.h"
 #include "cli/sql_bounds.h"
 #include "cli_ops/cluster_health.h"
 #include "sql/sql.h"
-#include <inttypes.h>
 
 enum { LOCAL_TIMEOUT_MS = 10000, LOCAL_MEMORY_BYTES = 128 << 20 };
 
@@ -152,36 +152,33 @@ bool doctor_check_groups(struct doctor *doctor, char *folder,
     return err == ERR_NONE;
 }
 
+struct partitioners {
+    struct arena *arena;
+    struct split_advice *advice;
+};
+
 /* A row of plugin.stats */
 static void partitioners_row(void *arg, const struct jsontree *row,
                              struct str text)
 {
-    struct doctor *doctor = arg;
-    const struct jsontree *advice = jsontree_member(row, "advice");
-    int64_t broker = jsontree_number(row, "broker");
+    struct partitioners *found = arg;
 
     (void)text;
-    if (advice->kind != JSONTREE_TEXT) {
-        return;
-    }
-    doctor_tell(
-        doctor, "partitioners", DOCTOR_ADVICE,
-        arena_printf(&doctor->arena, "topic \"%.*s\"%s: %.*s",
-                     STR_ARG(jsontree_member(row, "topic")->text),
-                     broker < 0 ? ""
-                                : arena_printf(&doctor->arena,
-                                               " on broker %" PRId64, broker)
-                                      .ptr,
-                     STR_ARG(advice->text)),
-        arena_str(&doctor->arena, jsontree_member(row, "remedy")->text));
+    split_advice_add(&found->advice, row, found->arena);
 }
 
 void doctor_check_partitioners(struct doctor *doctor, const char *folder)
 {
+    struct partitioners found = {.arena = &doctor->arena};
     struct why why;
+    enum err err = ask(folder, STR_LIT("{\"verb\":\"plugin.stats\"}"),
+                       partitioners_row, &found, &why);
 
-    if (ask(folder, STR_LIT("{\"verb\":\"plugin.stats\"}"), partitioners_row,
-            doctor, &why)) {
+    for (struct split_advice *at = found.advice; at != NULL; at = at->next) {
+        doctor_tell(doctor, "partitioners", DOCTOR_ADVICE,
+                    split_advice_text(at, &doctor->arena), at->remedy);
+    }
+    if (err) {
         doctor_tell(doctor, "partitioners", DOCTOR_SKIPPED,
                     arena_printf(&doctor->arena,
                                  "partitioners were not checked: %s", why.text),

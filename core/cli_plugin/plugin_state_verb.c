@@ -5,6 +5,7 @@
 #include "cli/cli_private.h"
 #include "cli/folder.h"
 #include "cli/print.h"
+#include "cli/split_advice.h"
 #include "cli_plugin/plugin_verb.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,7 +16,7 @@ struct state_job {
     struct arena arena;
     struct print_table table;
     bool json;
-    struct str advice; /* lines that follow the table; may be null */
+    struct split_advice *advice; /* follows the table */
     /* Fills the cells of a row. */
     void (*cells)(struct arena *arena, const struct jsontree *row,
                   struct str *cells);
@@ -154,24 +155,13 @@ static void state_errors_cells(struct arena *arena, const struct jsontree *row,
                            jsontree_member(row, "line")->whole, message.ptr);
 }
 
-/* Keeps the row's advice, if it has any. */
-static void state_keep_advice(struct state_job *job, const struct jsontree *row)
+static void state_print_advice(struct state_job *job)
 {
-    struct arena *arena = &job->arena;
-    struct str broker = STR_LIT("");
-
-    if (jsontree_member(row, "advice")->kind != JSONTREE_TEXT) {
-        return;
+    for (struct split_advice *at = job->advice; at != NULL; at = at->next) {
+        print_text(stdout, arena_printf(&job->arena, "\n%s\n  -> %.*s\n",
+                                        split_advice_text(at, &job->arena).ptr,
+                                        STR_ARG(at->remedy)));
     }
-    if (jsontree_number(row, "broker") >= 0) {
-        broker = arena_printf(arena, " on broker %s",
-                              state_cell(arena, row, "broker").ptr);
-    }
-    job->advice = arena_printf(arena, "%s\ntopic \"%s\"%s: %s\n  -> %s\n",
-                               str_is_null(job->advice) ? "" : job->advice.ptr,
-                               state_cell(arena, row, "topic").ptr, broker.ptr,
-                               state_cell(arena, row, "advice").ptr,
-                               state_cell(arena, row, "remedy").ptr);
 }
 
 /* ask()'s row */
@@ -193,7 +183,7 @@ static void state_row(void *arg, const struct jsontree *row, struct str text)
         cells[job->table.columns - 1] = state_cell(&job->arena, row, "broker");
     }
     print_table_add(&job->table, cells);
-    state_keep_advice(job, row);
+    split_advice_add(&job->advice, row, &job->arena);
 }
 
 /* Asks, and prints. nothing: what an empty table means. */
@@ -216,9 +206,7 @@ static int state_run(const struct args *args, struct state_job *job,
         } else {
             print_table_out(&job->table, stdout);
         }
-        if (!str_is_null(job->advice)) {
-            print_text(stdout, job->advice);
-        }
+        state_print_advice(job);
     }
     arena_reset(&job->arena);
     mem_free(folder);

@@ -42,6 +42,8 @@ static void advice_needs_enough_recent_parts(void **state)
     note(&splits, 1, (struct splits_batch){.now_ms = 5});
     assert_non_null(strstr(splits_advise(&splits, 5, &arena).problem.ptr,
                            "50.0 parts for each batch, 2.0 records for each"));
+    assert_non_null(strstr(splits_advise(&splits, 5, &arena).problem.ptr,
+                           "stays for 5 minutes"));
     assert_true(has_advice(&splits, 4 + SPLITS_FORGET_MS));
     assert_false(has_advice(&splits, 5 + SPLITS_FORGET_MS));
     note(&splits, 1, (struct splits_batch){.now_ms = 5 + SPLITS_FORGET_MS});
@@ -76,12 +78,27 @@ static void the_remedy_fits_the_client_and_the_hash(void **state)
     }
 }
 
+static void a_client_without_a_name_is_known_by_its_id(void **state)
+{
+    struct splits splits = {0};
+
+    note(
+        &splits, 20,
+        (struct splits_batch){.client_id = STR_LIT("kafka-python-producer-1")});
+    assert_non_null(strstr(splits_advise(&splits, 0, &arena).remedy.ptr,
+                           "raise linger_ms and batch_size"));
+    note(&splits, 1, (struct splits_batch){.client_id = STR_LIT("shop")});
+    assert_non_null(strstr(splits_advise(&splits, 0, &arena).remedy.ptr,
+                           "batch_size in kafka-python"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_many_small_parts_are_bad),
         cmocka_unit_test(advice_needs_enough_recent_parts),
         cmocka_unit_test(the_remedy_fits_the_client_and_the_hash),
+        cmocka_unit_test(a_client_without_a_name_is_known_by_its_id),
     };
 
     return cmocka_run_group_tests(tests, NULL, teardown);

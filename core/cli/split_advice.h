@@ -1,0 +1,25 @@
+/* split_advice.h - collects the advice on split batches from the rows of
+ * plugin.stats. Brokers that give the same remedy for a topic share an entry.
+ */
+#ifndef CLI_SPLIT_ADVICE_H
+#define CLI_SPLIT_ADVICE_H
+
+#include "base/jsontree.h"
+
+struct split_advice {
+    struct split_advice *next;
+    struct str topic;
+    struct str problem; /* with the figures of the first broker */
+    struct str remedy;
+    int64_t broker; /* the first one; negative on a single broker */
+    int32_t others; /* further brokers */
+};
+
+/* Adds the row's advice to the list, if it has any. */
+void split_advice_add(struct split_advice **list, const struct jsontree *row,
+                      struct arena *arena);
+/* The problem, after its topic and its brokers. */
+struct str split_advice_text(const struct split_advice *advice,
+                             struct arena *arena);
+
+#endif
