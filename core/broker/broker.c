@@ -296,7 +296,8 @@ static void broker_metadata_ready(void *arg,
     server->route =
         route_open(&(struct route_options){.controller = server->controller,
                                            .replicas = server->replicas,
-                                           .plugins = server->plugins});
+                                           .plugins = server->plugins,
+                                           .budget = &server->budget});
     server->scrub = scrub_open(&(struct scrub_options){
         .controller = server->controller,
         .replicas = server->replicas,
@@ -511,6 +512,7 @@ int broker_serve(const struct settings *settings,
     loops_run(server.loops, broker_start, &server);
     signals_block();
     loops_close(server.loops);
+    route_close(server.route);
     notify_free(server.notify);
     reserve_close(server.reserve);
     folder_close(server.folder);

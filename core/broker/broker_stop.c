@@ -54,7 +54,6 @@ static void broker_replicas_closed(void *arg)
         loops_stop(server->loops);
         return;
     }
-    route_close(server->route);
     plugin_manager_close(server->plugins, broker_stopped, server);
 }
 

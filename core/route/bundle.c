@@ -2,13 +2,13 @@
  *
  * A bundle is open until it is sent: it is then in its loop's list and takes
  * more parts. It is freed once no part waits for a result and its task has
- * run. */
+ * run. The mesh frees the copies of the batches as soon as they have left. */
 #include "route/bundle.h"
 
 #include "base/mem.h"
 
 struct bundle {
-    struct list node; /* in bundle_list() while it is open */
+    struct list node; /* in bundles.open, until it is sent */
     struct mesh *mesh;
     struct mesh_call call;
     struct env_task task;
@@ -20,15 +20,12 @@ struct bundle {
     size_t bytes;
 };
 
-/* The open bundles of this loop. */
-static struct list *bundle_list(void)
+void bundles_init(struct bundles *bundles, struct mesh *mesh,
+                  struct budget *budget)
 {
-    static _Thread_local struct list open;
-
-    if (open.next == NULL) {
-        list_init(&open);
-    }
-    return &open;
+    bundles->mesh = mesh;
+    bundles->budget = budget;
+    list_init(&bundles->open);
 }
 
 static void bundle_free_maybe(struct bundle *bundle)
@@ -120,8 +117,9 @@ static void bundle_replied(struct mesh_call *call)
 /* Leaves out the parts that were removed, and numbers the others again. */
 static void bundle_send(struct bundle *bundle)
 {
+    struct arena arena = {0};
     struct remote_parts message = {
-        .parts = arena_array(&bundle->call.arena, (size_t)bundle->waiting,
+        .parts = arena_array(&arena, (size_t)bundle->waiting,
                              sizeof(*message.parts))};
 
     list_remove(&bundle->node);
@@ -137,6 +135,7 @@ static void bundle_send(struct bundle *bundle)
     bundle->count = message.parts_count;
     remote_parts_encode(mesh_call_begin(&bundle->call), BUNDLE_VERSION,
                         &message);
+    arena_reset(&arena);
     mesh_call(bundle->mesh, &bundle->call);
 }
 
@@ -153,12 +152,11 @@ static void bundle_end_turn(struct env_task *task)
 /* The open bundle of the link; NULL: there is none. */
 static struct bundle *bundle_find(struct bundle_link link)
 {
-    list_each(node, bundle_list())
+    list_each(node, &link.bundles->open)
     {
         struct bundle *bundle = container_of(node, struct bundle, node);
 
-        if (bundle->mesh == link.mesh && bundle->call.to == link.to &&
-            bundle->call.shard == link.shard) {
+        if (bundle->call.to == link.to && bundle->call.shard == link.shard) {
             return bundle;
         }
     }
@@ -169,16 +167,17 @@ static struct bundle *bundle_open(struct bundle_link link)
 {
     struct bundle *bundle = MEM_NEW(struct bundle);
 
-    bundle->mesh = link.mesh;
+    bundle->mesh = link.bundles->mesh;
     bundle->call = (struct mesh_call){.to = link.to,
                                       .purpose = MESH_PARTS,
                                       .shard = link.shard,
                                       .kind = BUNDLE_KIND,
+                                      .budget = link.bundles->budget,
                                       .early = bundle_replied_early,
                                       .done = bundle_replied};
     bundle->task.run = bundle_end_turn;
     bundle->holds = 1;
-    list_push(bundle_list(), &bundle->node);
+    list_push(&link.bundles->open, &bundle->node);
     env_soon(loop_env(loop_current()), &bundle->task);
     return bundle;
 }

@@ -20,9 +20,16 @@ enum {
 
 struct bundle;
 
+/* The bundles of one loop. */
+struct bundles {
+    struct mesh *mesh;
+    struct budget *budget; /* pays for the messages until they have left */
+    struct list open;      /* private */
+};
+
 /* A PARTS link of the calling loop. */
 struct bundle_link {
-    struct mesh *mesh;
+    struct bundles *bundles;
     int32_t to;
     uint8_t shard;
 };
@@ -35,6 +42,8 @@ struct bundle_part {
     int32_t place;
 };
 
+void bundles_init(struct bundles *bundles, struct mesh *mesh,
+                  struct budget *budget);
 /* Sends the part by the end of the turn, and calls done later. */
 void bundle_add(struct bundle_link link, struct bundle_part *part);
 /* Sends the link's waiting parts now, so that no other call passes them. */

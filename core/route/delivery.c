@@ -1,25 +1,32 @@
 /* delivery.c - one attempt to append a lane's batch to a partition.
  *
- * On this broker: delivery_start() -> the queue of lingering parts -> the
+ * On this broker: delivery_start() -> a queue of lingering batches -> the
  * replica's loop -> delivery_run().
  * Elsewhere: bundle_add() or delivery_send() -> a PARTS link ->
  * delivery_serve.c, which starts a delivery of its own. */
 #include "route/delivery.h"
 
-#include "route/linger_core.h"
+#include "base/mem.h"
 #include "wire/parts.h"
 
 /* Bounds how long a batch is kept for a sender that is gone. */
 enum { DELIVERY_TIMEOUT_MS = 120000 };
 
-/* The parts that wait on this loop. It is not in the route, because a part can
- * end after the route has closed. */
-static _Thread_local struct {
-    struct linger linger;
-    struct list parts; /* use delivery_lingering() */
+/* Batches that wait for others. */
+struct delivery_queue {
+    const struct route *route;
+    struct list batches;
     struct env_timer timer;
     struct env_task task;
-} delivery_queue;
+};
+
+struct delivery_loop {
+    struct bundles bundles;
+    struct delivery_queue parts;
+    struct linger linger; /* of parts */
+    struct delivery_queue receipts;
+    int32_t deciding; /* batches at plugin threads */
+};
 
 bool delivery_is_uncertain(enum err err)
 {
@@ -30,8 +37,8 @@ bool delivery_is_uncertain(enum err err)
 
 static void delivery_finish(struct delivery *delivery, enum err err)
 {
-    if (delivery->route != NULL) {
-        linger_finish(&delivery_queue.linger);
+    if (delivery->linger != NULL) {
+        linger_finish(delivery->linger);
     }
     delivery->err = err;
     delivery->done(delivery);
@@ -103,74 +110,140 @@ static void delivery_append(const struct route *route,
     call_start(&delivery->call, replica_loop(replica));
 }
 
-static struct list *delivery_lingering(void)
-{
-    if (delivery_queue.parts.next == NULL) {
-        list_init(&delivery_queue.parts);
-    }
-    return &delivery_queue.parts;
-}
-
-/* The callback of a part that fails at once may add parts or call this again,
- * so each part stays in the queue until its turn. */
-void delivery_release(void)
+/* The callback of a batch that fails at once may add batches or call this
+ * again, so each batch stays in the queue until its turn. */
+static void delivery_queue_release(struct delivery_queue *queue)
 {
     struct list *node;
 
-    while ((node = list_pop(delivery_lingering())) != NULL) {
+    while ((node = list_pop(&queue->batches)) != NULL) {
         struct delivery *delivery = container_of(node, struct delivery, node);
 
-        if (delivery_queue.linger.waiting > 0) {
-            env_timer_stop(loop_env(loop_current()), &delivery_queue.timer);
-            linger_release(&delivery_queue.linger);
+        if (list_is_empty(&queue->batches)) {
+            env_timer_stop(loop_env(loop_current()), &queue->timer);
         }
-        delivery_append(delivery->route, delivery);
+        if (delivery->linger != NULL && delivery->linger->waiting > 0) {
+            linger_release(delivery->linger);
+        }
+        delivery->is_lingering = false;
+        delivery_append(queue->route, delivery);
     }
 }
 
-static void delivery_release_late(struct env_timer *timer)
+void delivery_release(const struct route *route)
 {
-    (void)timer;
-    delivery_release();
+    delivery_queue_release(&route_deliveries(route)->receipts);
+    delivery_queue_release(&route_deliveries(route)->parts);
 }
 
-static void delivery_release_soon(struct env_task *task)
+static void delivery_queue_expire(struct env_timer *timer)
 {
-    (void)task;
-    delivery_release();
+    delivery_queue_release(container_of(timer, struct delivery_queue, timer));
 }
 
-/* Queues the part. Its replica is looked up later, as it may close first. */
-static void delivery_linger(const struct route *route,
-                            struct delivery *delivery)
+static void delivery_release_parts(struct env_task *task)
+{
+    delivery_queue_release(container_of(task, struct delivery_queue, task));
+}
+
+/* Another batch may have gone to a plugin thread later in the turn. */
+static void delivery_release_receipts(struct env_task *task)
+{
+    struct delivery_loop *loop =
+        container_of(task, struct delivery_loop, receipts.task);
+
+    if (loop->deciding == 0) {
+        delivery_queue_release(&loop->receipts);
+    }
+}
+
+static void delivery_queue_init(struct delivery_queue *queue,
+                                const struct route *route,
+                                void (*run)(struct env_task *task))
+{
+    queue->route = route;
+    queue->timer.fire = delivery_queue_expire;
+    queue->task.run = run;
+    list_init(&queue->batches);
+}
+
+struct delivery_loop *delivery_loop_new(const struct route *route)
+{
+    struct delivery_loop *loop = MEM_NEW(struct delivery_loop);
+
+    bundles_init(&loop->bundles, route_mesh(route), route_budget(route));
+    delivery_queue_init(&loop->parts, route, delivery_release_parts);
+    delivery_queue_init(&loop->receipts, route, delivery_release_receipts);
+    return loop;
+}
+
+/* The replica is looked up later, as it may close first. */
+static void delivery_queue_add(struct delivery_queue *queue,
+                               struct delivery *delivery)
+{
+    delivery->is_lingering = true;
+    list_push(&queue->batches, &delivery->node);
+}
+
+bool delivery_is_lingering(const struct delivery *delivery)
+{
+    return delivery->is_lingering;
+}
+
+static void delivery_linger_part(struct delivery_loop *loop,
+                                 struct delivery *delivery)
 {
     struct env *env = loop_env(loop_current());
-    bool is_first = delivery_queue.linger.waiting == 0;
-    int64_t wait_ms = linger_add(&delivery_queue.linger, delivery->batch.len,
-                                 env_now_ms(env));
+    int64_t wait_ms;
 
-    delivery->route = route;
-    list_push(delivery_lingering(), &delivery->node);
+    if (loop->linger.waiting == 0) { /* a single broker can form a cluster */
+        loop->linger.is_in_cluster = mesh_is_configured(loop->bundles.mesh);
+    }
+    wait_ms = linger_add(&loop->linger, delivery->batch.len, env_now_ms(env));
+    delivery->linger = &loop->linger;
+    delivery_queue_add(&loop->parts, delivery);
     if (wait_ms == 0) {
-        delivery_queue.task.run = delivery_release_soon;
-        env_soon(env, &delivery_queue.task);
-    } else if (is_first) {
-        delivery_queue.timer.fire = delivery_release_late;
-        env_timer_set(env, &delivery_queue.timer, wait_ms);
+        env_soon(env, &loop->parts.task);
+    } else {
+        env_timer_set(env, &loop->parts.timer, wait_ms);
+    }
+}
+
+static void delivery_linger_receipt(struct delivery_loop *loop,
+                                    struct delivery *delivery)
+{
+    struct env *env = loop_env(loop_current());
+
+    if (list_is_empty(&loop->receipts.batches)) {
+        env_timer_set(env, &loop->receipts.timer, LINGER_RECEIPT_MS);
+    }
+    delivery_queue_add(&loop->receipts, delivery);
+    env_soon(env, &loop->receipts.task);
+}
+
+void delivery_expect_receipts(const struct route *route, int32_t change)
+{
+    struct delivery_loop *loop = route_deliveries(route);
+
+    loop->deciding += change;
+    if (loop->deciding == 0 && !list_is_empty(&loop->receipts.batches)) {
+        env_soon(loop_env(loop_current()), &loop->receipts.task);
     }
 }
 
 static void delivery_start_here(const struct route *route,
                                 struct delivery *delivery)
 {
-    if (delivery->may_linger) {
-        delivery_linger(route, delivery);
-        return;
+    if (delivery->wait == DELIVERY_WITH_PARTS) {
+        delivery_linger_part(route_deliveries(route), delivery);
+    } else if (delivery->wait == DELIVERY_WITH_RECEIPTS) {
+        delivery_linger_receipt(route_deliveries(route), delivery);
+    } else {
+        if (str_is_null(delivery->batch)) {
+            delivery_release(route); /* a probe must not pass a part */
+        }
+        delivery_append(route, delivery);
     }
-    if (str_is_null(delivery->batch)) {
-        delivery_release(); /* a probe must not pass a part */
-    }
-    delivery_append(route, delivery);
 }
 
 /* --- to another broker --- */
@@ -183,7 +256,8 @@ static uint8_t delivery_shard(void)
 
 static struct bundle_link delivery_link(const struct route *route, int32_t via)
 {
-    return (struct bundle_link){route_mesh(route), via, delivery_shard()};
+    return (struct bundle_link){&route_deliveries(route)->bundles, via,
+                                delivery_shard()};
 }
 
 int32_t delivery_choose_via(const struct route *route, int32_t leader)

@@ -3,7 +3,8 @@
  *
  * A delivery names the leader and its epoch, and no other leader takes it. It
  * succeeds when the batch is below the partition's high watermark. Deliveries
- * from one loop to one partition arrive in order if they have the same `via`.
+ * from one loop to one partition arrive in order if they have the same `via`
+ * and `wait`.
  *
  * A delivery without a batch is a probe: it takes the same way, and asks for
  * the last committed batch of a producer.
@@ -13,6 +14,7 @@
 #define ROUTE_DELIVERY_H
 
 #include "route/bundle.h"
+#include "route/linger_core.h"
 #include "route/route.h"
 
 struct delivery_target {
@@ -23,14 +25,20 @@ struct delivery_target {
     int32_t via; /* the leader, or a broker that passes the batch on to it */
 };
 
+/* What a batch may wait for, so that it shares a write or a sync with others
+ * (linger_core.h). */
+enum delivery_wait {
+    DELIVERY_AT_ONCE,
+    DELIVERY_WITH_PARTS,
+    DELIVERY_WITH_RECEIPTS,
+};
+
 /* Caller's memory, in use until done. */
 struct delivery {
     struct delivery_target to;
     struct str batch; /* borrowed; offsets are written into it. May be null */
-    int64_t producer_id; /* of a probe */
-    /* It may wait some milliseconds for other parts (linger_core.h). Batches
-     * without this may pass it. */
-    bool may_linger;
+    int64_t producer_id;     /* of a probe */
+    enum delivery_wait wait; /* only on the leader's broker */
     /* The batch is in the log; done follows. May be NULL, and must be unless
      * the partition belongs to this loop. */
     void (*written)(struct delivery *delivery);
@@ -42,8 +50,9 @@ struct delivery {
 
     bool is_remote; /* private from here on */
     bool is_bundled;
-    const struct route *route; /* NULL: it has not lingered */
-    struct list node;          /* while it lingers */
+    bool is_lingering;
+    struct linger *linger; /* that counts it; may be NULL */
+    struct list node;      /* while it lingers */
     struct call call;
     union {
         struct replica_append append;
@@ -61,11 +70,18 @@ void delivery_start(const struct route *route, struct delivery *delivery);
 /* Stops waiting for another broker, which may still store the batch, and calls
  * done with an error. A delivery on this broker goes on. */
 void delivery_cancel(struct delivery *delivery);
-/* Ends the wait of this loop's lingering parts. The owner of such a part calls
- * it when it closes, so that none outlives the route. */
-void delivery_release(void);
+/* Whether the batch waits for others, and is not on its way to the log yet. */
+bool delivery_is_lingering(const struct delivery *delivery);
+/* Ends the wait of this loop's lingering batches. The owner of such a batch
+ * calls it when it closes, so that none outlives the replicas. */
+void delivery_release(const struct route *route);
+/* A plugin thread has taken (1) or finished (-1) a batch of this loop. Receipts
+ * wait for the receipts of such batches. */
+void delivery_expect_receipts(const struct route *route, int32_t change);
 /* Whether an append that failed with err may be in the log all the same. */
 bool delivery_is_uncertain(enum err err);
+/* The state of one loop. mem_free() frees it. */
+struct delivery_loop *delivery_loop_new(const struct route *route);
 /* Control loop. Accepts deliveries of other brokers until the mesh stops. */
 void delivery_listen(struct route *route);
 

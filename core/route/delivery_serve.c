@@ -2,6 +2,7 @@
  * delivery for each, and replies with the results. */
 #include "route/delivery.h"
 
+#include "base/mem.h"
 #include "wire/batch.h"
 #include "wire/parts.h"
 
@@ -59,7 +60,7 @@ static bool delivery_decode_part(struct reader *reader, struct arena *arena,
                                             .leader = part.leader_id,
                                             .leader_epoch = part.leader_epoch};
     delivery->batch = part.batch;
-    delivery->may_linger = true;
+    delivery->wait = DELIVERY_WITH_PARTS;
     return !reader_finish(reader) && delivery_batch_is_valid(part.batch);
 }
 
@@ -116,7 +117,7 @@ static void delivery_receive_one(const struct route *route,
 
 /* --- a bundle --- */
 
-/* Both live in the arena of their request. */
+/* Lives in the arena of its request. */
 struct delivery_bundle {
     struct mesh_request *request;
     struct env_task task;
@@ -124,10 +125,13 @@ struct delivery_bundle {
     int32_t waiting;                 /* parts without a result */
 };
 
+/* Has its own copy of the batch, so that a slow part does not keep the bytes
+ * of the other parts in memory. */
 struct delivery_bundled {
     struct delivery delivery;
     struct delivery_bundle *bundle;
     int32_t index;
+    char batch[];
 };
 
 /* Sends the results of this turn. The last ones end the request. */
@@ -151,68 +155,92 @@ static void delivery_bundle_reply(struct env_task *task)
     arena_reset(&arena);
 }
 
-static void delivery_bundled_done(struct delivery *delivery)
+static void delivery_bundle_note(struct delivery_bundle *bundle, int32_t index,
+                                 enum err err)
 {
-    const struct delivery_bundled *part =
-        container_of(delivery, struct delivery_bundled, delivery);
-    struct delivery_bundle *bundle = part->bundle;
-
     bundle->reply.results[bundle->reply.results_count++] =
-        (struct remote_parts_reply_result){.index = part->index,
-                                           .error = (int16_t)delivery->err};
+        (struct remote_parts_reply_result){.index = index,
+                                           .error = (int16_t)err};
     bundle->waiting--;
     env_soon(loop_env(loop_current()), &bundle->task);
 }
 
+static void delivery_bundled_done(struct delivery *delivery)
+{
+    struct delivery_bundled *part =
+        container_of(delivery, struct delivery_bundled, delivery);
+
+    delivery_bundle_note(part->bundle, part->index, delivery->err);
+    budget_give(part->bundle->request->arena.budget,
+                sizeof(*part) + delivery->batch.len);
+    mem_free(part);
+}
+
 /* A malformed part fails alone. */
 static void delivery_bundled_start(const struct route *route,
-                                   struct delivery *delivery,
-                                   const struct remote_parts_part *part)
+                                   struct delivery_bundle *bundle,
+                                   int32_t index,
+                                   const struct remote_parts_part *sent)
 {
-    delivery->to = (struct delivery_target){.topic_id = part->topic_id,
-                                            .partition = part->partition,
-                                            .leader = part->leader_id,
-                                            .leader_epoch = part->leader_epoch,
-                                            .via = part->leader_id};
-    delivery->batch = part->batch;
-    delivery->may_linger = true;
-    delivery->done = delivery_bundled_done;
-    if (delivery_target_is_valid(&delivery->to) &&
-        delivery_batch_is_valid(part->batch)) {
-        delivery_start(route, delivery);
-    } else {
-        delivery->err = ERR_CORRUPT_MESSAGE;
-        delivery_bundled_done(delivery);
+    const struct delivery_target to = {.topic_id = sent->topic_id,
+                                       .partition = sent->partition,
+                                       .leader = sent->leader_id,
+                                       .leader_epoch = sent->leader_epoch,
+                                       .via = sent->leader_id};
+    struct delivery_bundled *part;
+
+    if (!delivery_target_is_valid(&to) ||
+        !delivery_batch_is_valid(sent->batch)) {
+        delivery_bundle_note(bundle, index, ERR_CORRUPT_MESSAGE);
+        return;
     }
+    budget_charge(route_budget(route), sizeof(*part) + sent->batch.len);
+    part = mem_alloc(sizeof(*part) + sent->batch.len);
+    part->delivery =
+        (struct delivery){.to = to,
+                          .batch = str_sub(part->batch, sent->batch.len),
+                          .wait = DELIVERY_WITH_PARTS,
+                          .done = delivery_bundled_done};
+    part->bundle = bundle;
+    part->index = index;
+    memcpy(part->batch, sent->batch.ptr, sent->batch.len);
+    delivery_start(route, &part->delivery);
+}
+
+static void delivery_bundle_start(const struct route *route,
+                                  struct mesh_request *request,
+                                  const struct remote_parts *message)
+{
+    struct arena *arena = &request->arena;
+    struct delivery_bundle *bundle = ARENA_NEW(arena, struct delivery_bundle);
+
+    bundle->request = request;
+    bundle->task.run = delivery_bundle_reply;
+    bundle->waiting = message->parts_count;
+    bundle->reply.results = arena_array(arena, (size_t)message->parts_count,
+                                        sizeof(*bundle->reply.results));
+    for (int32_t i = 0; i < message->parts_count; i++) {
+        delivery_bundled_start(route, bundle, i, &message->parts[i]);
+    }
+    mesh_drop_body(request);
 }
 
 static void delivery_receive_bundle(const struct route *route,
                                     struct mesh_request *request)
 {
-    struct arena *arena = &request->arena;
-    struct delivery_bundle *bundle = ARENA_NEW(arena, struct delivery_bundle);
-    struct delivery_bundled *parts;
     struct remote_parts message;
+    struct arena arena = {0};
     struct reader reader;
 
     reader_init(&reader, request->body.ptr, request->body.len);
     reader.arena_bytes_max = 2 * sizeof(*message.parts) * BUNDLE_PARTS_MAX;
-    remote_parts_decode(&reader, arena, BUNDLE_VERSION, &message);
+    remote_parts_decode(&reader, &arena, BUNDLE_VERSION, &message);
     if (reader_finish(&reader) || message.parts_count < 1) {
         mesh_refuse(request, ERR_CORRUPT_MESSAGE);
-        return;
+    } else {
+        delivery_bundle_start(route, request, &message);
     }
-    bundle->request = request;
-    bundle->task.run = delivery_bundle_reply;
-    bundle->waiting = message.parts_count;
-    bundle->reply.results = arena_array(arena, (size_t)message.parts_count,
-                                        sizeof(*bundle->reply.results));
-    parts = arena_array(arena, (size_t)message.parts_count, sizeof(*parts));
-    for (int32_t i = 0; i < message.parts_count; i++) {
-        parts[i].bundle = bundle;
-        parts[i].index = i;
-        delivery_bundled_start(route, &parts[i].delivery, &message.parts[i]);
-    }
+    arena_reset(&arena);
 }
 
 /* --- any call --- */
@@ -220,12 +248,13 @@ static void delivery_receive_bundle(const struct route *route,
 /* The link has closed, perhaps because the broker stops. */
 static void delivery_gone(struct mesh_request *request)
 {
-    (void)request;
-    delivery_release();
+    delivery_release(request->context);
 }
 
 static void delivery_receive(void *route, struct mesh_request *request)
 {
+    request->arena.budget = route_budget(route);
+    request->context = route;
     request->gone = delivery_gone;
     if (request->kind == BUNDLE_KIND) {
         delivery_receive_bundle(route, request);

@@ -247,14 +247,33 @@ static void home_deliver(struct home *home, struct homes_part *part)
     delivery_start(options->route, &part->delivery);
 }
 
+/* Only the newest parts of a home can linger. */
+void homes_release_own(struct homes *homes)
+{
+    struct receipt_home address = {.partition = homes->options.lane.partition};
+    struct home *own =
+        map_find(&homes->all, str_sub(&address, sizeof(address)));
+
+    if (own != NULL && !list_is_empty(&own->flight) &&
+        delivery_is_lingering(
+            &container_of(own->flight.prev, struct homes_part, node)
+                 ->delivery)) {
+        delivery_release(homes->options.route);
+    }
+}
+
 void homes_send(struct homes *homes, struct receipt_home address,
                 struct str batch, struct homes_part *part)
 {
     struct home *home = homes_find_or_add(homes, address);
     bool is_own = uuid_is_zero(address.topic) &&
                   address.partition == homes->options.lane.partition;
+    bool is_urgent = is_own && !part->is_one_of_many;
     struct delivery_target to;
 
+    if (is_urgent) {
+        homes_release_own(homes);
+    }
     if (!home_locate(home, &to)) {
         if (!uuid_is_zero(address.topic)) {
             trace(TRACE_WARN, "discarded dead letters that were on their way "
@@ -274,9 +293,9 @@ void homes_send(struct homes *homes, struct receipt_home address,
         cut_number((uint8_t *)(uintptr_t)batch.ptr,
                    &(struct cut_producer){.id = -1});
     }
-    /* A whole batch must not pass a part for the lane's own log. */
     part->delivery = (struct delivery){.batch = batch,
-                                       .may_linger = !is_own,
+                                       .wait = is_urgent ? DELIVERY_AT_ONCE
+                                                         : DELIVERY_WITH_PARTS,
                                        .written = is_own ? homes_written : NULL,
                                        .done = homes_delivered};
     home_deliver(home, part);
@@ -327,6 +346,7 @@ static void home_free(struct home *home)
 
 void homes_close(struct homes *homes)
 {
+    const struct route *route = homes->options.route;
     struct str key;
     void *home;
     size_t at = 0;
@@ -337,5 +357,5 @@ void homes_close(struct homes *homes)
     }
     map_fini(&homes->all);
     mem_free(homes);
-    delivery_release();
+    delivery_release(route);
 }

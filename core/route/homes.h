@@ -28,6 +28,7 @@ struct homes_options {
 
 /* A part or a probe on its way. Caller's memory, in use until done. */
 struct homes_part {
+    bool is_one_of_many; /* its batch has LINGER_PARTS_MANY parts or more */
     /* Only for the lane's own partition: the part is in the log. */
     void (*written)(struct homes_part *part);
     void (*done)(struct homes_part *part);
@@ -51,6 +52,9 @@ void homes_close(struct homes *homes);
 /* Calls part->done once, perhaps at once. batch: borrowed until then. */
 void homes_send(struct homes *homes, struct receipt_home address,
                 struct str batch, struct homes_part *part);
+/* Ends the wait of the parts for the lane's own log, so that a batch that is
+ * appended next does not pass them. */
+void homes_release_own(struct homes *homes);
 /* Asks the home for the producer's last committed part. Calls part->done once,
  * perhaps at once. */
 void homes_probe(struct homes *homes, struct receipt_home address,

@@ -85,6 +85,7 @@ static void hosted_decided(struct hosted *hosted, struct job_result *result)
 
     job->decision.now_ms = env_wall_ms(hosted->env);
     job->is_whole = job->decision.verdict == LANE_STAYS;
+    hosted->splits_widely = job->parts_count >= LINGER_PARTS_MANY;
     hosted_unbusy(job);
     lane_decided(hosted->lane, &job->request, &job->decision, &hosted->effects);
 }
@@ -93,6 +94,7 @@ static void hosted_worked(struct work *work)
 {
     struct job *job = container_of(work, struct job, work);
 
+    delivery_expect_receipts(job->hosted->route, -1);
     hosted_unbusy(job);
     if (hosted_back(job)) {
         hosted_report(job->hosted, &job->result, hosted_decided);
@@ -124,6 +126,7 @@ static void hosted_compute(struct job *job, void (*run)(struct work *work))
     job->work = (struct work){.run = run,
                               .done = hosted_worked,
                               .key = (uint64_t)(uintptr_t)job->hosted};
+    delivery_expect_receipts(job->hosted->route, 1);
     env_compute(job->hosted->env, &job->work);
 }
 
@@ -217,6 +220,7 @@ static void hosted_write(struct job *job)
         .written = hosted_write_waits,
         .done = hosted_written,
     };
+    homes_release_own(job->hosted->homes);
     replica_append(&job->write);
 }
 
@@ -305,6 +309,7 @@ static void hosted_send(struct job *job, const struct lane_effect *effect)
                &(struct cut_producer){
                    .id = id, .epoch = part->epoch, .sequence = part->sequence});
     job->in_flight++;
+    send->part.is_one_of_many = effect->parts_count >= LINGER_PARTS_MANY;
     send->part.written = hosted_part_waits;
     send->part.done = hosted_part_done;
     homes_send(hosted->homes, part->home, send->batch, &send->part);
@@ -426,7 +431,7 @@ static void hosted_journal(struct hosted *hosted,
     }
     hosted->entry_last = effect->write;
     if (!hosted->journal_failed && hosted->state == HOSTED_OPEN) {
-        journal_write(hosted->journal, effect->value);
+        journal_write(hosted->journal, effect->value, hosted->splits_widely);
     }
 }
 

@@ -41,6 +41,11 @@ void hosted_free_maybe(struct hosted *hosted)
 static void hosted_unload(struct hosted *hosted, enum err err)
 {
     must(!hosted->is_running && list_is_empty(&hosted->results));
+    /* First, as homes_close() also ends the wait of a lingering receipt. */
+    if (hosted->journal != NULL) {
+        journal_close(hosted->journal);
+        hosted->journal = NULL;
+    }
     if (hosted->lane != NULL) {
         lane_abandon(hosted->lane, err, &hosted->effects);
         hosted_perform_all(hosted);
@@ -48,10 +53,6 @@ static void hosted_unload(struct hosted *hosted, enum err err)
         homes_close(hosted->homes);
         lane_close(hosted->lane);
         hosted->lane = NULL;
-    }
-    if (hosted->journal != NULL) {
-        journal_close(hosted->journal);
-        hosted->journal = NULL;
     }
     hosted->state = HOSTED_NEW;
     hosted->log_end = INT64_MAX;

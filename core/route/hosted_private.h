@@ -47,6 +47,7 @@ struct hosted {
     int64_t forget_at_ms;
     uint32_t jobs_count; /* that were not freed */
     bool is_running;     /* hosted_run() is on the stack */
+    bool splits_widely;  /* its latest batch has many parts */
     bool is_retrying;
     bool is_ticking;
     bool journal_failed; /* and the lane has not heard of it */

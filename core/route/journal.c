@@ -25,6 +25,7 @@ struct journal_batch {
     struct arena arena;
     struct batch_builder builder;
     uint32_t count;
+    bool may_wait; /* for the receipts of other lanes */
 };
 
 struct journal {
@@ -128,11 +129,14 @@ static void journal_send(struct journal *journal)
     journal->gathering = 1 - journal->gathering;
     journal->is_writing = true;
     journal->delivery = (struct delivery){
-        .to = journal->options.at, .batch = bytes, .done = journal_sent};
+        .to = journal->options.at,
+        .batch = bytes,
+        .wait = batch->may_wait ? DELIVERY_WITH_RECEIPTS : DELIVERY_AT_ONCE,
+        .done = journal_sent};
     delivery_start(journal->options.route, &journal->delivery);
 }
 
-void journal_write(struct journal *journal, struct str entry)
+void journal_write(struct journal *journal, struct str entry, bool may_wait)
 {
     struct journal_batch *batch = &journal->batches[journal->gathering];
 
@@ -140,6 +144,7 @@ void journal_write(struct journal *journal, struct str entry)
         batch_builder_init(&batch->builder, &batch->arena, &BATCH_OPTIONS,
                            entry.len);
     }
+    batch->may_wait = may_wait;
     batch_builder_add(
         &batch->builder,
         &(struct batch_record){.timestamp = env_wall_ms(journal->options.env),

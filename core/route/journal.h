@@ -27,15 +27,17 @@ struct journal_options {
 };
 
 struct journal *journal_open(const struct journal_options *options);
-/* Frees it once nothing is in flight; calls nobody from now on. */
+/* Frees it once nothing is in flight; calls nobody from now on. After a write,
+ * delivery_release() must follow. */
 void journal_close(struct journal *journal);
 
 /* Reads all of it, once, before the first write. Answers by was_read, later.
  * ERR_BUSY: it is not led here in this epoch, or not all committed; try again.
  */
 void journal_read(struct journal *journal);
-/* Appends an entry, copied. Answers by wrote, later. */
-void journal_write(struct journal *journal, struct str entry);
+/* Appends an entry, copied. Answers by wrote, later. may_wait: for the receipts
+ * of other lanes, so that they share a sync. */
+void journal_write(struct journal *journal, struct str entry, bool may_wait);
 /* Raises the start: what is below offset is not needed. A failure leaves it
  * longer. */
 void journal_trim(struct journal *journal, int64_t offset);

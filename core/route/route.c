@@ -10,6 +10,7 @@
 
 struct route {
     struct route_options options;
+    struct delivery_loop *loops[LOOPS_MAX];
 };
 
 struct route *route_open(const struct route_options *options)
@@ -17,12 +18,18 @@ struct route *route_open(const struct route_options *options)
     struct route *route = MEM_NEW(struct route);
 
     route->options = *options;
+    for (size_t i = 0; i < LOOPS_MAX; i++) {
+        route->loops[i] = delivery_loop_new(route);
+    }
     delivery_listen(route);
     return route;
 }
 
 void route_close(struct route *route)
 {
+    for (size_t i = 0; route != NULL && i < LOOPS_MAX; i++) {
+        mem_free(route->loops[i]);
+    }
     mem_free(route);
 }
 
@@ -49,6 +56,16 @@ struct plugin_manager *route_plugins(const struct route *route)
 struct replicas *route_replicas(const struct route *route)
 {
     return route->options.replicas;
+}
+
+struct budget *route_budget(const struct route *route)
+{
+    return route->options.budget;
+}
+
+struct delivery_loop *route_deliveries(const struct route *route)
+{
+    return route->loops[loop_index(loop_current())];
 }
 
 static void route_run(struct call *call)

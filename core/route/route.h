@@ -17,17 +17,20 @@
 #include "route/refusal.h"
 
 struct route;
+struct delivery_loop;
 struct plugin_manager;
 
 struct route_options {
     struct controller *controller;
     struct replicas *replicas;
     struct plugin_manager *plugins; /* borrowed while it runs */
+    struct budget *budget;          /* pays for parts between brokers */
 };
 
 /* Control loop. Other brokers can send parts from now on. */
 struct route *route_open(const struct route_options *options);
-/* All replicas are closed, no request runs any more. */
+/* After the loops have ended, because a part can end after its replica has
+ * closed. NULL is accepted. */
 void route_close(struct route *route);
 
 /* For files of route/. */
@@ -36,6 +39,9 @@ struct mesh *route_mesh(const struct route *route);
 const struct image *route_image(const struct route *route);
 struct plugin_manager *route_plugins(const struct route *route);
 struct replicas *route_replicas(const struct route *route);
+struct budget *route_budget(const struct route *route);
+/* The state of the calling loop. */
+struct delivery_loop *route_deliveries(const struct route *route);
 
 /* One batch of a client for a topic with lanes. Caller's memory, in use until
  * done. */

@@ -164,7 +164,9 @@ struct mesh_call {
     /* Gets each mesh_reply_early(), before done. It may end the call. body:
      * borrowed until it returns. May be NULL. */
     void (*early)(struct mesh_call *call, struct str body);
-    struct arena arena; /* holds the request; the caller may use it too */
+    struct arena arena; /* for the caller; reset by mesh_call_end() */
+    /* Pays for the request's body until it has left. May be NULL. */
+    struct budget *budget;
     /* Out. err: that of mesh_refuse(), ERR_NETWORK_EXCEPTION (unknown node, no
      * link, or it closed), ERR_REQUEST_TIMED_OUT, ERR_BUSY (full queue),
      * ERR_TOO_LARGE, ERR_STOPPING. */
@@ -173,6 +175,7 @@ struct mesh_call {
     struct str reply; /* the caller may change the bytes in place */
 
     struct writer writer; /* private from here on */
+    struct arena body;
     struct mesh_pending *pending;
 };
 
@@ -186,6 +189,8 @@ void mesh_call(struct mesh *mesh, struct mesh_call *call);
  * that is zero or has ended is accepted. */
 void mesh_call_end(struct mesh_call *call);
 
+/* Frees the request's body, if the handler has copied all that it needs. */
+void mesh_drop_body(struct mesh_request *request);
 /* Gives the writer for the reply's body. Without it the body is empty. */
 struct writer *mesh_reply_begin(struct mesh_request *request);
 /* Sends the reply. The request is void afterwards. */

@@ -51,6 +51,11 @@ static void pending_expire(struct env_timer *timer)
     pending_finish(pending, pending->timer_err);
 }
 
+static void pending_sent(struct link_send *send)
+{
+    arena_reset(&container_of(send, struct mesh_pending, send)->call->body);
+}
+
 static void pending_send(struct mesh_pending *pending,
                          struct mesh_channel *channel)
 {
@@ -62,6 +67,7 @@ static void pending_send(struct mesh_pending *pending,
     list_push(&channel->calls, &pending->node);
     map_put(&channel->calls_by_id, pending_key(&pending->send.header), pending);
     mesh_body_attach(&call->writer, &pending->send);
+    pending->send.release = pending_sent;
     link_send(channel->link, &pending->send);
     if (call->timeout_ms != 0) {
         pending->timer_err = ERR_REQUEST_TIMED_OUT;
@@ -71,7 +77,8 @@ static void pending_send(struct mesh_pending *pending,
 
 struct writer *mesh_call_begin(struct mesh_call *call)
 {
-    return mesh_body_begin(&call->writer, &call->arena);
+    call->body.budget = call->budget;
+    return mesh_body_begin(&call->writer, &call->body);
 }
 
 void mesh_call(struct mesh *mesh, struct mesh_call *call)
@@ -106,6 +113,7 @@ void mesh_call_end(struct mesh_call *call)
     call->pending = NULL;
     call->reply = STR_NULL;
     call->writer = (struct writer){0};
+    arena_reset(&call->body);
     arena_reset(&call->arena);
 }
 

@@ -19,7 +19,8 @@ struct mesh_served {
     struct mesh_request request;
     struct mesh_guest *guest; /* NULL: the link has closed */
     struct list node;
-    struct link_frame *frame;
+    struct link_frame *frame; /* NULL: the body was dropped */
+    uint32_t id;
     struct writer writer;
     struct link_send send;
 };
@@ -64,6 +65,7 @@ static void serve_request(struct mesh_guest *guest,
         .body = str_sub(frame->body, frame->header.bytes)};
     served->guest = guest;
     served->frame = frame;
+    served->id = frame->header.id;
     list_push(&guest->open, &served->node);
     if (++guest->open_count > OPEN_REQUESTS_MAX ||
         link_queued_bytes(guest->link) > MESH_QUEUE_BYTES_MAX) {
@@ -114,11 +116,20 @@ static void serve_answer(struct mesh_served *served, enum err err)
     }
     list_remove(&served->node);
     guest->open_count--;
-    served->send.header = (struct link_header){.type = LINK_REPLY,
-                                               .code = (int16_t)err,
-                                               .id = served->frame->header.id};
+    served->send.header = (struct link_header){
+        .type = LINK_REPLY, .code = (int16_t)err, .id = served->id};
     served->send.release = serve_release;
     link_send(guest->link, &served->send);
+}
+
+void mesh_drop_body(struct mesh_request *request)
+{
+    struct mesh_served *served =
+        container_of(request, struct mesh_served, request);
+
+    link_frame_free(served->frame);
+    served->frame = NULL;
+    request->body = STR_NULL;
 }
 
 struct writer *mesh_reply_begin(struct mesh_request *request)
@@ -151,7 +162,7 @@ void mesh_reply_early(struct mesh_request *request, struct str body)
         link_send_copy(served->guest->link,
                        (struct link_header){.type = LINK_REPLY,
                                             .kind = MESH_REPLY_EARLY,
-                                            .id = served->frame->header.id},
+                                            .id = served->id},
                        body);
     }
 }

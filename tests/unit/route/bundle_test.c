@@ -17,6 +17,8 @@ static struct {
     enum err errs[PARTS];
     int done[PARTS];
     struct arena arena;
+    struct bundles bundles;
+    struct budget budget;
 } world;
 
 struct writer *mesh_call_begin(struct mesh_call *call)
@@ -54,7 +56,8 @@ static void add(int32_t number, int32_t via, size_t bytes)
     world.parts[number] = (struct bundle_part){
         .body = {.partition = number, .batch = str_sub(zeros, bytes)},
         .done = part_done};
-    bundle_add((struct bundle_link){.to = via}, &world.parts[number]);
+    bundle_add((struct bundle_link){&world.bundles, .to = via},
+               &world.parts[number]);
 }
 
 static atomic_bool is_over;
@@ -116,6 +119,7 @@ static void finish(int call, enum err err, struct str reply)
 static int setup(void **state)
 {
     memset(&world, 0, sizeof(world));
+    bundles_init(&world.bundles, NULL, &world.budget);
     return 0;
 }
 
@@ -145,6 +149,7 @@ static void each_broker_gets_one_call_with_its_parts_in_order(void **state)
         struct remote_parts message = sent(call);
 
         assert_int_equal(world.calls[call]->to, 2 + call);
+        assert_ptr_equal(world.calls[call]->budget, &world.budget);
         assert_int_equal(message.parts_count, 3);
         for (int32_t i = 0; i < 3; i++) {
             assert_int_equal(message.parts[i].partition, call + 2 * i);
@@ -216,7 +221,7 @@ static void add_large_and_flush(void)
     add(0, 2, 100);
     add(1, 2, BUNDLE_BYTES_MAX + 1);
     add(2, 2, 100);
-    bundle_flush((struct bundle_link){.to = 2});
+    bundle_flush((struct bundle_link){&world.bundles, .to = 2});
     add(3, 2, 100);
 }
 

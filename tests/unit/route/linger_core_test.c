@@ -68,6 +68,34 @@ static void the_wait_is_bounded(void **state)
     assert_int_equal(add(&linger, 1, NOW_MS), LINGER_MS_MAX);
 }
 
+static void a_trickle_of_parts_does_not_prolong_the_wait(void **state)
+{
+    struct linger linger = after(320);
+
+    for (int64_t ms = 0; ms < LINGER_MS_MAX; ms++) {
+        assert_int_equal(add(&linger, 1, NOW_MS + ms),
+                         MIN(INT64_C(2), LINGER_MS_MAX - ms));
+    }
+    assert_int_equal(add(&linger, 1, NOW_MS + LINGER_MS_MAX + 1), 0);
+}
+
+static void parts_wait_longer_in_a_cluster(void **state)
+{
+    struct linger linger = after(320);
+
+    linger.is_in_cluster = true;
+    assert_int_equal(add(&linger, 1, NOW_MS), 10);
+}
+
+static void one_small_group_does_not_shrink_the_next(void **state)
+{
+    struct linger linger = after(320);
+
+    assert_true(add(&linger, 100, NOW_MS) > 0);
+    commit(&linger);
+    assert_true(add(&linger, 200, NOW_MS) > 0);
+}
+
 static void a_large_part_ends_the_wait(void **state)
 {
     struct linger linger = after(320);
@@ -93,6 +121,9 @@ int main(void)
         cmocka_unit_test(parts_wait_until_most_of_the_expected_ones_are_there),
         cmocka_unit_test(parts_that_are_not_committed_count_as_expected),
         cmocka_unit_test(the_wait_is_bounded),
+        cmocka_unit_test(a_trickle_of_parts_does_not_prolong_the_wait),
+        cmocka_unit_test(parts_wait_longer_in_a_cluster),
+        cmocka_unit_test(one_small_group_does_not_shrink_the_next),
         cmocka_unit_test(a_large_part_ends_the_wait),
         cmocka_unit_test(a_load_that_has_ended_delays_parts_at_most_once),
     };

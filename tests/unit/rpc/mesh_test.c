@@ -280,6 +280,27 @@ static void early_replies_leave_the_call_open(void **state)
     assert_string_equal(parked.reply, "1 on 0: .");
 }
 
+static void node_drop_body(void *request)
+{
+    mesh_drop_body(request);
+}
+
+static void an_open_call_needs_no_memory_for_its_body(void **state)
+{
+    struct budget budget = {0};
+    struct question parked = {
+        .call = {.to = 2, .kind = PARK, .budget = &budget},
+        .body = STR_LIT("large")};
+
+    backstage_run(0, question_start, &parked);
+    UNTIL(nodes[2].parked != NULL && budget.used_bytes == 0);
+    assert_ptr_equal(parked.call.body.budget, &budget);
+    backstage_run(0, node_drop_body, nodes[2].parked);
+    backstage_run(0, node_reply, nodes[2].parked);
+    UNTIL(parked.is_done);
+    assert_string_equal(parked.reply, "1 on 0: .");
+}
+
 static void a_call_times_out(void **state)
 {
     const struct mesh_call *call;
@@ -385,6 +406,7 @@ int main(void)
         TEST(a_call_that_cannot_leave_says_so),
         TEST(a_reply_overtakes_a_parked_call),
         TEST(early_replies_leave_the_call_open),
+        TEST(an_open_call_needs_no_memory_for_its_body),
         TEST(a_call_times_out),
         TEST(the_reply_to_a_cancelled_call_is_dropped),
         TEST(a_stop_fails_calls_and_the_handler_hears_of_it),
