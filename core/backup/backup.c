@@ -10,7 +10,7 @@
  * the copied partitions. */
 #include "backup/backup_private.h"
 
-#include "backup/verify.h"
+#include "backup/reread.h"
 #include "base/mem.h"
 #include "client/client_topic.h"
 #include "meta/db_copy.h"
@@ -122,7 +122,7 @@ static enum err backup_copy_meta(struct backup *b, struct state *state,
     store_meta_path(&b->store, b->run.meta_place, to);
     (void)!disk_remove(disk_real(), to, NULL);
     err = db_copy_file(disk_real(), from, to, why);
-    err = err ? err : verify_sum(to, &b->run.meta_bytes, &b->run.meta_crc, why);
+    err = err ? err : reread_sum(to, &b->run.meta_bytes, &b->run.meta_crc, why);
     err = err ? err : db_read_state(to, state, why);
     if (err) {
         (void)why_wrap(why, err, "could not copy meta.db to \"%s\"", to);
@@ -199,7 +199,7 @@ static enum err backup_list(struct backup *b, struct why *why)
  * run, so they are read even with --quick. */
 static enum err backup_check(struct backup *b)
 {
-    struct verify verify = {.store = &b->store,
+    struct reread reread = {.store = &b->store,
                             .report = &b->options->report,
                             .total_bytes = manifest_bytes(&b->run)};
 
@@ -207,15 +207,15 @@ static enum err backup_check(struct backup *b)
         struct backup_job *job = &b->jobs[i];
         enum err err;
 
-        verify.is_quick =
+        reread.is_quick =
             b->options->is_quick && job->files->place == MANIFEST_IN_PLACE;
-        err = verify_partition(&verify, job->files);
+        err = reread_partition(&reread, job->files);
         if (err == ERR_CANCELLED) {
             return err;
         }
         if (err) {
             job->is_damaged = true;
-            verify.report->note(verify.report->arg, false, job->files->name,
+            reread.report->note(reread.report->arg, false, job->files->name,
                                 "the partition is copied again");
         }
     }

@@ -8,9 +8,9 @@
 #include "backup/restore.h"
 
 #include "backup/recover.h"
+#include "backup/reread.h"
 #include "backup/restore_logs.h"
 #include "backup/tree.h"
-#include "backup/verify.h"
 #include "base/mem.h"
 #include "meta/db.h"
 #include "meta/db_copy.h"
@@ -48,7 +48,7 @@ static enum err restore_check_meta(struct restore *r, struct why *why)
     enum err err;
 
     store_meta_path(&r->store, manifest->meta_place, path);
-    err = verify_sum(path, &bytes, &crc, why);
+    err = reread_sum(path, &bytes, &crc, why);
     if (!err && (bytes != manifest->meta_bytes || crc != manifest->meta_crc)) {
         return why_set(why, ERR_DAMAGED, "\"%s\" does not match its checksum",
                        path);
@@ -85,7 +85,7 @@ static enum err restore_check(struct restore *r, struct why *why)
 {
     const struct manifest *manifest = &r->store.finished;
     const struct report *report = &r->options->report;
-    struct verify verify = {.store = &r->store,
+    struct reread reread = {.store = &r->store,
                             .report = report,
                             .is_problem = true,
                             .total_bytes = manifest_bytes(manifest)};
@@ -101,7 +101,7 @@ static enum err restore_check(struct restore *r, struct why *why)
     }
     for (size_t i = 0; i < manifest->count; i++) {
         const struct manifest_partition *p = manifest->partitions[i];
-        enum err err = verify_partition(&verify, p);
+        enum err err = reread_partition(&reread, p);
 
         if (err == ERR_CANCELLED) {
             return why_set(why, err, "interrupted");

@@ -5,7 +5,7 @@
  * turn copies one block, or closes one log. */
 #include "backup/restore_logs.h"
 
-#include "backup/verify.h"
+#include "backup/reread.h"
 #include "base/mem.h"
 #include "client/client_topic.h"
 #include "log/log.h"
@@ -32,7 +32,7 @@ struct restorer {
     int32_t index;
     char *path;
     struct manifest_partition files;
-    struct verify_reader reader;
+    struct reread_cursor reader;
     struct log_producers *producers;
     struct log *log;
     bool has_batches;
@@ -95,7 +95,7 @@ static void restorer_choose_files(struct restorer *r, const char *name)
         r->files = (struct manifest_partition){0};
     }
     r->reader =
-        (struct verify_reader){.store = r->store, .partition = &r->files};
+        (struct reread_cursor){.store = r->store, .partition = &r->files};
     r->has_batches = false;
 }
 
@@ -180,7 +180,7 @@ static void restorer_closed(void *arg)
                                    MIN(r->files.compacted, r->files.end), &why),
             &why);
     }
-    verify_close(&r->reader);
+    reread_close(&r->reader);
     log_producers_close(r->producers);
     mem_free(r->path);
     r->log = NULL;
@@ -194,7 +194,7 @@ static void restorer_copy(struct restorer *r)
     size_t bytes = 0;
     enum err err = client_stop
                        ? ERR_CANCELLED
-                       : verify_next(&r->reader, &batches, &bytes, &why);
+                       : reread_next(&r->reader, &batches, &bytes, &why);
 
     if (!err) {
         err = bytes > 0 ? restorer_write(r, batches, bytes, &why)

@@ -1,14 +1,14 @@
-/* verify.h - reads the files of a backup, and compares them with its manifest.
+/* reread.h - reads the files of a backup, and compares them with its manifest.
  * All calls block. */
-#ifndef BACKUP_VERIFY_H
-#define BACKUP_VERIFY_H
+#ifndef BACKUP_REREAD_H
+#define BACKUP_REREAD_H
 
 #include "backup/backup_core.h"
 #include "backup/store.h"
 #include "run/file.h"
 
 /* Reads the batches of one partition. Set store and partition. */
-struct verify_reader {
+struct reread_cursor {
     const struct store *store;
     const struct manifest_partition *partition;
     size_t segment; /* private from here on */
@@ -24,12 +24,12 @@ struct verify_reader {
  * until the next call. *bytes is 0 at the end.
  * Errors: ERR_DAMAGED (why names file, position and offset), ERR_DISK. The
  *         next call goes on with the next segment. */
-MUST_USE enum err verify_next(struct verify_reader *reader, uint8_t **batches,
+MUST_USE enum err reread_next(struct reread_cursor *reader, uint8_t **batches,
                               size_t *bytes, struct why *why);
-void verify_close(struct verify_reader *reader);
+void reread_close(struct reread_cursor *reader);
 
 /* A pass over partitions. */
-struct verify {
+struct reread {
     const struct store *store;
     const struct report *report;
     bool is_problem; /* how damage is reported */
@@ -40,11 +40,11 @@ struct verify {
 
 /* Reports each damaged file.
  * Errors: ERR_DAMAGED, ERR_CANCELLED (a signal). */
-MUST_USE enum err verify_partition(struct verify *verify,
+MUST_USE enum err reread_partition(struct reread *reread,
                                    const struct manifest_partition *p);
 
 /* The size and the CRC of a whole file. */
-MUST_USE enum err verify_sum(const char *path, int64_t *bytes, uint32_t *crc,
+MUST_USE enum err reread_sum(const char *path, int64_t *bytes, uint32_t *crc,
                              struct why *why);
 
 #endif

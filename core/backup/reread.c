@@ -1,5 +1,5 @@
-/* verify.c - see verify.h. */
-#include "backup/verify.h"
+/* reread.c - see reread.h. */
+#include "backup/reread.h"
 
 #include "base/crc32c.h"
 #include "base/mem.h"
@@ -7,9 +7,9 @@
 #include "wire/batch.h"
 #include <inttypes.h>
 
-enum { VERIFY_BLOCK_BYTES = 1 << 20 };
+enum { REREAD_BLOCK_BYTES = 1 << 20 };
 
-static enum err verify_open(const struct store *store,
+static enum err reread_open(const struct store *store,
                             const struct manifest_partition *p,
                             const struct manifest_segment *segment,
                             struct file **file, struct why *why)
@@ -37,7 +37,7 @@ static enum err verify_open(const struct store *store,
     return err;
 }
 
-static enum err verify_fill(struct verify_reader *r, size_t bytes,
+static enum err reread_fill(struct reread_cursor *r, size_t bytes,
                             struct why *why)
 {
     if (bytes > r->capacity) {
@@ -50,17 +50,17 @@ static enum err verify_fill(struct verify_reader *r, size_t bytes,
 }
 
 /* Reads a block, or one larger batch, and checks its whole batches. */
-static enum err verify_block(struct verify_reader *r,
+static enum err reread_block(struct reread_cursor *r,
                              const struct manifest_segment *segment,
                              struct why *why)
 {
     size_t left = (size_t)(segment->bytes - r->position);
-    size_t bytes = MIN(left, (size_t)VERIFY_BLOCK_BYTES);
-    enum err err = verify_fill(r, bytes, why);
+    size_t bytes = MIN(left, (size_t)REREAD_BLOCK_BYTES);
+    enum err err = reread_fill(r, bytes, why);
 
     if (!err && bytes < left && batch_bytes(r->block) > bytes) {
         bytes = MIN(left, (size_t)batch_bytes(r->block));
-        err = verify_fill(r, bytes, why);
+        err = reread_fill(r, bytes, why);
     }
     if (err) {
         return err;
@@ -83,7 +83,7 @@ static enum err verify_block(struct verify_reader *r,
     return ERR_NONE;
 }
 
-enum err verify_next(struct verify_reader *r, uint8_t **batches, size_t *bytes,
+enum err reread_next(struct reread_cursor *r, uint8_t **batches, size_t *bytes,
                      struct why *why)
 {
     const struct manifest_segment *segment;
@@ -98,9 +98,9 @@ enum err verify_next(struct verify_reader *r, uint8_t **batches, size_t *bytes,
         r->position = 0;
         r->crc = 0;
         r->walk = (struct backup_walk){.end = segment->base, .last_epoch = -1};
-        err = verify_open(r->store, r->partition, segment, &r->file, why);
+        err = reread_open(r->store, r->partition, segment, &r->file, why);
     }
-    err = err ? err : verify_block(r, segment, why);
+    err = err ? err : reread_block(r, segment, why);
     if (err || r->position == segment->bytes) {
         file_close(r->file);
         r->file = NULL;
@@ -111,30 +111,30 @@ enum err verify_next(struct verify_reader *r, uint8_t **batches, size_t *bytes,
     return err;
 }
 
-void verify_close(struct verify_reader *r)
+void reread_close(struct reread_cursor *r)
 {
     file_close(r->file);
     mem_free(r->block);
-    *r = (struct verify_reader){0};
+    *r = (struct reread_cursor){0};
 }
 
 /* Looks only at the size of the next segment. */
-static enum err verify_skim(struct verify_reader *r, struct why *why)
+static enum err reread_skim(struct reread_cursor *r, struct why *why)
 {
     struct file *file = NULL;
     enum err err =
-        verify_open(r->store, r->partition,
+        reread_open(r->store, r->partition,
                     &r->partition->segments[r->segment++], &file, why);
 
     file_close(file);
     return err;
 }
 
-enum err verify_partition(struct verify *verify,
+enum err reread_partition(struct reread *reread,
                           const struct manifest_partition *p)
 {
-    const struct report *report = verify->report;
-    struct verify_reader reader = {.store = verify->store, .partition = p};
+    const struct report *report = reread->report;
+    struct reread_cursor reader = {.store = reread->store, .partition = p};
     enum err result = ERR_NONE;
 
     while (reader.segment < p->count && !client_stop) {
@@ -142,31 +142,31 @@ enum err verify_partition(struct verify *verify,
         uint8_t *batches;
         size_t bytes = 0;
 
-        if (verify->is_quick ? verify_skim(&reader, &why)
-                             : verify_next(&reader, &batches, &bytes, &why)) {
-            report->note(report->arg, verify->is_problem, p->name, why.text);
+        if (reread->is_quick ? reread_skim(&reader, &why)
+                             : reread_next(&reader, &batches, &bytes, &why)) {
+            report->note(report->arg, reread->is_problem, p->name, why.text);
             result = ERR_DAMAGED;
         }
-        verify->done_bytes += (int64_t)bytes;
-        report->progress(report->arg, "checking", verify->done_bytes,
-                         verify->total_bytes);
+        reread->done_bytes += (int64_t)bytes;
+        report->progress(report->arg, "checking", reread->done_bytes,
+                         reread->total_bytes);
     }
-    verify_close(&reader);
+    reread_close(&reader);
     return client_stop ? ERR_CANCELLED : result;
 }
 
-enum err verify_sum(const char *path, int64_t *bytes, uint32_t *crc,
+enum err reread_sum(const char *path, int64_t *bytes, uint32_t *crc,
                     struct why *why)
 {
-    char *block = mem_alloc(VERIFY_BLOCK_BYTES);
+    char *block = mem_alloc(REREAD_BLOCK_BYTES);
     struct file *file = NULL;
-    size_t got = VERIFY_BLOCK_BYTES;
+    size_t got = REREAD_BLOCK_BYTES;
     enum err err = file_open(disk_real(), path, FILE_READ, &file, why);
 
     *bytes = 0;
     *crc = 0;
-    while (!err && got == VERIFY_BLOCK_BYTES) {
-        err = file_read(file, (uint64_t)*bytes, block, VERIFY_BLOCK_BYTES, &got,
+    while (!err && got == REREAD_BLOCK_BYTES) {
+        err = file_read(file, (uint64_t)*bytes, block, REREAD_BLOCK_BYTES, &got,
                         why);
         if (!err) {
             *crc = crc32c(*crc, block, got);
