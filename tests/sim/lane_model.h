@@ -9,6 +9,7 @@
 #include "route/answer_order_core.h"
 #include "route/lane_core.h"
 #include "wire/lane_id.h"
+#include "sim/seeds.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -330,7 +331,7 @@ static void wrong(const char *format, ...)
     printf("\n");
     va_end(args);
     fflush(stdout);
-    _exit(1);
+    _exit(SEEDS_WRONG);
 }
 
 /* Adds a line to the trace. The arguments cost nothing without a trace. */

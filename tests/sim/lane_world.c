@@ -44,8 +44,6 @@
  *   tail     a lane begins while a follower has a stale tail */
 #include "sim/lane_clients.h"
 
-#include <sys/wait.h>
-
 enum {
     STEPS = 12000,    /* with faults */
     PATIENCE = 20000, /* steps without faults */
@@ -269,12 +267,12 @@ static void calm_down(void)
     }
 }
 
-static void run(uint64_t seed, bool loud, enum bug bug)
+static void run(uint64_t seed, bool loud, int bug)
 {
     w.seed = seed;
     w.random = seed * UINT64_C(0x9e3779b97f4a7c15) + 1;
     w.loud = loud;
-    w.bug = bug;
+    w.bug = (enum bug)bug;
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     world_init();
     while (w.steps < STEPS) {
@@ -284,67 +282,13 @@ static void run(uint64_t seed, bool loud, enum bug bug)
     check_all();
 }
 
-/* Runs a seed in its own process, so that a crash counts as one failure. */
-static int run_apart(uint64_t seed, bool loud, enum bug bug, bool silent)
-{
-    int status = 0;
-    pid_t child;
-
-    fflush(stdout);
-    child = fork();
-    if (child == 0) {
-        if (silent && (freopen("/dev/null", "w", stdout) == NULL ||
-                       freopen("/dev/null", "w", stderr) == NULL)) {
-            _exit(2);
-        }
-        run(seed, loud, bug);
-        exit(0);
-    }
-    must(child > 0 && waitpid(child, &status, 0) == child);
-    if (!WIFEXITED(status) && !silent) {
-        printf("seed %llu: died of signal %d\n", (unsigned long long)seed,
-               WTERMSIG(status));
-    }
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 1;
-}
-
-/* Whether the world sees the bug, within some seeds. */
-static bool finds(enum bug bug)
-{
-    for (uint64_t seed = 1; seed <= 200; seed++) {
-        if (run_apart(seed, false, bug, true) != 0) {
-            return true;
-        }
-    }
-    printf("the planted bug \"%s\" is not found\n", bug_names[bug]);
-    return false;
-}
-
 int main(int argc, char **argv)
 {
-    uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
-    uint64_t last = argc > 2 ? strtoull(argv[2], NULL, 10) : first;
-    const char *planted = getenv("BUG");
-    enum bug bug = BUG_NONE;
-    int passed = 0;
-    int failed = 0;
+    static const struct seeds_world world = {.name = "lane_world",
+                                             .bug_names = bug_names,
+                                             .bug_count = BUG_COUNT,
+                                             .bug_seeds = 200,
+                                             .run = run};
 
-    for (int i = 1; planted != NULL && i < BUG_COUNT; i++) {
-        bug = strcmp(planted, bug_names[i]) == 0 ? (enum bug)i : bug;
-    }
-    for (uint64_t seed = first; seed <= last; seed++) {
-        int status = run_apart(seed, first == last, bug, false);
-
-        passed += status == 0 ? 1 : 0;
-        failed += status == 0 ? 0 : 1;
-    }
-    for (int i = 1; first == 1 && last > 1 && bug == BUG_NONE && i < BUG_COUNT;
-         i++) {
-        bool found = finds((enum bug)i);
-
-        passed += found ? 1 : 0;
-        failed += found ? 0 : 1;
-    }
-    printf("lane_world: %d passed, %d failed\n", passed, failed);
-    return failed != 0;
+    return seeds_main(&world, argc, argv);
 }

@@ -26,6 +26,7 @@
  *
  * A run that begins with seed 1 also fails unless it finds each planted bug. */
 #include "sim/replica_shell.h"
+#include "sim/seeds.h"
 
 #include <stdlib.h>
 
@@ -466,39 +467,21 @@ static bool run(uint64_t seed, enum bug bug, bool is_loud)
     return w.failure[0] == 0;
 }
 
-static bool finds(enum bug bug)
+static void run_or_exit(uint64_t seed, bool is_loud, int bug)
 {
-    for (uint64_t seed = 1; seed <= 500; seed++) {
-        if (!run(seed, bug, false)) {
-            return true;
-        }
+    if (!run(seed, (enum bug)bug, is_loud)) {
+        printf("seed %llu: %s\n", (unsigned long long)seed, w.failure);
+        exit(SEEDS_WRONG);
     }
-    printf("the planted bug \"%s\" is not found\n", bug_names[bug]);
-    return false;
 }
 
 int main(int argc, char **argv)
 {
-    uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
-    uint64_t last = argc > 2 ? strtoull(argv[2], NULL, 10) : first;
-    const char *planted = getenv("BUG");
-    enum bug bug = BUG_NONE;
-    int total = 0;
-    int failed = 0;
+    static const struct seeds_world world = {.name = "replica_world",
+                                             .bug_names = bug_names,
+                                             .bug_count = BUG_COUNT,
+                                             .bug_seeds = 500,
+                                             .run = run_or_exit};
 
-    for (int i = 1; planted != NULL && i < BUG_COUNT; i++) {
-        bug = strcmp(planted, bug_names[i]) == 0 ? (enum bug)i : bug;
-    }
-    for (uint64_t seed = first; seed <= last; seed++, total++) {
-        if (!run(seed, bug, first == last)) {
-            printf("seed %llu: %s\n", (unsigned long long)seed, w.failure);
-            failed++;
-        }
-    }
-    for (int i = 1; first == 1 && last > 1 && bug == BUG_NONE && i < BUG_COUNT;
-         i++, total++) {
-        failed += !finds((enum bug)i);
-    }
-    printf("replica_world: %d passed, %d failed\n", total - failed, failed);
-    return failed != 0;
+    return seeds_main(&world, argc, argv);
 }

@@ -10,6 +10,7 @@
 #include "lib/simdisk.h"
 #include "lib/simenv.h"
 #include "log/log.h"
+#include "sim/seeds.h"
 #include "wal/wal.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -23,7 +24,6 @@ enum {
     OFFSETS_MAX = 1 << 13,
     IDS_MAX = 1 << 14,
     KEYS = 8,
-    EXIT_WRONG = 3, /* a check has failed */
 };
 
 enum bug {
@@ -111,7 +111,7 @@ static void wrong(const char *format, ...)
     va_start(args, format);
     print_line(format, args);
     va_end(args);
-    _exit(EXIT_WRONG);
+    _exit(SEEDS_WRONG);
 }
 
 static void say(const char *format, ...)

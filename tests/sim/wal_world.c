@@ -33,13 +33,11 @@
 #include "redo/redo.h"
 #include "sim/wal_disk.h"
 #include <stdlib.h>
-#include <sys/wait.h>
 
 enum {
     STEPS = 300,
     SETTLE_MS = 3200,   /* a high watermark is stored by then */
     PATIENCE_MS = 3000, /* of a close */
-    BUG_SEEDS = 400,
 };
 
 static const char *const bug_names[BUG_COUNT] = {
@@ -679,11 +677,11 @@ static void world_init(void)
     open_files_limit(chance(20) ? 2 + (uint32_t)below(8) : 0);
 }
 
-static void run(uint64_t seed, bool loud, enum bug bug)
+static void run(uint64_t seed, bool loud, int bug)
 {
     w.seed = seed;
     w.loud = loud;
-    w.bug = bug;
+    w.bug = (enum bug)bug;
     trace_level_set(loud ? TRACE_DEBUG : (enum trace_level) - 1);
     world_init();
     start(false);
@@ -702,58 +700,13 @@ static void run(uint64_t seed, bool loud, enum bug bug)
     simclock_fini(&w.clock);
 }
 
-/* Runs a seed in its own process, so that a crash counts as one failure. */
-static int run_apart(uint64_t seed, bool loud, enum bug bug, bool silent)
-{
-    int status = 0;
-    pid_t child;
-
-    (void)fflush(stdout);
-    child = fork();
-    if (child == 0) {
-        if (silent && freopen("/dev/null", "w", stdout) == NULL) {
-            _exit(2);
-        }
-        run(seed, loud, bug);
-        exit(0);
-    }
-    must(child > 0 && waitpid(child, &status, 0) == child);
-    if (!WIFEXITED(status)) {
-        printf("seed %llu: died of signal %d\n", (unsigned long long)seed,
-               WTERMSIG(status));
-    }
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 1;
-}
-
-static bool finds(enum bug bug)
-{
-    for (uint64_t seed = 1; seed <= BUG_SEEDS; seed++) {
-        if (run_apart(seed, false, bug, true) == EXIT_WRONG) {
-            return true;
-        }
-    }
-    printf("the planted bug \"%s\" is not found\n", bug_names[bug]);
-    return false;
-}
-
 int main(int argc, char **argv)
 {
-    uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
-    uint64_t last = argc > 2 ? strtoull(argv[2], NULL, 10) : first;
-    const char *planted = getenv("BUG");
-    enum bug bug = BUG_NONE;
-    int counts[2] = {0}; /* failed, passed */
+    static const struct seeds_world world = {.name = "wal_world",
+                                             .bug_names = bug_names,
+                                             .bug_count = BUG_COUNT,
+                                             .bug_seeds = 400,
+                                             .run = run};
 
-    for (int i = 1; planted != NULL && i < BUG_COUNT; i++) {
-        bug = strcmp(planted, bug_names[i]) == 0 ? (enum bug)i : bug;
-    }
-    for (uint64_t seed = first; seed <= last; seed++) {
-        counts[run_apart(seed, first == last, bug, false) == 0]++;
-    }
-    for (int i = 1; first == 1 && last > 1 && bug == BUG_NONE && i < BUG_COUNT;
-         i++) {
-        counts[finds((enum bug)i)]++;
-    }
-    printf("wal_world: %d passed, %d failed\n", counts[1], counts[0]);
-    return counts[0] != 0;
+    return seeds_main(&world, argc, argv);
 }
