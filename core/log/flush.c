@@ -161,6 +161,11 @@ void flush_renamed(struct flush *flush)
     flush->folder_dirty = true;
 }
 
+void flush_bar_wal(struct flush *flush)
+{
+    flush->bars_wal = true;
+}
+
 void flush_created(struct flush *flush, struct disk_names *parent)
 {
     flush->parent = parent;
@@ -502,6 +507,7 @@ static void flush_capture(struct flush *flush)
     job->items = flush->items;
     job->item_count = flush->item_count;
     job->files = flush->files;
+    job->bars_wal = flush->bars_wal;
     job->folder = flush->folder_dirty;
     job->parent = flush->parent_dirty;
     job->seals = flush->complete;
@@ -513,6 +519,7 @@ static void flush_capture(struct flush *flush)
     flush->item_count = 0;
     flush->item_capacity = 0;
     flush->files = NULL;
+    flush->bars_wal = false;
     flush->folder_dirty = false;
     flush->parent_dirty = false;
 }

@@ -57,6 +57,7 @@ struct flush_job {
     uint32_t item_count;
     struct point_file *files;
     struct small_files_point point; /* of the mark */
+    bool bars_wal;                  /* as flush.bars_wal */
     bool folder;
     bool parent;
     bool lacks_room; /* for a file that is needed */
@@ -110,6 +111,7 @@ struct flush {
     struct disk_names *parent; /* may be NULL */
     uint64_t name_number;      /* of the folder there */
     bool retries;              /* and that was told */
+    bool bars_wal;             /* until a direct sync has ended */
     bool folder_dirty;
     bool parent_dirty;
     bool wanted;
@@ -154,6 +156,9 @@ void flush_for(struct flush *flush, uint64_t client);
 void flush_moved(struct flush *flush, struct view_mark mark);
 /* Names in the folder have changed, or its own is new: they are synced too. */
 void flush_renamed(struct flush *flush);
+/* The next sync is a direct one, and the write-ahead log takes no append before
+ * it has ended. */
+void flush_bar_wal(struct flush *flush);
 void flush_created(struct flush *flush, struct disk_names *parent);
 /* The segment's indexes are complete: synced with it, and the point stored. */
 void flush_sealed(struct flush *flush, struct segment *segment);

@@ -141,7 +141,7 @@ static bool flush_has_indexes(const struct flush_item *items, uint32_t count)
 /* Whether the next direct sync has more to store than batches. */
 static bool flush_waits_with_files(const struct flush *flush)
 {
-    return flush->folder_dirty || flush->files != NULL ||
+    return flush->bars_wal || flush->folder_dirty || flush->files != NULL ||
            flush_has_indexes(flush->items, flush->item_count);
 }
 
@@ -149,7 +149,7 @@ static bool flush_runs_with_files(const struct flush *flush)
 {
     const struct flush_job *job = &flush->job;
 
-    return flush->busy && (job->folder || job->files != NULL ||
+    return flush->busy && (job->bars_wal || job->folder || job->files != NULL ||
                            flush_has_indexes(job->items, job->item_count));
 }
 

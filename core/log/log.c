@@ -243,7 +243,8 @@ enum err log_open(struct env *env, const struct log_options *options,
         flush_created(&log->flush, options->parent);
     } else if (!options->clean && options->wal != NULL) {
         /* A kill may have left a truncation or a new name unsynced, which a
-         * sync of the write-ahead log would not store. */
+         * sync of the write-ahead log would not store. The first sync is
+         * therefore direct, and includes the folder. */
         flush_renamed(&log->flush);
     }
     watch_init(&log->flushed_watch, log->end_offset);

@@ -414,7 +414,7 @@ static void log_undo_write(struct log *log, enum err err, struct why *why)
     /* Only a direct sync stores the new length. Without it, a power cut could
      * leave refused batches behind those that the write-ahead log restores. */
     flush_wrote(&log->flush, log_active(log), log_end_mark(log));
-    flush_renamed(&log->flush);
+    flush_bar_wal(&log->flush);
 }
 
 static enum err log_write_gathered(struct log *log, struct log_gather *gather)
