@@ -7,6 +7,7 @@
 #include "base/trace.h"
 #include "log/names.h"
 #include "log/scan.h"
+#include "log/small_files.h"
 
 static const char *const compact_suffixes[] = {
     NAMES_LOG, NAMES_INDEX, NAMES_TIMES, NAMES_SNAPSHOT, NAMES_DEEP};
@@ -190,8 +191,14 @@ enum err compact_swap(const struct compact_swap *swap, bool *decided,
 {
     struct disk *disk = swap->fresh[0]->disk;
     const char *folder = swap->fresh[0]->folder;
-    enum err err = *decided ? ERR_NONE : compact_swap_decide(swap, why);
+    enum err err = ERR_NONE;
 
+    if (!*decided) {
+        /* After a kill, the point that allows this may not be on the disk. The
+         * one before it would name a position in a replaced segment. */
+        err = small_files_sync(disk, folder, NAMES_POINT, why);
+        err = err ? err : compact_swap_decide(swap, why);
+    }
     *decided = !err;
     err = err ? err : disk_sync_folder(disk, folder, why);
     for (uint32_t i = 1; !err && i < swap->fresh_count; i++) {

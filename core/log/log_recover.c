@@ -297,7 +297,8 @@ static enum err log_recover_segment(struct log_recover *r, uint32_t at,
     struct segment *segment = NULL;
     enum err err;
 
-    if (at > 0 && !r->b.ended &&
+    /* Below the mark, retention may have left some segments and not others. */
+    if (at > 0 && !r->b.ended && found->base > r->folder.mark &&
         !recover_follows(r->folder.found, at, &r->folder.point,
                          r->b.last_end)) {
         log_rebuild_end(&r->b);
@@ -528,7 +529,7 @@ static enum err log_recover_store(struct log_recover *r, struct why *why)
     }
     log->epochs_changed = log->epochs_changed || r->b.epochs_changed;
     if (end.offset == end.base && end.position == 0 && point->offset < 0 &&
-        log->segment_count == 1) {
+        log->segment_count == 1 && !r->b.epochs_changed) {
         return ERR_NONE; /* new and empty: the first sync will do */
     }
     if (!r->b.changed && point->offset == end.offset &&

@@ -111,6 +111,11 @@ static enum err point_write(struct point *point,
     was_open = point->file != NULL;
     err = small_files_write_point(point->disk, point->folder, &point->file,
                                   &next, why);
+    if (!err && !keep_noted && next.number == point->number) {
+        /* A failed store had this number too. Its note would overrule next. */
+        err = small_files_note_point(point->disk, point->folder, &point->file,
+                                     &next, why);
+    }
     point_was_used(point, was_open);
     if (!err) {
         point->number = next.number;

@@ -403,14 +403,14 @@ enum err small_files_claim(struct disk *disk, const char *folder,
     return err;
 }
 
-enum err small_files_sync_claim(struct disk *disk, const char *folder,
-                                struct why *why)
+enum err small_files_sync(struct disk *disk, const char *folder,
+                          const char *name, struct why *why)
 {
     char path[NAMES_PATH_BYTES];
     struct file *file = NULL;
     enum err err;
 
-    names_join(path, folder, NAMES_METADATA);
+    names_join(path, folder, name);
     err = file_open(disk, path, FILE_READ, &file, why);
     if (err == ERR_NOT_FOUND) {
         return ERR_NONE;
@@ -420,6 +420,12 @@ enum err small_files_sync_claim(struct disk *disk, const char *folder,
     }
     file_close(file);
     return err;
+}
+
+enum err small_files_sync_claim(struct disk *disk, const char *folder,
+                                struct why *why)
+{
+    return small_files_sync(disk, folder, NAMES_METADATA, why);
 }
 
 /* 0 magic, 4 version = 0, 8 offset, 16 CRC-32C of bytes 0-15 and of those from

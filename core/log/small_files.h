@@ -155,6 +155,9 @@ MUST_USE enum err small_files_claim(struct disk *disk, const char *folder,
  * no such file. */
 MUST_USE enum err small_files_sync_claim(struct disk *disk, const char *folder,
                                          struct why *why);
+/* Syncs one file of the folder, if it exists. */
+MUST_USE enum err small_files_sync(struct disk *disk, const char *folder,
+                                   const char *name, struct why *why);
 
 /* Gives the deep bytes, from mem_, and the offset that they are as of.
  * Errors: ERR_NOT_FOUND, ERR_CORRUPT, ERR_DISK. */
