@@ -153,7 +153,7 @@ class Floor(Process):
 
     def command(self):
         return [OUT / "floor", str(self.port), self.dir,
-                "sync" if self.sync else "async"]
+                "sync" if self.sync else "async", str(self.partitions)]
 
 
 class Tidemark(Process):

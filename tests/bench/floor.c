@@ -1,11 +1,15 @@
 /* floor.c - the least that any broker must do: check a CRC, append, send files.
  *
- *   floor PORT FOLDER sync|async
+ *   floor PORT FOLDER sync|async [PARTITIONS]
  *
  * One thread serves one partition on loopback, under any topic name. Each round
  * reads from all ready clients, writes once, syncs once if asked to, and then
  * answers. It speaks only to the load programs of this folder, and aborts on a
- * request that they do not send. It starts with an empty log. */
+ * request that they do not send. It starts with an empty log.
+ *
+ * With more partitions it is only a write-ahead log: all partitions share the
+ * offsets and one file. It overwrites that file in a circle, because a sync is
+ * cheapest when the file's length stays the same. Nothing can be fetched. */
 #include "base/mem.h"
 #include "base/must.h"
 #include "wire/apis.h"
@@ -22,7 +26,12 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-enum { CLIENTS_MAX = 64, INPUT_BYTES = 1 << 20, NODE_ID = 1 };
+enum {
+    CLIENTS_MAX = 64,
+    INPUT_BYTES = 1 << 20,
+    RING_BYTES = 32 << 20,
+    NODE_ID = 1,
+};
 
 /* A file, and the bytes that this round appends to it. */
 struct sink {
@@ -30,6 +39,8 @@ struct sink {
     struct iovec parts[IOV_MAX]; /* point into the clients' input */
     int parts_count;
     size_t gathered_bytes;
+    off_t position;
+    bool is_ring;
 };
 
 /* Where a batch starts, or where the log ends. */
@@ -52,6 +63,7 @@ struct client {
 
 static uint16_t port;
 static bool syncs;
+static int32_t partitions_count;
 static struct sink records, commits;
 static struct boundary *boundaries; /* the last is the end of the log */
 static size_t batches_count, boundaries_capacity;
@@ -70,8 +82,20 @@ static void check(bool is_ok, const char *what)
 
 static void sink_open(struct sink *sink, const char *name)
 {
-    sink->fd = open(name, O_RDWR | O_CREAT | O_TRUNC | O_APPEND, 0600);
+    sink->fd = open(name, O_RDWR | O_CREAT | O_TRUNC, 0600);
     check(sink->fd >= 0, name);
+}
+
+static void sink_make_ring(struct sink *sink)
+{
+    static char zeros[256 << 10];
+
+    for (size_t i = 0; i < RING_BYTES / sizeof(zeros); i++) {
+        check(write(sink->fd, zeros, sizeof(zeros)) == (ssize_t)sizeof(zeros),
+              "incomplete write");
+    }
+    check(fsync(sink->fd) == 0, "fsync");
+    sink->is_ring = true;
 }
 
 static void sink_flush(struct sink *sink)
@@ -81,9 +105,14 @@ static void sink_flush(struct sink *sink)
     if (sink->parts_count == 0) {
         return;
     }
-    written = writev(sink->fd, sink->parts, sink->parts_count);
+    if (sink->is_ring &&
+        sink->position + (off_t)sink->gathered_bytes > RING_BYTES) {
+        sink->position = 0;
+    }
+    written = pwritev(sink->fd, sink->parts, sink->parts_count, sink->position);
     check(written == (ssize_t)sink->gathered_bytes, "incomplete write");
     check(!syncs || fdatasync(sink->fd) == 0, "fdatasync");
+    sink->position += written;
     sink->parts_count = 0;
     sink->gathered_bytes = 0;
 }
@@ -139,7 +168,7 @@ static void echo_partition(struct reader *r, struct writer *w)
     must(reader_i32(r) == 1);
     (void)reader_str(r, false);
     must(reader_i32(r) == 1);
-    must(reader_i32(r) == 0);
+    must(reader_i32(r) < partitions_count);
     writer_raw(w, start, (size_t)(r->at - start));
     writer_error(w, 0);
 }
@@ -170,6 +199,7 @@ static void serve_fetch(struct client *client, struct reader *r)
     int64_t offset;
     int32_t bytes_max;
 
+    must(!records.is_ring);
     (void)reader_take(r, 4 * 4 + 1); /* replica, three limits, isolation */
     writer_i32(w, 0);                /* throttle */
     echo_partition(r, w);
@@ -199,6 +229,17 @@ static void serve_list_offsets(struct client *client, struct reader *r)
     writer_i64(&client->answers, end_offset());
 }
 
+static void write_partition(struct writer *w, int32_t index)
+{
+    writer_error(w, 0);
+    writer_i32(w, index);
+    writer_i32(w, NODE_ID);                /* leader */
+    for (int list = 0; list < 2; list++) { /* replicas, in-sync replicas */
+        writer_i32(w, 1);
+        writer_i32(w, NODE_ID);
+    }
+}
+
 static void serve_metadata(struct client *client, struct reader *r)
 {
     struct writer *w = &client->answers;
@@ -217,13 +258,9 @@ static void serve_metadata(struct client *client, struct reader *r)
     writer_error(w, 0);
     writer_str(w, false, false, reader_str(r, false));
     writer_bool(w, false); /* internal */
-    writer_i32(w, 1);      /* partitions */
-    writer_error(w, 0);
-    writer_i32(w, 0);                      /* index */
-    writer_i32(w, NODE_ID);                /* leader */
-    for (int list = 0; list < 2; list++) { /* replicas, in-sync replicas */
-        writer_i32(w, 1);
-        writer_i32(w, NODE_ID);
+    writer_i32(w, partitions_count);
+    for (int32_t i = 0; i < partitions_count; i++) {
+        write_partition(w, i);
     }
 }
 
@@ -433,22 +470,35 @@ static int open_listener(void)
     return fd;
 }
 
-int main(int count, char **words)
+/* 0: the word is not a number from 1 to 65535. */
+static uint16_t parse_number(const char *word)
 {
     int64_t number;
+
+    return str_to_i64(str_of(word), &number) && number > 0 &&
+                   number <= UINT16_MAX
+               ? (uint16_t)number
+               : 0;
+}
+
+int main(int count, char **words)
+{
     int listener;
 
-    if (count != 4 || !str_to_i64(str_of(words[1]), &number) || number < 1 ||
-        number > UINT16_MAX ||
+    port = count == 4 || count == 5 ? parse_number(words[1]) : 0;
+    partitions_count = count == 5 ? parse_number(words[4]) : 1;
+    if (port == 0 || partitions_count == 0 ||
         (strcmp(words[3], "sync") != 0 && strcmp(words[3], "async") != 0)) {
-        fprintf(stderr, "usage: floor PORT FOLDER sync|async\n");
+        fprintf(stderr, "usage: floor PORT FOLDER sync|async [PARTITIONS]\n");
         return 2;
     }
-    port = (uint16_t)number;
     syncs = strcmp(words[3], "sync") == 0;
     check(chdir(words[2]) == 0, words[2]);
     sink_open(&records, "records");
     sink_open(&commits, "commits");
+    if (partitions_count > 1) {
+        sink_make_ring(&records);
+    }
     boundaries = MEM_NEW(struct boundary);
     boundaries_capacity = 1;
     (void)signal(SIGPIPE, SIG_IGN);

@@ -4,6 +4,7 @@ import time
 from collections.abc import Iterator
 
 import brokers
+import cases
 import layout
 import produce
 from cases import IDEMPOTENT, Case, Goal, client, load
@@ -57,8 +58,10 @@ def storing(broker: Brokers, count: int) -> Iterator[None]:
 
 
 def bursts(broker: Brokers, count: int) -> dict[str, float]:
+    """The floor reports the records of all partitions for partition 0."""
+    check = cases.storing if isinstance(broker, brokers.Floor) else storing
     brokers.touch_memory(100 * count * len(broker.pids))
-    with storing(broker, count):
+    with check(broker, count):
         return load(broker, "bursts", count, 100, *IDEMPOTENT,
                     "compression.type=lz4", "linger.ms=20")
 
@@ -78,11 +81,13 @@ class WideCase(Case):
         if broker not in self.opened:
             self.opened.add(broker)
             broker.begin(partitions=self.partitions)
-            open_topic(broker)
+            if not isinstance(broker, brokers.Floor):
+                open_topic(broker)
 
 
 class Bursts(WideCase):
     """Bursts of records with random keys."""
+    floor = True
 
     def __init__(self, partitions: int, count: int, rate: float = 1) -> None:
         """rate: the goal, as a ratio to Kafka's."""
@@ -95,6 +100,12 @@ class Bursts(WideCase):
     def run(self, broker: Brokers, scale: float) -> dict[str, float]:
         self.prepare(broker)
         return bursts(broker, int(self.count * scale))
+
+
+class AsyncBursts(Bursts):
+    """Tidemark makes Kafka's promise: it answers before it syncs."""
+    sync = False
+    floor = False
 
 
 class Latency(WideCase):
@@ -130,6 +141,9 @@ SINGLE_CASES = {
     "partitions12": Bursts(12, 700_000),
     "partitions100": Bursts(100, 400_000),
     "partitions1000": Bursts(1000, 100_000, rate=1.5),
+    "async12": AsyncBursts(12, 700_000),
+    "async100": AsyncBursts(100, 400_000),
+    "async1000": AsyncBursts(1000, 100_000, rate=1.5),
     "latency": Latency("one broker", 1000),
 }
 TRIO_CASES = {
