@@ -47,6 +47,7 @@ class Case:
     kafka = True
     floor = True
     keeps = False  # data and broker are used for all runs
+    repeats = 1  # multiplies the turns, for runs that are short and noisy
     goals = ()
 
     def warm(self, kafka, scale):
@@ -103,6 +104,8 @@ def small_batches(kafka, scale):
 
 
 class Produce(Case):
+    repeats = 3
+
     def __init__(self, size, count, idempotent=False, goals=()):
         self.size, self.count, self.goals = size, count, goals
         self.sync = idempotent
@@ -138,6 +141,7 @@ class Consume(Case):
 class Tiny(Case):
     """One record a request, 50 requests a write, 200 on their way."""
     title = "produce one record a request"
+    repeats = 3
     goals = (Goal("rate", "floor", least=0.6),)
 
     def run(self, broker, scale):

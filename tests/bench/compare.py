@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 import warmup
 from brokers import Floor, Kafka, Tidemark
 from cases import Case, small_batches
-from options import PAIRS, SCALE, WITH_KAFKA
+from options import PAIRS, SCALE, SHORT, WITH_KAFKA
 from results import Row, progress, short, spread
 
 Turn = dict[str, dict[str, float]]  # figures by broker
@@ -82,8 +82,9 @@ class Singles:
                 members.append(self.kafka)
                 is_warm = warmup.before_case(
                     self.kafka.pids, lambda: once(self.kafka, case.warm))
-            for i in range(PAIRS):
-                progress(f"turn {i + 1} of {PAIRS}")
+            count = PAIRS if SHORT else PAIRS * case.repeats
+            for i in range(count):
+                progress(f"turn {i + 1} of {count}")
                 turns.append({broker.name: once(broker) for broker in
                               (members if i % 2 else reversed(members))})
         finally:
