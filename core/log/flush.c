@@ -17,6 +17,11 @@ static void flush_kick(struct flush *flush);
 static void flush_kick_point(struct flush *flush);
 static void flush_retry_fire(struct env_timer *timer);
 
+static void flush_submit(struct flush *flush, struct barrier_job *job)
+{
+    barrier_submit(wal_barrier(flush->wal.member.wal), flush->env, job);
+}
+
 static void flush_fire(struct env_timer *timer)
 {
     struct flush *flush = container_of(timer, struct flush, timer);
@@ -46,6 +51,7 @@ void flush_init(struct flush *flush, const struct flush_options *options)
                             .written = options->mark,
                             .flushed = options->mark,
                             .synced = options->mark,
+                            .state = options->mark,
                             .stored = {.offset = point->offset,
                                        .base = point->base,
                                        .position = point->position}};
@@ -56,9 +62,9 @@ void flush_init(struct flush *flush, const struct flush_options *options)
     flush_wal_init(flush, options);
     flush->timer.fire = flush_fire;
     flush->retry.fire = flush_retry_fire;
-    flush->job.work.key = options->key;
-    flush->point_job.work.key = options->key ^ 1;
-    flush->point_job.work.client = FLUSH_POINT_CLIENT;
+    flush->job.base.work.key = options->key;
+    flush->point_job.base.work.key = options->key ^ 1;
+    flush->point_job.base.work.client = FLUSH_POINT_CLIENT;
 }
 
 static void flush_items_free(struct flush_item *items, uint32_t count)
@@ -362,45 +368,113 @@ static enum err flush_sync_sibling(const struct flush *flush, struct why *why)
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
-/* On a disk thread. */
-static void flush_job_run(struct work *work)
+/* Syncs the job's segments, files and names one by one. */
+static enum err flush_job_sync(struct flush *flush, struct why *why)
 {
-    struct flush_job *job = container_of(work, struct flush_job, work);
-    struct flush *flush = container_of(job, struct flush, job);
+    struct flush_job *job = &flush->job;
     struct disk *disk = flush->env->disk;
-    struct why why;
-    enum err err = flush_sync_logs(flush, job->items, job->item_count, &why);
+    enum err err = flush_sync_logs(flush, job->items, job->item_count, why);
 
-    job->lacks_room = false; /* of an earlier try */
     for (uint32_t i = 0; !err && i < job->item_count; i++) {
         if (job->items[i].indexes) {
-            err = segment_sync_indexes(job->items[i].segment, &why);
+            err = segment_sync_indexes(job->items[i].segment, why);
         }
     }
     if (!err) {
-        err = point_save(&flush->point, job->cuts, job->files, &why);
+        err = point_save(&flush->point, job->cuts, job->files, why);
         job->lacks_room = err == ERR_FULL;
     }
     if (!err && job->parent) {
-        err = small_files_sync_claim(disk, flush->folder, &why);
+        err = small_files_sync_claim(disk, flush->folder, why);
     }
     if (!err && job->folder) {
-        err = disk_sync_folder(disk, flush->folder, &why);
+        err = disk_sync_folder(disk, flush->folder, why);
     }
     if (!err && job->parent) {
         err = disk_names_sync(disk, flush->parent, flush->name_number,
-                              flush->folder, &why);
+                              flush->folder, why);
     }
-    if (!err && job->parent && flush->sibling != NULL) {
-        err = flush_sync_sibling(flush, &why);
+    return err;
+}
+
+/* Before the first barrier. False: the job must sync its own files. */
+static bool flush_job_stage(struct flush *flush)
+{
+    struct flush_job *job = &flush->job;
+
+    if (!barrier_suits(&job->base, flush->folder)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < job->item_count; i++) {
+        struct segment *segment = job->items[i].segment;
+        char path[NAMES_PATH_BYTES];
+
+        names_path(path, flush->folder, segment->base, NAMES_LOG);
+        if (!barrier_covers(&job->base, path)) {
+            return false;
+        }
+        job->items[i].writes = atomic_load(&segment->log.writes);
+    }
+    return !point_stage_files(&flush->point, job->cuts, job->files, NULL);
+}
+
+/* After the first barrier, only the names of the job's files are missing. */
+static enum err flush_job_commit(struct flush *flush, struct why *why)
+{
+    struct flush_job *job = &flush->job;
+    enum err err = flush_sync_logs(flush, NULL, 0, why); /* has one failed? */
+
+    for (uint32_t i = 0; !err && i < job->item_count; i++) {
+        lazy_file_synced(&job->items[i].segment->log, job->items[i].writes);
     }
     if (!err) {
-        err = point_note(&flush->point, job->cuts, &job->point, &why);
+        err = point_commit_files(&flush->point, job->cuts, job->files, why);
+        job->lacks_room = err == ERR_FULL;
+    }
+    return err;
+}
+
+/* The last step, once the log's folder is on disk. */
+static enum err flush_job_finish(struct flush *flush, struct why *why)
+{
+    struct flush_job *job = &flush->job;
+    enum err err = ERR_NONE;
+
+    if (job->parent && flush->sibling != NULL) {
+        err = flush_sync_sibling(flush, why);
+    }
+    if (!err) {
+        err = point_note(&flush->point, job->cuts, &job->point, why);
     }
     if (!err && job->leaves_wal) {
-        err = point_store(&flush->point, job->cuts, &job->point, &why);
+        err = point_store(&flush->point, job->cuts, &job->point, why);
         err = file_err_passes(err) ? ERR_NONE : err;
     }
+    return err;
+}
+
+/* On a disk thread; again after each barrier. */
+static void flush_job_run(struct barrier_job *base)
+{
+    struct flush *flush = container_of(base, struct flush, job.base);
+    struct flush_job *job = &flush->job;
+    enum err err = ERR_NONE;
+    bool waits = false;
+    struct why why;
+
+    job->lacks_room = false; /* of an earlier try */
+    if (base->passed == 0) {
+        waits = flush_job_stage(flush);
+        err = waits ? ERR_NONE : flush_job_sync(flush, &why);
+    } else if (base->passed == 1) {
+        err = flush_job_commit(flush, &why);
+        waits = !err && job->folder && job->files != NULL;
+    }
+    if (waits) {
+        barrier_await(base);
+        return;
+    }
+    err = err ? err : flush_job_finish(flush, &why);
     flush_keep(&job->why, err, &why);
     job->err = err;
 }
@@ -462,9 +536,9 @@ static void flush_give_up(struct flush *flush)
 
 /* Without descriptors, or room for a file beside, nothing is lost yet: the same
  * job is done again. */
-static void flush_job_done(struct work *work)
+static void flush_job_done(struct barrier_job *base)
 {
-    struct flush *flush = container_of(work, struct flush, job.work);
+    struct flush *flush = container_of(base, struct flush, job.base);
     bool lacks_room = flush->job.err && flush->job.lacks_room;
     bool waits = flush->job.err == ERR_LIMIT || lacks_room;
 
@@ -493,7 +567,19 @@ static void flush_retry_fire(struct env_timer *timer)
         flush_give_up(flush);
         return;
     }
-    env_work(flush->env, &flush->job.work);
+    flush_submit(flush, &flush->job.base);
+}
+
+/* The syncs for a stop or a checkpoint count as one client with the points that
+ * follow them, so that they share barriers. */
+static uint64_t flush_client(const struct flush *flush)
+{
+    bool is_bulk = flush->closing ||
+                   (flush->wal.checkpoint_end >= 0 && flush_wal_has_all(flush));
+
+    return is_bulk && wal_barrier(flush->wal.member.wal) != NULL
+               ? FLUSH_POINT_CLIENT
+               : flush->client;
 }
 
 /* What the job takes over from what is pending. */
@@ -501,7 +587,7 @@ static void flush_capture(struct flush *flush)
 {
     struct flush_job *job = &flush->job;
 
-    job->work.client = flush->client;
+    job->base.work.client = flush_client(flush);
     flush->client = 0;
     job->mark = flush->written;
     job->items = flush->items;
@@ -553,34 +639,50 @@ static void flush_kick(struct flush *flush)
     flush_capture(flush);
     job->point = flush_point_at(flush, job->mark);
     job->leaves_wal = flush_wal_must_leave(flush);
-    job->work.run = flush_job_run;
-    job->work.done = flush_job_done;
+    job->base.run = flush_job_run;
+    job->base.done = flush_job_done;
     flush->busy = true;
     flush_wal_count(flush, +1);
-    env_work(flush->env, &job->work);
+    flush_submit(flush, &job->base);
 }
 
 /* ---- the point ---- */
 
-/* On a disk thread. The state first: a point without it only means that more is
- * read again. */
-static void flush_point_run(struct work *work)
+/* On a disk thread; again after a barrier. The state first: a point without it
+ * only means that more is read again. */
+static void flush_point_run(struct barrier_job *base)
 {
-    struct flush *flush = container_of(work, struct flush, point_job.work);
+    struct flush *flush = container_of(base, struct flush, point_job.base);
     struct flush_point_job *job = &flush->point_job;
+    enum err err = ERR_NONE;
     struct why why;
-    enum err err = point_save(&flush->point, job->cuts, job->state, &why);
+    bool is_shared;
 
-    if (!err) {
+    if (base->passed > 0) {
+        point_commit(&flush->point);
+        return;
+    }
+    is_shared = barrier_suits(base, flush->folder);
+    job->has_saved_state =
+        job->state != NULL && !(is_shared && job->state->is_optional);
+    if (job->has_saved_state) {
+        err = point_save(&flush->point, job->cuts, job->state, &why);
+    }
+    if (!err && is_shared) {
+        err = point_stage(&flush->point, job->cuts, &job->point, &why);
+        if (!err) {
+            barrier_await(base);
+        }
+    } else if (!err) {
         err = point_store(&flush->point, job->cuts, &job->point, &why);
     }
     flush_keep(&job->why, err, &why);
     job->err = err;
 }
 
-static void flush_point_done(struct work *work)
+static void flush_point_done(struct barrier_job *base)
 {
-    struct flush *flush = container_of(work, struct flush, point_job.work);
+    struct flush *flush = container_of(base, struct flush, point_job.base);
     struct flush_point_job *job = &flush->point_job;
 
     point_files_free(job->state);
@@ -598,6 +700,7 @@ static void flush_point_done(struct work *work)
             flush->stored = (struct view_mark){.offset = job->point.offset,
                                                .base = job->point.base,
                                                .position = job->point.position};
+            flush->state = job->has_saved_state ? flush->stored : flush->state;
         }
         flush_wal_stored(flush);
         flush_kick_point(flush);
@@ -627,9 +730,14 @@ static void flush_kick_point(struct flush *flush)
     job->point = flush_point_at(flush, flush->synced);
     flush->calls->spill(flush->arg, job->point.base);
     job->state = flush->calls->state(flush->arg, flush->flushed.offset);
+    if (job->state != NULL) {
+        job->state->is_optional =
+            flush->synced.base == flush->state.base &&
+            flush->synced.position - flush->state.position < POINT_REPLAY_BYTES;
+    }
     job->cuts = point_cuts(&flush->point);
-    job->work.run = flush_point_run;
-    job->work.done = flush_point_done;
+    job->base.run = flush_point_run;
+    job->base.done = flush_point_done;
     flush->point_busy = true;
-    env_work(flush->env, &job->work);
+    flush_submit(flush, &job->base);
 }

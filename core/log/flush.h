@@ -11,6 +11,10 @@
  * The flushed end then runs ahead of what the segments have on disk, and so of
  * the stored point, until the next direct sync.
  *
+ * If hundreds of logs sync or store points at once, their jobs wait for syncs of
+ * the whole volume (wal/barrier.h) in place of their own. The order of their
+ * steps stays the same.
+ *
  * The flushed point and the producers' state are stored beside, each second and
  * each 64 MiB while they change: an idle log sets no timer. Each sync notes the
  * point that it makes (point.h).
@@ -45,10 +49,11 @@ struct flush_calls {
 struct flush_item {
     struct segment *segment;
     bool indexes;
+    uint32_t writes; /* of its .log, when the job began to wait for a barrier */
 };
 
 struct flush_job {
-    struct work work;
+    struct barrier_job base;
     bool seals; /* the log closes, and this completes what is on the disk */
     bool leaves_wal; /* after a roll: it stores the point, not only notes it */
     uint32_t cuts;
@@ -66,10 +71,11 @@ struct flush_job {
 };
 
 struct flush_point_job {
-    struct work work;
+    struct barrier_job base;
     uint32_t cuts;
     struct small_files_point point;
     struct point_file *state; /* may be NULL */
+    bool has_saved_state;
     enum err err;
     struct why *why; /* mem_; NULL when all went well */
 };
@@ -99,6 +105,7 @@ struct flush {
     bool has_failed_sync;
     struct point point;
     struct view_mark stored;  /* the point, as far as jobs have ended */
+    struct view_mark state;   /* of the last point that came with a state */
     struct flush_item *items; /* dirty; taken by the next sync */
     uint32_t item_count;
     uint32_t item_capacity;

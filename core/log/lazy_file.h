@@ -69,7 +69,12 @@ static inline void lazy_file_wrote(struct lazy_file *lazy)
 
 static inline void lazy_file_synced(struct lazy_file *lazy, uint32_t writes)
 {
-    atomic_store(&lazy->synced, writes);
+    uint32_t known = atomic_load(&lazy->synced);
+
+    /* A sync that began later may have ended first. */
+    while ((int32_t)(writes - known) > 0 &&
+           !atomic_compare_exchange_weak(&lazy->synced, &known, writes)) {
+    }
 }
 
 /* Any thread; the last one closes the file. handle: NULL is accepted. */

@@ -50,6 +50,13 @@ struct view_mark log_end_mark(const struct log *log)
                               .position = segment_bytes(active)};
 }
 
+bool log_is_tiny(const struct log *log)
+{
+    struct view_mark end = log_end_mark(log);
+
+    return end.base == 0 && end.position < POINT_REPLAY_BYTES;
+}
+
 void log_set_end(struct log *log, int64_t offset)
 {
     log->end_offset = offset;
@@ -399,14 +406,20 @@ static bool log_can_check_indexes(const struct log *log)
  * finds what a crash would have left, and reads the segment. */
 static void log_close_files(struct log *log)
 {
-    struct point_file *state = log_state_file(log, NULL, log->end_offset, true);
+    struct point_file *states[] = {
+        log_state_file(log, NULL, log->end_offset, true),
+        log_state_file(log, NULL, log->end_offset, false)};
 
-    if (state == NULL || !log_can_check_indexes(log)) {
+    if (states[0] == NULL || !log_can_check_indexes(log)) {
         flush_sealed(&log->flush, log_active(log));
         flush_renamed(&log->flush);
     }
-    flush_file(&log->flush, state);
-    flush_file(&log->flush, log_state_file(log, NULL, log->end_offset, false));
+    for (size_t i = 0; i < ARRAY_COUNT(states); i++) {
+        if (states[i] != NULL) {
+            states[i]->is_optional = log_is_tiny(log);
+            flush_file(&log->flush, states[i]);
+        }
+    }
 }
 
 void log_close(struct log *log, void (*done)(void *arg), void *arg)

@@ -184,6 +184,9 @@ static inline int64_t log_high(const struct view_list *list, uint32_t i,
 
 /* The end of what was written. */
 struct view_mark log_end_mark(const struct log *log);
+/* Whether all batches since offset 0 are so few that a stop need not store the
+ * producers' state. */
+bool log_is_tiny(const struct log *log);
 /* Moves it, for readers too. */
 void log_set_end(struct log *log, int64_t offset);
 /* The invariants, with must(). */

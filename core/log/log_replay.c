@@ -359,7 +359,8 @@ enum err log_replay(struct log *log, uint64_t *read_bytes, struct why *why)
         }
     }
     *read_bytes += notes.read_bytes;
-    if (!err && notes.read_bytes > 0) {
+    if (!err && notes.read_bytes > 0 &&
+        !(log->loaded.seal == SMALL_FILES_SEALED && log_is_tiny(log))) {
         /* So that the next start need not read these batches again. */
         err = log_replay_save(
             log, log_state_file(log, NAMES_STATE, log->end_offset, true), why);

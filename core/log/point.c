@@ -95,33 +95,73 @@ static void point_was_used(struct point *point, bool was_open)
     }
 }
 
+/* Under storing. Syncs a staged point whose barrier has not ended: it is about
+ * to count as stored, so the next point must not overwrite it. */
+static enum err point_sync_staged(struct point *point, struct why *why)
+{
+    struct small_files_point staged = {.number = point->staged};
+    char path[NAMES_PATH_BYTES];
+    struct file *file = NULL;
+    enum err err;
+
+    if (point->staged <= point->synced) {
+        return ERR_NONE;
+    }
+    names_join(path, point->folder, NAMES_POINT);
+    err = file_open(point->disk, path, FILE_WRITE, &file, why);
+    err = err ? err
+              : small_files_sync_point(point->disk, point->folder, file,
+                                       &staged, why);
+    file_close(file);
+    if (!err) {
+        point->synced = point->staged;
+    }
+    return err;
+}
+
+/* Under storing. Writes *next, or what was noted above it if keep_noted, and
+ * leaves the written point in *next. */
+static enum err point_write_slot(struct point *point,
+                                 struct small_files_point *next,
+                                 bool keep_noted, struct why *why)
+{
+    enum err err = point_sync_staged(point, why);
+    bool was_open;
+
+    if (err) {
+        return err;
+    }
+    point_lock(&point->lock);
+    if (keep_noted && next->offset < point->noted.offset) {
+        *next = point->noted;
+    }
+    next->number = point->synced;
+    was_open = point->file != NULL;
+    err = small_files_write_point(point->disk, point->folder, &point->file,
+                                  next, why);
+    if (!err && !keep_noted && next->number == point->number) {
+        /* A failed store had this number too. Its note would overrule next. */
+        err = small_files_note_point(point->disk, point->folder, &point->file,
+                                     next, why);
+    }
+    point_was_used(point, was_open);
+    if (!err) {
+        point->number = next->number;
+        point->noted = *next;
+    }
+    point_unlock(&point->lock);
+    return err;
+}
+
 /* Stores it, or what was noted above it if keep_noted. Under storing, which
  * keeps the file open. */
 static enum err point_write(struct point *point,
                             const struct small_files_point *it, bool keep_noted,
                             struct why *why)
 {
-    struct small_files_point next;
-    bool was_open;
-    enum err err;
+    struct small_files_point next = *it;
+    enum err err = point_write_slot(point, &next, keep_noted, why);
 
-    point_lock(&point->lock);
-    next = keep_noted && it->offset < point->noted.offset ? point->noted : *it;
-    next.number = point->synced;
-    was_open = point->file != NULL;
-    err = small_files_write_point(point->disk, point->folder, &point->file,
-                                  &next, why);
-    if (!err && !keep_noted && next.number == point->number) {
-        /* A failed store had this number too. Its note would overrule next. */
-        err = small_files_note_point(point->disk, point->folder, &point->file,
-                                     &next, why);
-    }
-    point_was_used(point, was_open);
-    if (!err) {
-        point->number = next.number;
-        point->noted = next;
-    }
-    point_unlock(&point->lock);
     if (!err) {
         err = small_files_sync_point(point->disk, point->folder, point->file,
                                      &next, why);
@@ -130,6 +170,28 @@ static enum err point_write(struct point *point,
         point->synced = next.number;
     }
     return err;
+}
+
+enum err point_stage(struct point *point, uint32_t cuts,
+                     const struct small_files_point *it, struct why *why)
+{
+    struct small_files_point next = *it;
+    enum err err = ERR_NONE;
+
+    point_lock(&point->storing);
+    if (cuts == point_cuts(point)) {
+        err = point_write_slot(point, &next, true, why);
+        point->staged = err ? point->staged : next.number;
+    }
+    point_unlock(&point->storing);
+    return err;
+}
+
+void point_commit(struct point *point)
+{
+    point_lock(&point->storing);
+    point->synced = MAX(point->synced, point->staged);
+    point_unlock(&point->storing);
 }
 
 enum err point_store(struct point *point, uint32_t cuts,
@@ -211,20 +273,31 @@ enum err point_rewrite(struct point *point, struct why *why)
     return err ? err : disk_sync_folder(point->disk, point->folder, why);
 }
 
-enum err point_file_save(struct disk *disk, const struct point_file *file,
-                         struct why *why)
+static enum err point_file_write(struct disk *disk,
+                                 const struct point_file *file,
+                                 enum small_files_how how, struct why *why)
 {
     struct str bytes = str_sub(file->bytes, file->count);
 
     return file->is_kafka
-               ? small_files_save_bytes(disk, file->path, bytes,
-                                        file->is_synced, why)
+               ? small_files_save_bytes(disk, file->path, bytes, how, why)
                : small_files_save_state(disk, file->path, file->offset, bytes,
-                                        file->is_synced, why);
+                                        how, why);
 }
 
-enum err point_save(struct point *point, uint32_t cuts,
-                    const struct point_file *files, struct why *why)
+enum err point_file_save(struct disk *disk, const struct point_file *file,
+                         struct why *why)
+{
+    return point_file_write(
+        disk, file, file->is_synced ? SMALL_FILES_SYNCED : SMALL_FILES_UNSYNCED,
+        why);
+}
+
+/* are_staged: point_stage_files() has succeeded. A staged file is written again
+ * after a truncation, or if another save of its path has taken it away. */
+static enum err point_save_all(struct point *point, uint32_t cuts,
+                               const struct point_file *files, bool are_staged,
+                               struct why *why)
 {
     enum err err = ERR_NONE;
 
@@ -233,14 +306,50 @@ enum err point_save(struct point *point, uint32_t cuts,
     }
     point_lock(&point->storing);
     for (; !err && files != NULL; files = files->next) {
-        if (cuts != point_cuts(point) && files->offset > point->cut_offset) {
+        bool was_cut = cuts != point_cuts(point);
+
+        if ((was_cut && files->offset > point->cut_offset) ||
+            (are_staged && files->is_optional)) {
             continue;
         }
-        err = point_file_save(point->disk, files, why);
+        err = are_staged && files->is_synced && !was_cut
+                  ? small_files_commit(point->disk, files->path, why)
+                  : ERR_NOT_FOUND;
+        if (err == ERR_NOT_FOUND) {
+            err = point_file_save(point->disk, files, why);
+        }
         err = err == ERR_FULL && !files->is_needed ? ERR_NONE : err;
     }
     point_unlock(&point->storing);
     return err;
+}
+
+enum err point_save(struct point *point, uint32_t cuts,
+                    const struct point_file *files, struct why *why)
+{
+    return point_save_all(point, cuts, files, false, why);
+}
+
+enum err point_stage_files(struct point *point, uint32_t cuts,
+                           const struct point_file *files, struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    point_lock(&point->storing);
+    for (; !err && files != NULL; files = files->next) {
+        if (files->is_synced && !files->is_optional &&
+            cuts == point_cuts(point)) {
+            err = point_file_write(point->disk, files, SMALL_FILES_STAGED, why);
+        }
+    }
+    point_unlock(&point->storing);
+    return err;
+}
+
+enum err point_commit_files(struct point *point, uint32_t cuts,
+                            const struct point_file *files, struct why *why)
+{
+    return point_save_all(point, cuts, files, true, why);
 }
 
 enum err point_lower(struct point *point, const struct small_files_point *it,

@@ -28,6 +28,9 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+/* At a start, reading so many bytes of batches is cheaper than a state file. */
+enum { POINT_REPLAY_BYTES = 16 << 10 };
+
 /* A file that is to be written: producers' state, the epochs. */
 struct point_file {
     struct point_file *next; /* a list may be saved at once */
@@ -38,15 +41,19 @@ struct point_file {
     bool is_kafka;  /* as it is, without our header */
     bool is_synced; /* before it gets its name */
     bool is_needed; /* a full disk is an error */
+    /* A start can make it again from a few batches. A job that waits for
+     * barriers leaves it out. */
+    bool is_optional;
 };
 
 struct point {
     struct disk *disk; /* private from here on */
     const char *folder;
     _Atomic uint32_t cuts;   /* the owner's; changes under both locks */
-    pthread_mutex_t storing; /* before lock; guards these two: */
+    pthread_mutex_t storing; /* before lock; guards these three: */
     int64_t cut_offset;   /* the lowest that jobs in flight may not know of */
     uint64_t synced;      /* number of the last point that was */
+    uint64_t staged;      /* number of the last point of point_stage() */
     pthread_mutex_t lock; /* guards the rest */
     uint64_t number;      /* of the last point that was written, ... */
     struct small_files_point noted; /* ... at least which was flushed */
@@ -71,6 +78,11 @@ static inline uint32_t point_cuts(const struct point *point)
 MUST_USE enum err point_store(struct point *point, uint32_t cuts,
                               const struct small_files_point *it,
                               struct why *why);
+/* The same in two steps, with a sync of the whole volume between them. */
+MUST_USE enum err point_stage(struct point *point, uint32_t cuts,
+                              const struct small_files_point *it,
+                              struct why *why);
+void point_commit(struct point *point);
 /* Any thread; writes to memory, whatever is being stored. Notes it, unless it
  * is void or lower. Errors: ERR_DISK. */
 MUST_USE enum err point_note(struct point *point, uint32_t cuts,
@@ -81,6 +93,14 @@ MUST_USE enum err point_note(struct point *point, uint32_t cuts,
  * replayed from the log. */
 MUST_USE enum err point_save(struct point *point, uint32_t cuts,
                              const struct point_file *files, struct why *why);
+/* The same in two steps, with a sync of the whole volume between them. No file
+ * gets its name before the second step. */
+MUST_USE enum err point_stage_files(struct point *point, uint32_t cuts,
+                                    const struct point_file *files,
+                                    struct why *why);
+MUST_USE enum err point_commit_files(struct point *point, uint32_t cuts,
+                                     const struct point_file *files,
+                                     struct why *why);
 /* Owner; blocks. Before bytes are cut off from it on: the point is it from now
  * on, unless it lies above the flushed end, that the owner knows of and that
  * was noted; *lowered: it is. in_flight: some job has been begun and has not

@@ -394,7 +394,7 @@ enum err small_files_claim(struct disk *disk, const char *folder,
                   small_files_is_flipped_id(*other, topic_id)))) {
         *made = true;
         err = small_files_save_bytes(disk, path, str_sub(text, (size_t)n),
-                                     false, why);
+                                     SMALL_FILES_UNSYNCED, why);
     } else if (!err && !uuid_eq(*other, topic_id)) {
         err = why_set(why, ERR_EXISTS, "\"%s\" is of another topic than %s",
                       path, id);
@@ -466,29 +466,40 @@ enum err small_files_load_state(struct disk *disk, const char *path,
     return ERR_NONE;
 }
 
+enum err small_files_commit(struct disk *disk, const char *path,
+                            struct why *why)
+{
+    char *beside = mem_printf("%s.tmp", path);
+    enum err err = disk_rename(disk, beside, path, why);
+
+    mem_free(beside);
+    return err;
+}
+
+/* A new file is not truncated: ext4 would then write it out when it closes. */
 static enum err small_files_write(struct disk *disk, const char *path,
                                   const struct iovec *parts, int count,
-                                  bool sync, struct why *why)
+                                  enum small_files_how how, struct why *why)
 {
     char *beside = mem_printf("%s.tmp", path);
     struct file *file = NULL;
-    enum err err = file_open(disk, beside, FILE_WRITE, &file, why);
+    enum err err = file_open(disk, beside, FILE_CREATE, &file, why);
 
-    if (!err) {
-        err = file_truncate(file, 0, why);
+    if (err == ERR_EXISTS) {
+        err = file_open(disk, beside, FILE_WRITE, &file, why);
+        err = err ? err : file_truncate(file, 0, why);
     }
+    mem_free(beside);
     if (!err) {
         err = file_write(file, 0, parts, count, why);
     }
-    if (!err && sync) {
+    if (!err && how == SMALL_FILES_SYNCED) {
         err = file_sync(file, why);
     }
     file_close(file);
-    if (!err) {
-        err = disk_rename(disk, beside, path, why);
-    }
-    mem_free(beside);
-    return err;
+    return err || how == SMALL_FILES_STAGED
+               ? err
+               : small_files_commit(disk, path, why);
 }
 
 /* struct iovec is not const, though it is only read from here. */
@@ -503,8 +514,8 @@ static struct iovec small_files_part(struct str bytes)
 }
 
 enum err small_files_save_state(struct disk *disk, const char *path,
-                                int64_t offset, struct str deep, bool sync,
-                                struct why *why)
+                                int64_t offset, struct str deep,
+                                enum small_files_how how, struct why *why)
 {
     uint8_t header[SMALL_FILES_STATE_HEADER_BYTES] = {0};
     struct iovec parts[2] = {{header, sizeof(header)}, small_files_part(deep)};
@@ -513,16 +524,16 @@ enum err small_files_save_state(struct disk *disk, const char *path,
     bytes_put_i64(header + 8, offset);
     bytes_put_u32(header + 16,
                   small_files_state_crc(header, deep.ptr, deep.len));
-    return small_files_write(disk, path, parts, deep.len > 0 ? 2 : 1, sync,
-                             why);
+    return small_files_write(disk, path, parts, deep.len > 0 ? 2 : 1, how, why);
 }
 
 enum err small_files_save_bytes(struct disk *disk, const char *path,
-                                struct str bytes, bool sync, struct why *why)
+                                struct str bytes, enum small_files_how how,
+                                struct why *why)
 {
     struct iovec part = small_files_part(bytes);
 
-    return small_files_write(disk, path, &part, 1, sync, why);
+    return small_files_write(disk, path, &part, 1, how, why);
 }
 
 /* The header of a state file, with the count as its offset. Then for each
@@ -594,7 +605,8 @@ enum err small_files_save_damage(struct disk *disk, const char *folder,
     }
     err = small_files_save_state(
         disk, path, list->count,
-        str_sub(bytes, list->count * SMALL_FILES_RANGE_BYTES), true, why);
+        str_sub(bytes, list->count * SMALL_FILES_RANGE_BYTES),
+        SMALL_FILES_SYNCED, why);
     mem_free(bytes);
     if (err == ERR_FULL && !small_files_touch(disk, path, NULL)) {
         enum err synced = disk_sync_folder(disk, folder, NULL);
@@ -658,8 +670,9 @@ enum err small_files_save_list(struct disk *disk, const char *folder,
         sync = sync || entry->batches_end < entry->end;
     }
     names_join(path, folder, NAMES_SEGMENTS);
-    err = small_files_save_state(disk, path, list->clean_end,
-                                 str_sub(bytes, size), sync, why);
+    err = small_files_save_state(
+        disk, path, list->clean_end, str_sub(bytes, size),
+        sync ? SMALL_FILES_SYNCED : SMALL_FILES_UNSYNCED, why);
     mem_free(bytes);
     return err;
 }

@@ -164,13 +164,25 @@ MUST_USE enum err small_files_sync(struct disk *disk, const char *folder,
 MUST_USE enum err small_files_load_state(struct disk *disk, const char *path,
                                          int64_t *offset, char **bytes,
                                          size_t *count, struct why *why);
-/* Written beside, synced if so, renamed over. */
+
+/* A file is written beside its path, and then: */
+enum small_files_how {
+    SMALL_FILES_UNSYNCED, /* renamed */
+    SMALL_FILES_SYNCED,   /* synced and renamed */
+    SMALL_FILES_STAGED,   /* left there, for small_files_commit() */
+};
+
 MUST_USE enum err small_files_save_state(struct disk *disk, const char *path,
                                          int64_t offset, struct str deep,
-                                         bool sync, struct why *why);
+                                         enum small_files_how how,
+                                         struct why *why);
 /* The same for bytes as they are. */
 MUST_USE enum err small_files_save_bytes(struct disk *disk, const char *path,
-                                         struct str bytes, bool sync,
+                                         struct str bytes,
+                                         enum small_files_how how,
                                          struct why *why);
+/* Renames a staged file. */
+MUST_USE enum err small_files_commit(struct disk *disk, const char *path,
+                                     struct why *why);
 
 #endif

@@ -19,6 +19,8 @@ enum {
      * more, a sync of the metadata would wait in a long queue, and a stop that
      * runs out of time would have sealed few logs. */
     DROPPING_MIN = 16,
+    /* For each loop at a stop, if the logs can share syncs of the volume. */
+    DROPPING_SHARED = 1024,
 };
 
 struct drop {
@@ -170,9 +172,22 @@ static void drop_unopened(struct drop *drop)
     env_work(manager->env, &gone->work);
 }
 
+/* How many partitions may close at a time. */
+static uint32_t drop_width(const struct replica_manager *manager)
+{
+    unsigned loops = loops_count(manager->options.loops);
+
+    if (manager->is_closing &&
+        barrier_serves(wal_barrier(wals_here(manager->wals)),
+                       (size_t)manager->open_count / loops)) {
+        return DROPPING_SHARED * loops;
+    }
+    return MAX(DROPPING_MIN, 2 * manager->options.disk_threads);
+}
+
 static void drop_more(struct replica_manager *manager)
 {
-    uint32_t most = MAX(DROPPING_MIN, 2 * manager->options.disk_threads);
+    uint32_t most = drop_width(manager);
 
     while (manager->dropping_count < most &&
            !list_is_empty(&manager->droppings)) {

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "replica/copy.h"
+#include "wal/barrier.h"
 
 static void copies_send(struct env_task *task)
 {
@@ -33,13 +34,15 @@ static void copies_tick(struct env_timer *timer)
     struct copies *copies = container_of(timer, struct copies, tick);
     const struct replication_options *options = &copies->replication->options;
     int64_t late_ms = env_now_ms(copies->env) - copies->tick_due_ms;
+    struct work_load load = loops_disk_load(options->loops);
     struct list watched;
     struct list *node;
 
+    load.waiting += barrier_waiting_count();
     copies->is_ticking = false;
     copies->ticked_ms += COPY_TICK_MS;
-    if (load_core_tick(&copies->load, loops_disk_load(options->loops),
-                       COPY_TICK_MS, late_ms, options->replica_lag_ms)) {
+    if (load_core_tick(&copies->load, load, COPY_TICK_MS, late_ms,
+                       options->replica_lag_ms)) {
         copies_keep_ticking(copies);
     }
     list_init(&watched);

@@ -79,6 +79,17 @@ enum err disk_sync_folder(struct disk *disk, const char *path, struct why *why)
     return disk->ops->sync_folder(disk, path, why);
 }
 
+uint64_t disk_volume(struct disk *disk, const char *path)
+{
+    return disk->ops->volume == NULL ? 0 : disk->ops->volume(disk, path);
+}
+
+enum err disk_open_volume(struct disk *disk, const char *folder,
+                          struct file **out, struct why *why)
+{
+    return disk->ops->open_volume(disk, folder, out, why);
+}
+
 enum err disk_list(struct disk *disk, const char *path, disk_list_cb each,
                    void *arg, struct why *why)
 {

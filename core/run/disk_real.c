@@ -17,11 +17,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 enum { FILE_MODE = 0600, FILE_FOLDER_MODE = 0700, FILE_DIRECT_BYTES = 4096 };
@@ -410,6 +414,60 @@ static uint64_t real_total_bytes(struct disk *disk, const char *path)
     return (uint64_t)info.f_blocks * info.f_frsize;
 }
 
+static uint64_t real_volume(struct disk *disk, const char *path)
+{
+    struct stat info;
+
+    (void)disk;
+    return stat(path, &info) == 0 ? info.st_dev : 0;
+}
+
+/* Before Linux 5.17, syncfs() drops some errors. */
+static bool real_syncfs_reports_errors(void)
+{
+    struct utsname system;
+    char *rest = NULL;
+    long major;
+
+    if (uname(&system) != 0) {
+        return false;
+    }
+    major = strtol(system.release, &rest, 10);
+    return major > 5 ||
+           (major == 5 && *rest == '.' && strtol(rest + 1, NULL, 10) >= 17);
+}
+
+/* On FUSE and on network file systems, syncfs() may not reach the server. */
+static bool real_syncfs_is_complete(const char *path)
+{
+    struct statfs info;
+    uint32_t type = statfs(path, &info) == 0 ? (uint32_t)info.f_type : 0;
+
+    return type == EXT4_SUPER_MAGIC || type == XFS_SUPER_MAGIC ||
+           type == BTRFS_SUPER_MAGIC || type == TMPFS_MAGIC;
+}
+
+static enum err real_open_volume(struct disk *disk, const char *folder,
+                                 struct file **out, struct why *why)
+{
+    if (!real_syncfs_reports_errors() || !real_syncfs_is_complete(folder)) {
+        return why_set(why, ERR_DISK,
+                       "the volume of \"%s\" cannot be synced as a whole",
+                       folder);
+    }
+    return real_open(disk, folder, FILE_READ, out, why);
+}
+
+/* On ext4 without a journal, syncfs() writes metadata after it has flushed the
+ * device's cache. fsync() flushes the cache again. */
+static enum err real_sync_volume(struct file *folder, struct why *why)
+{
+    if (syncfs(folder->fd) != 0 || TEMP_FAILURE_RETRY(fsync(folder->fd)) != 0) {
+        return real_failed("sync the volume of", folder->path, why);
+    }
+    return ERR_NONE;
+}
+
 static const struct disk_ops real_ops = {
     .open = real_open,
     .close = real_close,
@@ -428,6 +486,9 @@ static const struct disk_ops real_ops = {
     .modified_ms = real_modified_ms,
     .free_bytes = real_free_bytes,
     .total_bytes = real_total_bytes,
+    .volume = real_volume,
+    .open_volume = real_open_volume,
+    .sync_volume = real_sync_volume,
 };
 
 struct disk *disk_real(void)

@@ -45,6 +45,11 @@ enum err file_sync(struct file *file, struct why *why)
     return file->disk->ops->sync(file, why);
 }
 
+enum err file_sync_volume(struct file *folder, struct why *why)
+{
+    return folder->disk->ops->sync_volume(folder, why);
+}
+
 enum err file_truncate(struct file *file, uint64_t bytes, struct why *why)
 {
     return file->disk->ops->truncate(file, bytes, why);

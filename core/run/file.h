@@ -69,6 +69,11 @@ struct disk_ops {
                             int64_t *wall_ms, struct why *why);
     uint64_t (*free_bytes)(struct disk *disk, const char *path);
     uint64_t (*total_bytes)(struct disk *disk, const char *path);
+    /* NULL, all three: this disk cannot sync a whole volume. */
+    uint64_t (*volume)(struct disk *disk, const char *path);
+    enum err (*open_volume)(struct disk *disk, const char *folder,
+                            struct file **out, struct why *why);
+    enum err (*sync_volume)(struct file *folder, struct why *why);
 };
 
 /* Whether there is too little of something just now (ERR_FULL: space,
@@ -148,6 +153,17 @@ char *disk_parent(const char *path);
 /* The name of path is safe from here on. */
 MUST_USE enum err disk_sync_parent(struct disk *disk, const char *path,
                                    struct why *why);
+
+/* Tells volumes apart, and follows links; 0 where nobody knows. */
+uint64_t disk_volume(struct disk *disk, const char *path);
+/* Opens a folder whose disk_volume() is known, only for file_sync_volume() and
+ * file_close(). ERR_DISK also if the kernel or the file system may skip such a
+ * sync, or hide its errors. */
+MUST_USE enum err disk_open_volume(struct disk *disk, const char *folder,
+                                   struct file **out, struct why *why);
+/* Syncs all files and names of the volume, also those of other programs. Fails
+ * if any write to it was lost since the last call, or since the open. */
+MUST_USE enum err file_sync_volume(struct file *folder, struct why *why);
 
 /* Lets many new names in one folder share a sync. Any thread; zero is valid. */
 struct disk_names {

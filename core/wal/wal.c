@@ -30,6 +30,7 @@
 enum {
     /* Logs that sync for a checkpoint at one time. */
     WAL_CHECKPOINT_WIDTH = 4,
+    WAL_CHECKPOINT_SHARED_WIDTH = 1024, /* if they share barriers */
     WAL_RETRY_MS = 200,
     /* A flipped bit must not bring obsolete records back. */
     WAL_FORGET_COPIES = 2,
@@ -62,13 +63,15 @@ struct wal {
     struct wal_buffer queue;
     struct wal_job job;
     struct env_task task;
-    struct env_timer timer; /* looks whether a checkpoint is due */
-    struct env_timer retry; /* of a discard */
-    struct list queued;     /* wal_member.queued */
-    struct list syncing;    /* wal_member.syncing */
-    struct list current;    /* wal_member.current */
-    struct list unasked;    /* wal_member.previous: not asked to sync yet */
-    struct list asked;      /* wal_member.previous: syncing, or synced */
+    struct env_timer timer;  /* looks whether a checkpoint is due */
+    struct env_timer retry;  /* of a discard */
+    struct list queued;      /* wal_member.queued */
+    struct list syncing;     /* wal_member.syncing */
+    struct list current;     /* wal_member.current */
+    struct list unasked;     /* wal_member.previous: not asked to sync yet */
+    struct list asked;       /* wal_member.previous: syncing, or synced */
+    struct barrier *barrier; /* may be NULL */
+    uint32_t checkpoint_width;
     uint32_t checkpointing_count;
     int direct_count;
     bool is_busy;
@@ -383,6 +386,9 @@ static void wal_begin_checkpoint(struct wal *wal)
     wal_files_rotate(&wal->files);
     wal_policy_checkpoint(&wal->policy, logs, wal->queue.count,
                           env_now_ms(wal->env));
+    wal->checkpoint_width = barrier_serves(wal->barrier, logs / 2)
+                                ? WAL_CHECKPOINT_SHARED_WIDTH
+                                : WAL_CHECKPOINT_WIDTH;
     wal->wants_checkpoint = false;
     wal->has_checkpoint = true;
 }
@@ -391,7 +397,7 @@ static void wal_ask_members(struct wal *wal)
 {
     struct list *node;
 
-    while (wal->checkpointing_count < WAL_CHECKPOINT_WIDTH &&
+    while (wal->checkpointing_count < wal->checkpoint_width &&
            (node = list_pop(&wal->unasked)) != NULL) {
         struct wal_member *member =
             container_of(node, struct wal_member, previous);
@@ -531,6 +537,7 @@ static void wal_job_start(struct wal *wal, bool discards)
 
 void wal_abandon(struct wal *wal)
 {
+    barrier_close(wal->barrier);
     wal_files_close(&wal->files);
     wal_buffer_free(&wal->queue);
     wal_buffer_free(&wal->job.records);
@@ -612,6 +619,8 @@ struct wal *wal_open(const struct wal_options *options)
     wal->env = options->env;
     wal->folder = mem_dupz(options->folder);
     wal->policy.limits = options->limits;
+    wal->barrier =
+        barrier_open(wal->env, wal->folder, options->limits.barrier_jobs_min);
     wal->files =
         (struct wal_files){.disk = options->env->disk,
                            .folder = wal->folder,
@@ -641,6 +650,11 @@ void wal_close(struct wal *wal, void (*done)(void *arg), void *arg)
     wal->closed_arg = arg;
     wal->policy.is_on = false;
     env_soon(wal->env, &wal->task);
+}
+
+struct barrier *wal_barrier(const struct wal *wal)
+{
+    return wal == NULL ? NULL : wal->barrier;
 }
 
 const struct wal_counts *wal_counts(const struct wal *wal)

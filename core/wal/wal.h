@@ -18,6 +18,7 @@
 
 #include "base/counter.h"
 #include "run/env.h"
+#include "wal/barrier.h"
 #include "wal/wal_policy_core.h"
 #include "wal/wal_record_core.h"
 
@@ -43,7 +44,7 @@ struct wal_options {
     void *arg;
 };
 
-/* Touches no file. */
+/* Writes no file. */
 struct wal *wal_open(const struct wal_options *options);
 /* No log may be held. Removes the files and frees it; done: later. */
 void wal_close(struct wal *wal, void (*done)(void *arg), void *arg);
@@ -51,6 +52,8 @@ void wal_close(struct wal *wal, void (*done)(void *arg), void *arg);
 void wal_abandon(struct wal *wal);
 /* Any thread may read them. */
 const struct wal_counts *wal_counts(const struct wal *wal);
+/* The barrier for the logs of this loop; may be NULL. wal: NULL is accepted. */
+struct barrier *wal_barrier(const struct wal *wal);
 /* A log could not sync the bytes that are copied here. Keeps the files for the
  * next start, and calls failed(). */
 void wal_fail(struct wal *wal, const struct why *why);

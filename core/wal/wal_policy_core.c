@@ -10,6 +10,7 @@ struct wal_limits wal_limits_default(void)
                                .queue_bytes_max = 8 << 20,
                                .checkpoint_bytes = 32 << 20,
                                .grow_bytes = 256 << 10,
+                               .barrier_jobs_min = 128,
                                .idle_ms = 5000,
                                .age_ms = 30000};
 }

@@ -381,6 +381,20 @@ int fdatasync(int fd)
     return sync_file(fd, SYS_fdatasync, "fdatasync");
 }
 
+/* Its path is the folder's, with "/(volume)" added. */
+int syncfs(int fd)
+{
+    if (!fault.on) {
+        return (int)syscall(SYS_syncfs, fd);
+    }
+    struct call call = {.kind = KIND_SYNC, .name = "syncfs"};
+    bool is_file = locate(fd, call.where);
+    size_t length = strlen(call.where);
+    snprintf(call.where + length, sizeof call.where - length, "/(volume)");
+    decide(&call, is_file);
+    return (int)finish(&call, stops(&call) ? -1 : syscall(SYS_syncfs, fd));
+}
+
 int ftruncate(int fd, off_t length)
 {
     if (!fault.on) {

@@ -185,16 +185,21 @@ class Disk:
         folder.change({name: None})
 
     def play_syncing(self, number, inode):
-        what = self.by_inode[int(inode)]
-        self.syncing[number] = what, what.mark()
+        """Inode 0 stands for the whole volume."""
+        covered = ([self.by_inode[int(inode)]] if int(inode) else
+                   [what for what in self.by_inode.values() if what.changes])
+        self.syncing[number] = inode, [(what, what.mark()) for what in covered]
 
     def play_synced(self, number):
-        what, mark = self.syncing.pop(number)
-        what.settle(mark)
+        for what, mark in self.syncing.pop(number)[1]:
+            what.settle(mark)
 
     def play_failed(self, number):
-        what, mark = self.syncing.pop(number)
-        what.give_up(mark)
+        """A failed sync of the volume leaves each file's error to the file's
+        own sync, so the changes stay pending."""
+        inode, marks = self.syncing.pop(number)
+        for what, mark in marks if int(inode) else ():
+            what.give_up(mark)
 
     def left(self, how, chance=None):
         """What a cut leaves now: names, each with bytes or more names. It

@@ -16,7 +16,7 @@
  *   folder   INODE PATH            made
  *   rename   FROM TO
  *   remove   PATH
- *   syncing  NUMBER INODE          fsync or fdatasync begins
+ *   syncing  NUMBER INODE          fsync or fdatasync begins; INODE 0: syncfs
  *   synced   NUMBER                that one has succeeded
  *   failed   NUMBER                or not
  *
@@ -238,7 +238,7 @@ ssize_t pwritev64(int fd, const struct iovec *parts, int count,
 
 /* A sync waits for the disk outside the lock: others write meanwhile, and what
  * they write it does not cover. */
-static int power_sync(int fd, int (*sync_next)(int))
+static int power_sync(int fd, int (*sync_next)(int), bool is_volume)
 {
     long number;
     int result;
@@ -248,7 +248,7 @@ static int power_sync(int fd, int (*sync_next)(int))
     }
     power_lock();
     number = ++power.syncs;
-    power_tell("syncing\t%ld\t%llu\n", number, power_inode(fd));
+    power_tell("syncing\t%ld\t%llu\n", number, is_volume ? 0 : power_inode(fd));
     power_unlock();
     result = sync_next(fd);
     power_lock();
@@ -259,12 +259,17 @@ static int power_sync(int fd, int (*sync_next)(int))
 
 int fsync(int fd)
 {
-    return power_sync(fd, NEXT(fsync));
+    return power_sync(fd, NEXT(fsync), false);
 }
 
 int fdatasync(int fd)
 {
-    return power_sync(fd, NEXT(fdatasync));
+    return power_sync(fd, NEXT(fdatasync), false);
+}
+
+int syncfs(int fd)
+{
+    return power_sync(fd, NEXT(syncfs), true);
 }
 
 int ftruncate(int fd, off_t bytes)

@@ -10,9 +10,9 @@ from calls import create
 from records import batch
 from test_full import soon
 
-PARTITIONS = 400
+PARTITIONS = 100  # too few to share syncs of the volume
 ALL = range(PARTITIONS)
-SYNC_MS = 50  # about six for each partition that is sealed
+SYNC_MS = 300  # two or more for each partition that is sealed
 
 
 @pytest.mark.timeout(200)

@@ -43,12 +43,20 @@ static enum err fault_refuse(struct disk *disk, const char *verb,
                    "could not %s \"%s\": the test says so", verb, path);
 }
 
+static struct file *fault_wrap(struct disk *disk, struct file *inner)
+{
+    struct fault_file *file = MEM_NEW(struct fault_file);
+
+    file->file = (struct file){disk, inner->fd, inner->path, false};
+    file->inner = inner;
+    return &file->file;
+}
+
 static enum err fault_open(struct disk *disk, const char *path,
                            enum file_mode mode, struct file **out,
                            struct why *why)
 {
     struct file *inner;
-    struct fault_file *file;
     enum err err;
 
     if (fault_hits(disk, FAULT_OPEN)) {
@@ -58,10 +66,7 @@ static enum err fault_open(struct disk *disk, const char *path,
     if (err != ERR_NONE) {
         return err;
     }
-    file = MEM_NEW(struct fault_file);
-    file->file = (struct file){disk, inner->fd, inner->path, false};
-    file->inner = inner;
-    *out = &file->file;
+    *out = fault_wrap(disk, inner);
     return ERR_NONE;
 }
 
@@ -221,6 +226,32 @@ static uint64_t fault_total_bytes(struct disk *disk, const char *path)
     return disk_total_bytes(fault_of(disk)->inner, path);
 }
 
+static uint64_t fault_volume(struct disk *disk, const char *path)
+{
+    return disk_volume(fault_of(disk)->inner, path);
+}
+
+static enum err fault_open_volume(struct disk *disk, const char *folder,
+                                  struct file **out, struct why *why)
+{
+    struct file *inner;
+    enum err err = disk_open_volume(fault_of(disk)->inner, folder, &inner, why);
+
+    if (err == ERR_NONE) {
+        *out = fault_wrap(disk, inner);
+    }
+    return err;
+}
+
+static enum err fault_sync_volume(struct file *folder, struct why *why)
+{
+    if (fault_hits(folder->disk, FAULT_SYNC)) {
+        return fault_refuse(folder->disk, "sync the volume of", folder->path,
+                            why);
+    }
+    return file_sync_volume(fault_inner(folder), why);
+}
+
 static const struct disk_ops fault_ops = {
     .open = fault_open,
     .close = fault_close,
@@ -239,6 +270,9 @@ static const struct disk_ops fault_ops = {
     .modified_ms = fault_modified_ms,
     .free_bytes = fault_free_bytes,
     .total_bytes = fault_total_bytes,
+    .volume = fault_volume,
+    .open_volume = fault_open_volume,
+    .sync_volume = fault_sync_volume,
 };
 
 void fault_init(struct fault *fault, struct disk *inner)

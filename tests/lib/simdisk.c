@@ -384,26 +384,33 @@ static enum err sim_open_locked(struct simdisk *sim, const char *path,
     return ERR_NONE;
 }
 
+/* Under the lock. */
+static struct file *simfile_new(struct disk *disk, const char *path,
+                                struct siminode *inode, enum file_mode mode)
+{
+    struct simfile *file = MEM_NEW(struct simfile);
+
+    file->file = (struct file){disk, -1, mem_dupz(path), false};
+    file->inode = inode;
+    file->life = simdisk_of(disk)->life;
+    file->is_read_only = mode == FILE_READ;
+    inode->refs++;
+    inode->handles++;
+    return &file->file;
+}
+
 static enum err sim_open(struct disk *disk, const char *path,
                          enum file_mode mode, struct file **out,
                          struct why *why)
 {
     struct simdisk *sim = simdisk_of(disk);
     struct siminode *inode = NULL;
-    struct simfile *file;
     enum err err;
 
     pthread_mutex_lock(&sim->lock);
     err = sim_open_locked(sim, path, mode, &inode, why);
     if (err == ERR_NONE) {
-        file = MEM_NEW(struct simfile);
-        file->file = (struct file){disk, -1, mem_dupz(path), false};
-        file->inode = inode;
-        file->life = sim->life;
-        file->is_read_only = mode == FILE_READ;
-        inode->refs++;
-        inode->handles++;
-        *out = &file->file;
+        *out = simfile_new(disk, path, inode, mode);
     }
     pthread_mutex_unlock(&sim->lock);
     return err;
@@ -514,6 +521,16 @@ static enum err sim_write(struct file *file, uint64_t position,
     return sim_leave(file, ERR_NONE);
 }
 
+static void siminode_save(struct siminode *inode)
+{
+    list_each(node, &inode->changes)
+    {
+        simbytes_apply(&inode->safe,
+                       container_of(node, struct simchange, node));
+    }
+    siminode_drop_changes(inode);
+}
+
 static enum err sim_sync(struct file *file, struct why *why)
 {
     struct siminode *inode = sim_enter(file, "sync", why);
@@ -521,12 +538,7 @@ static enum err sim_sync(struct file *file, struct why *why)
     if (inode == NULL) {
         return ERR_DISK;
     }
-    list_each(node, &inode->changes)
-    {
-        simbytes_apply(&inode->safe,
-                       container_of(node, struct simchange, node));
-    }
-    siminode_drop_changes(inode);
+    siminode_save(inode);
     simdisk_of(file->disk)->sync_count++;
     return sim_leave(file, ERR_NONE);
 }
@@ -812,6 +824,52 @@ static uint64_t sim_total_bytes(struct disk *disk, const char *path)
     return simdisk_of(disk)->limit_bytes;
 }
 
+/* The whole disk is one volume. */
+static uint64_t sim_volume(struct disk *disk, const char *path)
+{
+    struct simdisk *sim = simdisk_of(disk);
+    bool exists;
+
+    pthread_mutex_lock(&sim->lock);
+    exists = simdisk_find(sim, path) != NULL;
+    pthread_mutex_unlock(&sim->lock);
+    return exists;
+}
+
+static enum err sim_open_volume(struct disk *disk, const char *folder,
+                                struct file **out, struct why *why)
+{
+    struct simdisk *sim = simdisk_of(disk);
+
+    (void)why;
+    pthread_mutex_lock(&sim->lock);
+    *out = simfile_new(disk, folder, sim->root, FILE_READ);
+    pthread_mutex_unlock(&sim->lock);
+    return ERR_NONE;
+}
+
+static enum err sim_sync_volume(struct file *folder, struct why *why)
+{
+    struct simdisk *sim = simdisk_of(folder->disk);
+
+    if (sim_enter(folder, "sync the volume of", why) == NULL) {
+        return ERR_DISK;
+    }
+    list_each(node, &sim->inodes)
+    {
+        siminode_save(container_of(node, struct siminode, node));
+    }
+    list_each_safe(node, &sim->namings)
+    {
+        struct simnaming *naming = container_of(node, struct simnaming, node);
+
+        simnaming_save(naming);
+        simnaming_free(naming);
+    }
+    sim->sync_count++;
+    return sim_leave(folder, ERR_NONE);
+}
+
 static const struct disk_ops sim_ops = {
     .open = sim_open,
     .close = sim_close,
@@ -830,6 +888,9 @@ static const struct disk_ops sim_ops = {
     .modified_ms = sim_modified_ms,
     .free_bytes = sim_free_bytes,
     .total_bytes = sim_total_bytes,
+    .volume = sim_volume,
+    .open_volume = sim_open_volume,
+    .sync_volume = sim_sync_volume,
 };
 
 /* ---- the crash ---- */

@@ -28,7 +28,7 @@
 #include "lib/simdisk.h"
 #include "lib/simenv.h"
 #include "log/lazy_file.h"
-#include "log/log.h"
+#include "log/log_private.h"
 #include "redo/redo.h"
 #include "wal/wal.h"
 #include <stdarg.h>
@@ -717,6 +717,11 @@ static bool rot(void)
 
 /* ---- lives ---- */
 
+static bool has_barrier(void)
+{
+    return w.seed % 3 == 0;
+}
+
 static void open_wal(void)
 {
     struct wal_options options = {
@@ -732,6 +737,7 @@ static void open_wal(void)
     options.limits.grow_bytes = 1 + (uint32_t)below(5000);
     options.limits.idle_ms = 10 + (int64_t)below(1000);
     options.limits.age_ms = 10 + (int64_t)below(5000);
+    options.limits.barrier_jobs_min = has_barrier();
     w.wal = w.seed % 4 == 0 ? NULL : wal_open(&options);
 }
 
@@ -790,7 +796,8 @@ static void start(bool clean, bool killed)
               (long long)report.end_offset, (long long)w.flushed);
     }
     /* A stop seals what was written to; all else it leaves as it found it. */
-    if (clean && w.used && report.scanned_bytes > 0) {
+    if (clean && w.used && report.scanned_bytes > 0 &&
+        !(has_barrier() && log_is_tiny(w.log))) {
         wrong("read %llu bytes after a clean stop",
               (unsigned long long)report.scanned_bytes);
     }

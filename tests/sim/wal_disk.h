@@ -72,6 +72,12 @@ static enum err disk_sync(struct file *file, struct why *why)
     return honest_disk->sync(file, why);
 }
 
+static enum err disk_sync_volume(struct file *folder, struct why *why)
+{
+    return w.bug == BUG_BARRIER ? ERR_NONE
+                                : honest_disk->sync_volume(folder, why);
+}
+
 /* Whether the planted bug leaves out the WAL_FORGET of this log. */
 static bool skips_forget(struct str name)
 {
@@ -185,6 +191,7 @@ static void disk_init(void)
     ops.open = disk_open;
     ops.write = disk_write;
     ops.sync = disk_sync;
+    ops.sync_volume = disk_sync_volume;
     ops.rename = disk_move;
     ops.sync_folder = disk_sync_names;
     w.fault.disk.ops = &ops;

@@ -39,6 +39,7 @@ enum bug {
     BUG_TOPIC,
     BUG_POINT,
     BUG_WATERMARK,
+    BUG_BARRIER,
     BUG_COUNT,
 };
 

@@ -27,7 +27,8 @@
  *   salt       the old records of a reused file stay valid
  *   cut, remove, close, roll    no WAL_FORGET is stored for that event
  *   topic      a replay ignores the topic id
- *   point      a replay ignores the flushed point */
+ *   point      a replay ignores the flushed point
+ *   barrier    a sync of the volume does nothing */
 #include "base/arena.h"
 #include "base/trace.h"
 #include "redo/redo.h"
@@ -41,12 +42,13 @@ enum {
 };
 
 static const char *const bug_names[BUG_COUNT] = {
-    [BUG_NONE] = "",         [BUG_ANSWER] = "answer",
-    [BUG_REPLAY] = "replay", [BUG_DISCARD] = "discard",
-    [BUG_SALT] = "salt",     [BUG_CUT] = "cut",
-    [BUG_REMOVE] = "remove", [BUG_CLOSE] = "close",
-    [BUG_ROLL] = "roll",     [BUG_TOPIC] = "topic",
-    [BUG_POINT] = "point",   [BUG_WATERMARK] = "watermark"};
+    [BUG_NONE] = "",          [BUG_ANSWER] = "answer",
+    [BUG_REPLAY] = "replay",  [BUG_DISCARD] = "discard",
+    [BUG_SALT] = "salt",      [BUG_CUT] = "cut",
+    [BUG_REMOVE] = "remove",  [BUG_CLOSE] = "close",
+    [BUG_ROLL] = "roll",      [BUG_TOPIC] = "topic",
+    [BUG_POINT] = "point",    [BUG_WATERMARK] = "watermark",
+    [BUG_BARRIER] = "barrier"};
 
 static struct partition *any_partition(void)
 {
@@ -670,6 +672,7 @@ static void world_init(void)
     w.limits.grow_bytes = 1 + (uint32_t)below(3000);
     w.limits.idle_ms = 5 + below(chance(30) ? 100 : 8000);
     w.limits.age_ms = 5 + below(chance(30) ? 300 : 30000);
+    w.limits.barrier_jobs_min = w.seed % 3 == 0 ? 1 + w.seed % 2 : 0;
     w.count = 2 + (int)below(PARTITIONS_MAX - 1);
     for (int i = 0; i < w.count; i++) {
         partition_init(&w.partitions[i], i);

@@ -138,17 +138,17 @@ static void flush_is_a_job_of_the_client_that_has_waited_longest(void **state)
     flush_for(&flush, 7);
     flush_for(&flush, 8);
     flush_now(&flush);
-    assert_int_equal(flush.job.work.client, 7);
+    assert_int_equal(flush.job.base.work.client, 7);
     wrote(11);
     flush_for(&flush, 9);
     flush_for(&flush, 7);
     flush_now(&flush);
     simclock_run_for_ms(&simclock, 100);
     assert_int_equal(flush.flushed.offset, 11);
-    assert_int_equal(flush.job.work.client, 9);
+    assert_int_equal(flush.job.base.work.client, 9);
     wrote(12);
     flush_now(&flush); /* of the broker itself */
-    assert_int_equal(flush.job.work.client, 0);
+    assert_int_equal(flush.job.base.work.client, 0);
     simclock_run_for_ms(&simclock, 100);
 }
 

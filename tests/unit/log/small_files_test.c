@@ -186,7 +186,7 @@ static void small_files_state_comes_back_or_is_refused(void **state)
     assert_int_equal(
         small_files_load_state(disk, path, &offset, &bytes, &count, NULL),
         ERR_NOT_FOUND);
-    assert_int_equal(small_files_save_state(disk, path, 77, deep, true, NULL),
+    assert_int_equal(small_files_save_state(disk, path, 77, deep, SMALL_FILES_SYNCED, NULL),
                      ERR_NONE);
     assert_int_equal(
         small_files_load_state(disk, path, &offset, &bytes, &count, NULL),
@@ -203,7 +203,7 @@ static void small_files_state_comes_back_or_is_refused(void **state)
         assert_true(simdisk_rot(sim, path, at, 4));
     }
     assert_int_equal(
-        small_files_save_state(disk, path, 78, STR_LIT(""), false, NULL),
+        small_files_save_state(disk, path, 78, STR_LIT(""), SMALL_FILES_UNSYNCED, NULL),
         ERR_NONE);
     assert_int_equal(
         small_files_load_state(disk, path, &offset, &bytes, &count, NULL),
