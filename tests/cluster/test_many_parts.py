@@ -9,8 +9,8 @@ from records import batch
 
 PARTITIONS, WINDOW = 12, 5
 TOPICS = ("plain", "idempotent", "advised")
-CONFIG = "topics = {%s}" % "".join(
-    f'{topic} = {{ partitions = {PARTITIONS}, partitioner = "placed" }},'
+CONFIG = "topics = {}\n" + "\n".join(
+    f'topics.{topic} = {{ partitions = {PARTITIONS}, partitioner = "placed" }}'
     for topic in TOPICS)
 SCRIPT = """return function(_, _, _, record)
   return tonumber(record.value:match("^%d+"))
