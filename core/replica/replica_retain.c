@@ -3,6 +3,11 @@
  * Leaders and followers each run it on their own log. An idle log has none. */
 #include "replica/replica_private.h"
 
+/* From one round to the next while more segments are due. A round renames files
+ * for some milliseconds, and a request needs several turns of the loop: with a
+ * shorter pause it would wait for a round in each of them. */
+enum { RETAIN_PAUSE_MS = 25 };
+
 /* Runs retention within delay_ms. */
 static void replica_retain_in(struct replica *replica, int64_t delay_ms)
 {
@@ -43,7 +48,7 @@ static void replica_retain(struct env_timer *timer)
         due = MIN(due, replica->retention_check_ms);
     }
     if (due == 0) {
-        replica_retain_in(replica, 1); /* others have the loop in between */
+        replica_retain_in(replica, RETAIN_PAUSE_MS);
     } else if (due != INT64_MAX) {
         replica_retain_in(replica, MAX(due, replica->retention_check_ms));
     }

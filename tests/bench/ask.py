@@ -6,6 +6,8 @@ import time
 
 PRODUCE, LIST_OFFSETS, METADATA, OFFSET_COMMIT, API_VERSIONS = 0, 2, 3, 8, 18
 CREATE_TOPICS, DELETE_TOPICS, DESCRIBE_QUORUM = 19, 20, 55
+INCREMENTAL_ALTER_CONFIGS = 44
+TOPIC_RESOURCE = 2
 # One record, "x", without a time. Its offset is in no checksum.
 BATCH = bytes.fromhex(
     "0000000000000000000000390000000002dc16b1e2000000000000ffffffffff"
@@ -106,6 +108,15 @@ def create_topic(port, topic, configs, partitions=1, replicas=(), copies=1):
     code = struct.unpack_from(">h", answer, 8 + len(text(topic)))[0]
     if code:
         raise RuntimeError(f"topic {topic} was not made: error {code}")
+
+
+def set_config(port, topic, name, value):
+    body = struct.pack(">ib", 1, TOPIC_RESOURCE) + text(topic)
+    body += struct.pack(">i", 1) + text(name) + b"\0" + text(value) + b"\0"
+    answer = ask(port, INCREMENTAL_ALTER_CONFIGS, 0, body)
+    code = struct.unpack_from(">h", answer, 8)[0]
+    if code:
+        raise RuntimeError(f"{name} of {topic} was not set: error {code}")
 
 
 def produce_to_all(port, topic, partitions):

@@ -1,6 +1,8 @@
 """Wait of a small write while retention deletes N segments, ms.
 
-A segment holds one batch of 600 kB."""
+A segment holds one batch of 600 kB. Retention is turned on after the last of
+them, and only the writes until its files are gone count: idle time would lower
+the result, and by more at the smaller size."""
 import pathlib
 from collections.abc import Callable
 
@@ -10,7 +12,7 @@ import produce
 SIZE = 500
 LIMIT = 4
 AHEAD = 4  # requests that are sent before the first one is answered
-CONFIGS = {"segment.bytes": str(1 << 20), "retention.ms": "1000",
+CONFIGS = {"segment.bytes": str(1 << 20), "retention.ms": "-1",
            "file.delete.delay.ms": "0"}
 
 
@@ -25,8 +27,14 @@ def fill(port: int, count: int) -> None:
             producer.receive()
 
 
+def has_segment(folder: pathlib.Path, base: int) -> bool:
+    """A listing of the folder would hold up the broker's renames."""
+    return any((folder / f"{base:020}.{suffix}").exists()
+               for suffix in ("log", "log.deleted"))
+
+
 def measure(broker: Callable, size: int) -> float:
-    node = broker(f"storage.retention_check={5 + size // 100}s")
+    node = broker("storage.retention_check=50ms")
     ask.create_topic(node.port, "old", CONFIGS)
     ask.create_topic(node.port, "other", {})
     fill(node.port, size)
@@ -34,7 +42,9 @@ def measure(broker: Callable, size: int) -> float:
     other = produce.Producer(node.port)
     data = produce.batch(b"small")
     other.append("other", data)
+    ask.set_config(node.port, "old", "retention.ms", "1000")
     waits = [other.append("other", data)]
-    while len(list(folder.iterdir())) > 20:
-        waits += [other.append("other", data) for _ in range(20)]
+    for base in range(size):
+        while has_segment(folder, base):
+            waits.append(other.append("other", data))
     return produce.expected_wait(waits)
