@@ -1,6 +1,6 @@
 /* redo.c - replays the write-ahead files that a crash has left.
  *
- * 0. Report more marks than files: a file was deleted.
+ * 0. Report marks without a file: the file was deleted.
  * 1. Read all files, oldest first, and note each log's last WAL_FORGET.
  * 2. Read them again, and write each later append to its place in its segment.
  *    That is done even if the segment seems to have it: after a failed sync,
@@ -80,9 +80,25 @@ static void redo_see_name(void *arg, const char *name, bool is_folder)
     }
 }
 
+static size_t redo_count_missing(const struct redo *redo)
+{
+    size_t missing = 0;
+
+    for (size_t i = 0; i < redo->mark_count; i++) {
+        size_t at = 0;
+
+        while (at < redo->file_count &&
+               redo->files[at].name.salt != redo->marks[i]) {
+            at++;
+        }
+        missing += at == redo->file_count;
+    }
+    return missing;
+}
+
 static enum err redo_report_missing(const struct redo *redo, struct why *why)
 {
-    size_t missing = redo->mark_count - redo->file_count;
+    size_t missing = redo_count_missing(redo);
     const char *files = missing == 1 ? "file (*.wal) is" : "files (*.wal) are";
 
     if (redo->has_replicas) {
@@ -112,7 +128,7 @@ static enum err redo_list(struct redo *redo, struct why *why)
 
         redo->file_count = redo->mark_count = 0;
         err = disk_list(redo->disk, redo->folder, redo_see_name, redo, why);
-        if (err || redo->mark_count <= redo->file_count) {
+        if (err || redo_count_missing(redo) == 0) {
             return err;
         }
     }
@@ -442,11 +458,10 @@ static enum err redo_run(struct redo redo, struct why *why)
     for (size_t i = 0; !err && i < redo.mark_count; i++) {
         err = wal_mark_remove(redo.disk, redo.folder, redo.marks[i], why);
     }
+    /* Also without marks: a kill may have left their removal unsynced. */
+    err = err ? err : disk_sync_folder(redo.disk, redo.folder, why);
     for (size_t i = 0; !err && i < redo.file_count; i++) {
         err = redo_remove_file(&redo, &redo.files[i], why);
-    }
-    if (!err && redo.file_count == 0) {
-        err = disk_sync_folder(redo.disk, redo.folder, why);
     }
     redo_fini(&redo);
     return err ? why_wrap(why, err,

@@ -90,6 +90,39 @@ static struct wal_name wal_files_next_name(struct wal_files *files)
         .salt = (files->salt + files->number) * 0x9e3779b97f4a7c15U | 1U};
 }
 
+/* Creates the mark of an open file, once the file's name is on disk. */
+static enum err wal_files_mark(struct wal_files *files, struct wal_file *file,
+                               struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    if (!file->is_named) {
+        err = file_sync(file->file, why);
+        err = err ? err : disk_sync_folder(files->disk, files->folder, why);
+        file->is_named = !err;
+    }
+    err =
+        err ? err
+            : wal_mark_create(files->disk, files->folder, file->name.salt, why);
+    err = err ? err : disk_sync_folder(files->disk, files->folder, why);
+    file->is_marked = !err;
+    return err;
+}
+
+/* Removes a file's mark durably, before the file loses its name. */
+static enum err wal_files_unmark(struct wal_files *files,
+                                 const struct wal_file *file, struct why *why)
+{
+    enum err err;
+
+    if (file->name.number == 0) {
+        return ERR_NONE;
+    }
+    err = wal_mark_remove(files->disk, files->folder, file->name.salt, why);
+    err = err ? err : disk_sync_folder(files->disk, files->folder, why);
+    return err == ERR_NOT_FOUND ? ERR_NONE : err;
+}
+
 /* Opens the current file: the spare, or else a new one. */
 static enum err wal_files_open(struct wal_files *files, struct why *why)
 {
@@ -102,7 +135,6 @@ static enum err wal_files_open(struct wal_files *files, struct why *why)
     }
     if (current->name.number == 0) {
         current->name = wal_files_next_name(files);
-        current->mark = current->name.salt;
     }
     if (current->file == NULL) {
         char *path = wal_name_path(files->folder, current->name);
@@ -110,10 +142,8 @@ static enum err wal_files_open(struct wal_files *files, struct why *why)
         err = file_open(files->disk, path, FILE_WRITE, &current->file, why);
         mem_free(path);
     }
-    if (!err && !current->is_named) {
-        err = wal_mark_create(files->disk, files->folder, current->mark, why);
-        err = err ? err : disk_sync_folder(files->disk, files->folder, why);
-        current->is_named = !err;
+    if (!err && !current->is_marked) {
+        err = wal_files_mark(files, current, why);
     }
     /* The logs notice a deleted folder themselves, and create it again. */
     return err == ERR_NOT_FOUND ? ERR_LIMIT : err;
@@ -190,8 +220,7 @@ static enum err wal_files_remove(struct wal_files *files, struct wal_file *file,
         return ERR_NONE;
     }
     path = wal_name_path(files->folder, file->name);
-    err = wal_mark_remove(files->disk, files->folder, file->mark, why);
-    err = err ? err : wal_path_remove(files->disk, path, why);
+    err = wal_path_remove(files->disk, path, why);
     mem_free(path);
     if (err && err != ERR_NOT_FOUND) {
         return err;
@@ -209,9 +238,8 @@ static void wal_files_keep_spare(struct wal_files *files)
     char *to = wal_name_path(files->folder, name);
 
     if (disk_rename(files->disk, from, to, NULL) == ERR_NONE) {
-        files->spare = (struct wal_file){.name = name,
-                                         .bytes = files->previous.bytes,
-                                         .mark = files->previous.mark};
+        files->spare =
+            (struct wal_file){.name = name, .bytes = files->previous.bytes};
         files->previous = (struct wal_file){0};
         files->has_removed = true;
     }
@@ -226,6 +254,10 @@ enum err wal_files_discard(struct wal_files *files, bool keeps_spare,
 
     file_close(files->previous.file);
     files->previous.file = NULL;
+    err = wal_files_unmark(files, &files->previous, why);
+    if (err) {
+        return err;
+    }
     if (keeps_spare && files->previous.bytes > 0 &&
         files->spare.name.number == 0) {
         wal_files_keep_spare(files);

@@ -7,10 +7,10 @@
  * Records overwrite zeros or old records, so that a sync need not store a new
  * length and wait for the file system's journal.
  *
- * Each file has a mark: an empty file <salt>.expected, which is created after
- * it and removed before it, and keeps its name. A crash keeps the order of
- * these changes, so more marks than files mean that somebody has deleted a
- * file.
+ * A file with valid records has a mark: an empty file <salt>.expected. A mark
+ * without its file means that somebody has deleted the file. Some file systems
+ * store the changes of a folder in any order, and may tear a rename. So a sync
+ * of the folder separates each change of a mark from that of its file.
  *
  * All calls that return an error block. One thread at a time. */
 #ifndef WAL_WAL_FILES_H
@@ -30,8 +30,8 @@ struct wal_file {
     struct file *file; /* NULL: not open */
     uint64_t end;      /* of its records */
     uint64_t bytes;    /* its length */
-    uint64_t mark;     /* the salt of its first name */
-    bool is_named;     /* its name and its mark are on disk */
+    bool is_named;     /* its name is on disk */
+    bool is_marked;    /* and so is its mark */
 };
 
 /* Zero is valid once the fields up to `salt` are set. */

@@ -11,9 +11,10 @@
 #include "redo/redo.h"
 #include "run/open_files.h"
 #include "wal/wal.h"
+#include "wal/wal_files.h"
 #include <stdio.h>
 
-enum { LOGS = 3, BATCH_BYTES_MAX = 200 };
+enum { LOGS = 3, BATCH_BYTES_MAX = 200, LISTING_MAX = 4 };
 
 struct partition {
     struct log *log;
@@ -254,6 +255,128 @@ static void a_deleted_file_fails_the_replay_until_its_mark_goes(void **state)
     expect_log(0, 1, -1);
 }
 
+/* The salts of the write-ahead files in "/log", and those of the marks. */
+struct listing {
+    uint64_t files[LISTING_MAX];
+    uint64_t marks[LISTING_MAX];
+    int file_count;
+    int mark_count;
+};
+
+static struct {
+    const struct disk_ops *inner;
+    struct listing synced;
+    int unsafe_count; /* marks that a power cut could leave without a file */
+} order;
+
+static void add_to_listing(void *arg, const char *name, bool is_folder)
+{
+    struct listing *listing = arg;
+    struct wal_name file;
+    uint64_t mark;
+
+    must(MAX(listing->file_count, listing->mark_count) < LISTING_MAX);
+    if (wal_name_parse(name, &file)) {
+        listing->files[listing->file_count++] = file.salt;
+    } else if (wal_mark_parse(name, &mark)) {
+        listing->marks[listing->mark_count++] = mark;
+    }
+}
+
+static struct listing list_folder(void)
+{
+    struct listing listing = {0};
+
+    must(!disk_list(w.disk, "/log", add_to_listing, &listing, NULL));
+    return listing;
+}
+
+static int count_missing(const struct listing *marks,
+                         const struct listing *files)
+{
+    int missing = marks->mark_count;
+
+    for (int i = 0; i < marks->mark_count; i++) {
+        for (int k = 0; k < files->file_count; k++) {
+            missing -= marks->marks[i] == files->files[k];
+        }
+    }
+    return missing;
+}
+
+/* During this sync, each name may be in its old or in its new state. */
+static enum err check_and_sync_folder(struct disk *disk, const char *path,
+                                      struct why *why)
+{
+    if (strcmp(path, "/log") == 0) {
+        struct listing now = list_folder();
+
+        order.unsafe_count += count_missing(&now, &now) +
+                              count_missing(&now, &order.synced) +
+                              count_missing(&order.synced, &now);
+        order.synced = now;
+    }
+    return order.inner->sync_folder(disk, path, why);
+}
+
+static void append_until_checkpoint(uint64_t count)
+{
+    for (int i = 0; counter_get(&wal_counts(w.wal)->checkpoints) < count; i++) {
+        append(i % LOGS);
+    }
+}
+
+/* Ext4 without a journal writes the blocks of a folder in any order. */
+static void no_order_of_names_leaves_a_mark_without_its_file(void **state)
+{
+    static struct disk_ops ops;
+
+    order.inner = w.disk->ops;
+    order.synced = list_folder();
+    ops = *order.inner;
+    ops.sync_folder = check_and_sync_folder;
+    w.disk->ops = &ops;
+    append_until_checkpoint(3);
+    assert_int_equal(list_folder().file_count, 2);
+    simclock_run_for_ms(&w.clock, 20000);
+    assert_false(find_file(".wal"));
+    append(0);
+    assert_true(find_file(WAL_MARK));
+    kill_process();
+    start();
+    assert_false(find_file(WAL_MARK));
+    assert_int_equal(order.unsafe_count, 0);
+}
+
+/* The spare has no valid record. */
+static void only_the_spare_may_be_deleted(void **state)
+{
+    char *paths[2];
+    int refusals = 0;
+
+    append_until_checkpoint(2);
+    append(0);
+    lose_power();
+    for (int i = 0; i < 2; i++) {
+        assert_true(find_file(".wal"));
+        paths[i] = mem_dupz(w.path);
+        must(!disk_rename(w.disk, paths[i], i ? "/log/1" : "/log/0", NULL));
+    }
+    for (int i = 0; i < 2; i++) {
+        struct redo *preview;
+
+        must(!disk_rename(w.disk, i ? "/log/1" : "/log/0", paths[i], NULL));
+        refusals += redo_preview(w.disk, "/log", &preview, NULL) == ERR_DAMAGED;
+        redo_free(preview);
+        must(!disk_remove(w.disk, paths[i], NULL));
+        mem_free(paths[i]);
+    }
+    assert_int_equal(refusals, 1);
+    assert_true(find_file(WAL_MARK));
+    must(!disk_remove(w.disk, w.path, NULL));
+    start();
+}
+
 static void do_truncate(void *arg)
 {
     must(log_truncate(((struct partition *)arg)->log, 3, NULL) == ERR_NONE);
@@ -262,8 +385,9 @@ static void do_truncate(void *arg)
 static enum err refuse_folder_sync(struct disk *disk, const char *path,
                                    struct why *why)
 {
-    return strcmp(path, "/log") == 0 ? why_set(why, ERR_DISK, "killed")
-                                     : disk_sync_folder(w.disk, path, why);
+    return strcmp(path, "/log") == 0 && !find_file(".wal")
+               ? why_set(why, ERR_DISK, "killed")
+               : disk_sync_folder(w.disk, path, why);
 }
 
 /* A kill comes between the removal of the last file and the folder's sync. */
@@ -338,6 +462,8 @@ int main(void)
         TEST(a_damaged_record_is_reported_and_the_rest_replayed),
         TEST(a_replay_does_not_create_a_deleted_segment),
         TEST(a_deleted_file_fails_the_replay_until_its_mark_goes),
+        TEST(no_order_of_names_leaves_a_mark_without_its_file),
+        TEST(only_the_spare_may_be_deleted),
         TEST(a_removed_file_does_not_undo_a_later_truncation),
         TEST(the_first_sync_after_a_crash_is_direct),
         TEST(a_truncation_keeps_the_high_watermark),
