@@ -44,7 +44,9 @@ struct work {
     void (*done)(struct work *work);
     uint64_t key;
     uint64_t client; /* any number that stands for it; 0: the key does */
-    void *home;      /* private from here on */
+    /* Its duration says nothing about the disk: never work_load.oldest. */
+    bool may_be_slow;
+    void *home; /* private from here on */
     struct work *next;
     struct mail mail;
 };

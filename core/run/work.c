@@ -221,7 +221,9 @@ static void work_run(struct work_pool *pool, struct work_lane *lane)
     lane->first = work->next;
     lane->is_running = true;
     lane->number = ++pool->begun_count;
-    list_push(&pool->running, &lane->ready);
+    if (!work->may_be_slow) {
+        list_push(&pool->running, &lane->ready);
+    }
     ++*running;
     work_unlock(pool);
     work->run(work);

@@ -6,7 +6,8 @@
  *
  * Invariants:
  * 1. A job passes only a sync that began after its barrier_await().
- * 2. A sync runs, or the timer is set, exactly while jobs wait. */
+ * 2. While jobs wait, a sync runs or the gather timer is set.
+ * 3. No job waits for a slow sync. */
 #include "wal/barrier.h"
 
 #include "base/mem.h"
@@ -31,14 +32,18 @@ struct barrier {
     struct file *folder;
     uint64_t volume;
     uint32_t jobs_min;
+    int64_t slow_ms;
     struct work sync;
     enum err err; /* of the last sync */
     struct why why;
     struct env_timer gather;
-    struct list waiting;    /* barrier_job.node */
-    _Atomic uint64_t begun; /* syncs so far */
-    uint64_t succeeded;     /* the number of the last sync that has */
+    struct env_timer slow;
+    struct env_task *drained;   /* may be NULL */
+    struct list waiting;        /* barrier_job.node */
+    _Atomic uint64_t begun;     /* syncs so far */
+    _Atomic uint64_t succeeded; /* the number of the last sync that has */
     _Atomic bool has_failed;
+    _Atomic bool is_slow; /* the running sync has taken slow_ms */
     bool is_syncing;
     bool is_gathering;
     struct barrier_client clients[1 << BARRIER_CLIENT_BITS];
@@ -69,12 +74,17 @@ bool barrier_covers(const struct barrier_job *job, const char *path)
     return disk_volume(job->barrier->env->disk, path) == job->barrier->volume;
 }
 
+static bool barrier_is_usable(const struct barrier *barrier)
+{
+    return !atomic_load(&barrier->has_failed) &&
+           !atomic_load(&barrier->is_slow);
+}
+
 bool barrier_suits(const struct barrier_job *job, const char *folder)
 {
     return job->barrier != NULL &&
            atomic_load(&barrier_client_of(job)->shares) &&
-           !atomic_load(&job->barrier->has_failed) &&
-           barrier_covers(job, folder);
+           barrier_is_usable(job->barrier) && barrier_covers(job, folder);
 }
 
 void barrier_await(struct barrier_job *job)
@@ -88,6 +98,7 @@ static void barrier_begin(struct barrier *barrier)
     env_timer_stop(barrier->env, &barrier->gather);
     barrier->is_gathering = false;
     barrier->is_syncing = true;
+    env_timer_set(barrier->env, &barrier->slow, barrier->slow_ms);
     env_work(barrier->env, &barrier->sync);
 }
 
@@ -112,16 +123,17 @@ static void barrier_schedule(struct barrier *barrier,
     }
 }
 
-/* Runs the job again, if a sync has decided its outcome. */
+static bool barrier_has_passed(const struct barrier_job *job)
+{
+    return job->ticket < atomic_load(&job->barrier->succeeded);
+}
+
+/* Runs the job again, unless it should wait for a sync. */
 static bool barrier_resume(struct barrier *barrier, struct barrier_job *job)
 {
-    bool has_passed = job->ticket < barrier->succeeded;
-
-    if (!has_passed && !atomic_load(&barrier->has_failed)) {
+    if (!barrier_has_passed(job) && barrier_is_usable(barrier)) {
         return false;
     }
-    job->passed = has_passed ? job->passed + 1 : 0;
-    job->waits = false;
     env_work(barrier->env, &job->work);
     return true;
 }
@@ -140,6 +152,16 @@ static void barrier_resume_all(struct barrier *barrier)
     }
 }
 
+static void barrier_slow_fire(struct env_timer *timer)
+{
+    struct barrier *barrier = container_of(timer, struct barrier, slow);
+
+    trace(TRACE_INFO, "a sync of the whole volume is slow: partitions sync "
+                      "their own files until it ends");
+    atomic_store(&barrier->is_slow, true);
+    barrier_resume_all(barrier);
+}
+
 /* On a disk thread. */
 static void barrier_sync_run(struct work *work)
 {
@@ -153,24 +175,35 @@ static void barrier_sync_done(struct work *work)
 {
     struct barrier *barrier = container_of(work, struct barrier, sync);
 
+    env_timer_stop(barrier->env, &barrier->slow);
     barrier->is_syncing = false;
     if (barrier->err) {
         trace(TRACE_WARN, "partitions sync their own files from now on: %s",
               barrier->why.text);
         atomic_store(&barrier->has_failed, true);
     } else {
-        barrier->succeeded = atomic_load(&barrier->begun);
+        atomic_store(&barrier->succeeded, atomic_load(&barrier->begun));
     }
+    atomic_store(&barrier->is_slow, false);
     barrier_resume_all(barrier);
     for (size_t i = 0; i < ARRAY_COUNT(barrier->clients); i++) {
         barrier_schedule(barrier, &barrier->clients[i]);
     }
+    if (barrier->drained != NULL) {
+        env_soon(barrier->env, barrier->drained);
+    }
 }
 
+/* On a disk thread. A slow sync still counts if it has ended while the job
+ * waited for a thread. */
 static void barrier_job_run(struct work *work)
 {
     struct barrier_job *job = container_of(work, struct barrier_job, work);
 
+    if (job->waits) {
+        job->passed = barrier_has_passed(job) ? job->passed + 1 : 0;
+        job->waits = false;
+    }
     job->run(job);
 }
 
@@ -215,7 +248,7 @@ void barrier_submit(struct barrier *barrier, struct env *env,
 }
 
 struct barrier *barrier_open(struct env *env, const char *folder,
-                             uint32_t jobs_min)
+                             uint32_t jobs_min, int64_t slow_ms)
 {
     uint64_t volume = jobs_min == 0 ? 0 : disk_volume(env->disk, folder);
     struct file *file = NULL;
@@ -229,12 +262,26 @@ struct barrier *barrier_open(struct env *env, const char *folder,
     barrier->folder = file;
     barrier->volume = volume;
     barrier->jobs_min = jobs_min;
+    barrier->slow_ms = slow_ms;
+    /* Urgent, so that a slow sync leaves all disk threads to the jobs. */
     barrier->sync = (struct work){.run = barrier_sync_run,
                                   .done = barrier_sync_done,
-                                  .key = (uint64_t)(uintptr_t)barrier};
+                                  .key = (uint64_t)(uintptr_t)barrier,
+                                  .client = WORK_URGENT,
+                                  .may_be_slow = true};
+    barrier->slow.fire = barrier_slow_fire;
     barrier->gather.fire = barrier_gather_fire;
     list_init(&barrier->waiting);
     return barrier;
+}
+
+bool barrier_drain(struct barrier *barrier, struct env_task *task)
+{
+    if (barrier == NULL || !barrier->is_syncing) {
+        return true;
+    }
+    barrier->drained = task;
+    return false;
 }
 
 void barrier_close(struct barrier *barrier)

@@ -8,6 +8,9 @@
  * another program's file. After a failure all jobs start over and sync their
  * own files, and no barrier is used again.
  *
+ * A sync of the volume also waits for the data of other programs. While one is
+ * slow, jobs sync their own files too.
+ *
  * All calls and callbacks happen on the loop of the env, unless they say
  * otherwise. */
 #ifndef WAL_BARRIER_H
@@ -32,11 +35,16 @@ struct barrier_job {
 };
 
 /* Opens the folder, so that barriers report all later write errors of its
- * volume. jobs_min: the jobs that a client must have. NULL: jobs_min is 0, or
- * the volume cannot be synced reliably. */
+ * volume. jobs_min: the jobs that a client must have. slow_ms: how long they
+ * wait for one sync. NULL: jobs_min is 0, or the volume cannot be synced
+ * reliably. */
 struct barrier *barrier_open(struct env *env, const char *folder,
-                             uint32_t jobs_min);
-/* All jobs are done, or a simulator has crashed. barrier: NULL is accepted. */
+                             uint32_t jobs_min, int64_t slow_ms);
+/* Whether no sync runs; a slow one outlasts its jobs. Otherwise queues the task
+ * when it has ended. barrier: NULL is accepted. */
+bool barrier_drain(struct barrier *barrier, struct env_task *task);
+/* All jobs are done and it is drained, or a simulator has crashed. barrier:
+ * NULL is accepted. */
 void barrier_close(struct barrier *barrier);
 
 /* Whether so many jobs of one client would share barriers. barrier: NULL is

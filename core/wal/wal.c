@@ -563,7 +563,7 @@ static void wal_rest(struct wal *wal)
     if (wal->is_broken || !wal_files_exist(&wal->files)) {
         wal_buffer_free(&wal->queue);
         wal_buffer_free(&wal->job.records);
-        if (wal->closed != NULL) {
+        if (wal->closed != NULL && barrier_drain(wal->barrier, &wal->task)) {
             wal_free(wal);
         }
     } else if (!wal->is_timer_set) {
@@ -620,7 +620,8 @@ struct wal *wal_open(const struct wal_options *options)
     wal->folder = mem_dupz(options->folder);
     wal->policy.limits = options->limits;
     wal->barrier =
-        barrier_open(wal->env, wal->folder, options->limits.barrier_jobs_min);
+        barrier_open(wal->env, wal->folder, options->limits.barrier_jobs_min,
+                     options->limits.barrier_slow_ms);
     wal->files =
         (struct wal_files){.disk = options->env->disk,
                            .folder = wal->folder,

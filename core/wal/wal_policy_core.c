@@ -11,6 +11,7 @@ struct wal_limits wal_limits_default(void)
                                .checkpoint_bytes = 32 << 20,
                                .grow_bytes = 256 << 10,
                                .barrier_jobs_min = 128,
+                               .barrier_slow_ms = 1000,
                                .idle_ms = 5000,
                                .age_ms = 30000};
 }

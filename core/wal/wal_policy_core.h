@@ -19,6 +19,7 @@ struct wal_limits {
     uint32_t checkpoint_bytes; /* a file takes twice as much, and no more */
     uint32_t grow_bytes;       /* a file grows by so many zeros at a time */
     uint32_t barrier_jobs_min; /* of a client, to share barriers; 0: never */
+    int64_t barrier_slow_ms;   /* after so long, jobs sync their own files */
     int64_t idle_ms;           /* a checkpoint follows so long a silence, ... */
     int64_t age_ms;            /* ... and so long after a file's first record */
 };

@@ -147,6 +147,20 @@ def test_after_a_failed_barrier_partitions_sync_their_own_files(node, at):
     check(node.start(), wide, wide.acked[0])
 
 
+@pytest.mark.slow
+def test_during_a_slow_barrier_partitions_sync_their_own_files(node):
+    """Other programs may have gigabytes of unsynced data on the volume."""
+    node.settings["limits.disk_threads"] = 1
+    node.start(journal=True, FAULT_CALLS="sync", FAULT_HOW="slow",
+               FAULT_MS=600_000, FAULT_PATHS=VOLUME, FAULT_AT=1)
+    wide = create(node)
+    while "sync their own files until it ends" not in node.log.read_text():
+        assert wide.acked[0] < 200
+        write(node, wide, wide.acked[0])
+    node.restore(node.power_cut().left("nothing"))
+    check(node.start(), wide, wide.acked[0])
+
+
 def test_a_folder_on_another_volume_gets_its_own_syncs(node):
     calls = node.folder / "calls"
     wide = create(node.start())

@@ -738,6 +738,7 @@ static void open_wal(void)
     options.limits.idle_ms = 10 + (int64_t)below(1000);
     options.limits.age_ms = 10 + (int64_t)below(5000);
     options.limits.barrier_jobs_min = has_barrier();
+    options.limits.barrier_slow_ms = w.seed % 9 == 0 ? 1 : 1000;
     w.wal = w.seed % 4 == 0 ? NULL : wal_open(&options);
 }
 

@@ -673,6 +673,7 @@ static void world_init(void)
     w.limits.idle_ms = 5 + below(chance(30) ? 100 : 8000);
     w.limits.age_ms = 5 + below(chance(30) ? 300 : 30000);
     w.limits.barrier_jobs_min = w.seed % 3 == 0 ? 1 + w.seed % 2 : 0;
+    w.limits.barrier_slow_ms = w.seed % 9 == 0 ? 1 : 1000;
     w.count = 2 + (int)below(PARTITIONS_MAX - 1);
     for (int i = 0; i < w.count; i++) {
         partition_init(&w.partitions[i], i);
