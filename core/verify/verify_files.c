@@ -29,6 +29,7 @@ struct files {
     bool was_listing; /* a job was writing the list of segments */
     bool had_damage;
     bool had_state; /* it had stored producer-state, and was never cut */
+    bool may_lack_state;
     /* Read: */
     enum err err; /* the files cannot be judged */
     struct epochs epochs;
@@ -202,11 +203,26 @@ static void files_run(struct work *work)
     mem_free(list.entries);
     names_join(path, log->folder, NAMES_STATE);
     err = files_load_state(log, path);
-    f->has_bad_state = files_is_wrong(f, err) || (err && f->had_state);
+    f->has_bad_state =
+        files_is_wrong(f, err) || (err && f->had_state && !f->may_lack_state);
     f->has_state = f->has_state || !err;
 }
 
 /* ---- on the owner loop ---- */
+
+/* Jobs that share barriers leave out a state that a few batches restore. */
+static bool files_may_lack_state(const struct log *log)
+{
+    const struct flush *flush = &log->flush;
+
+    if (flush->state.offset != flush->stored.offset) {
+        return flush->stored.base == flush->state.base &&
+               flush->stored.position - flush->state.position <
+                   POINT_REPLAY_BYTES;
+    }
+    return log->state_bytes == 0 && log->loaded.seal == SMALL_FILES_SEALED &&
+           log_is_tiny(log);
+}
 
 /* The file is written with the next sync. */
 static void files_store_state(struct log *log)
@@ -406,7 +422,8 @@ static bool files_state_is_wrong(const struct files *f)
     const struct log *log = f->job->log;
 
     return log->producers != NULL && !log_lacks_producers(log) &&
-           (f->has_bad_state || (!f->has_state && f->stored > f->first_base));
+           (f->has_bad_state ||
+            (!f->has_state && !f->may_lack_state && f->stored > f->first_base));
 }
 
 static enum err files_rewrite_state(struct files *f, struct why *why)
@@ -528,6 +545,7 @@ void verify_files(struct verify_job *job,
         f->stored_crc = log->epochs_crc;
         f->had_state = log->state_bytes > 0 && job->cuts == 0;
     }
+    f->may_lack_state = files_may_lack_state(log);
     f->list_version = atomic_load(&log->listed.version);
     f->was_listing = log->listed.job != NULL;
     f->work = (struct work){.run = files_run,

@@ -9,6 +9,7 @@ import tempfile
 
 import pytest
 from ask import offsets
+from backups import run as tidemark
 from test_full import soon
 from test_stop import stored_point
 from wide import Wide, wal_files, wal_logs
@@ -159,6 +160,19 @@ def test_during_a_slow_barrier_partitions_sync_their_own_files(node):
         write(node, wide, wide.acked[0])
     node.restore(node.power_cut().left("nothing"))
     check(node.start(), wide, wide.acked[0])
+
+
+@pytest.mark.slow
+def test_a_state_that_was_left_out_is_not_reported_as_missing(node):
+    wide = create(node.start(**SLOW))
+    write(node, wide, 0)
+    soon(lambda: all(stored_point(node.data / f"log/wide-{p}") == 1
+                     for p in ALL), 60)
+    for _ in range(2):
+        tidemark("cluster", "verify", "--data", node.data)
+        node.stop()
+        assert "rebuilt" not in node.log.read_text()
+        node.start()
 
 
 def test_a_folder_on_another_volume_gets_its_own_syncs(node):
