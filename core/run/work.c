@@ -12,9 +12,9 @@
  *    So a slow lane holds one thread and blocks no other lane, and a client
  *    waits for one job of each other client, however many jobs these have.
  *
- * There is a fixed number of queues, and a client's number picks one: two
- * clients may share a queue, and then wait for each other (stochastic fairness
- * queueing, McKenney 1990).
+ * Each client has a queue of its own. A follower that shared one with a busy
+ * producer would seem to hang. Jobs without a client are spread over a fixed
+ * number of queues by their key, so thousands of them take only so many turns.
  *
  * Urgent lanes (WORK_URGENT) have a queue of their own, which is served first.
  * They do not count against the limit of threads, so they never wait for a job
@@ -34,7 +34,8 @@
  * 3. The mail is sent before the lane goes on: jobs of one loop and one key
  *    come home in order.
  * 4. An idle process has started no thread.
- * 5. A queue is in `turns` while it has lanes.
+ * 5. A queue is in `turns` while it has lanes. The queue of a client exists
+ *    only for so long.
  * 6. At most threads_max jobs run that are not urgent. */
 #include "base/list.h"
 #include "base/mem.h"
@@ -63,16 +64,19 @@ struct work_lane {
     bool is_running;
 };
 
-/* The ready lanes of some clients. */
+/* The ready lanes of a client, or some lanes without a client. */
 struct work_queue {
     struct list turn; /* in the pool's turns, or alone */
     struct list lanes;
+    uint64_t client;
+    struct work_queue *next; /* in its bucket of clients */
 };
 
 struct work_pool {
     pthread_mutex_t lock; /* guards all below */
     pthread_cond_t change;
-    struct work_queue queues[1 << WORK_QUEUE_BITS];
+    struct work_queue queues[1 << WORK_QUEUE_BITS]; /* without a client */
+    struct work_queue *clients[1 << WORK_QUEUE_BITS];
     struct list turns;
     size_t ready_count; /* lanes in all queues */
     struct list urgent; /* ready lanes that are in none of them */
@@ -150,11 +154,41 @@ static void work_lane_free(struct work_pool *pool, struct work_lane *lane)
     mem_free(lane);
 }
 
+/* The link to the client's queue, or the null link at the end of its bucket. */
+static struct work_queue **work_queue_find(struct work_pool *pool,
+                                           uint64_t client)
+{
+    struct work_queue **at = &pool->clients[work_hash(client, WORK_QUEUE_BITS)];
+
+    while (*at != NULL && (*at)->client != client) {
+        at = &(*at)->next;
+    }
+    return at;
+}
+
+/* Finds or creates the queue for a job. */
+static struct work_queue *work_queue_get(struct work_pool *pool,
+                                         const struct work *work)
+{
+    struct work_queue **at;
+
+    if (work->client == 0) {
+        return &pool->queues[work_hash(work->key, WORK_QUEUE_BITS)];
+    }
+    at = work_queue_find(pool, work->client);
+    if (*at == NULL) {
+        *at = MEM_NEW(struct work_queue);
+        (*at)->client = work->client;
+        list_init(&(*at)->turn);
+        list_init(&(*at)->lanes);
+    }
+    return *at;
+}
+
 /* The lane waits in the queue of the client whose job is next. */
 static void work_lane_ready(struct work_pool *pool, struct work_lane *lane)
 {
     const struct work *next = lane->first;
-    uint64_t client = next->client == 0 ? next->key : next->client;
     struct work_queue *queue;
 
     if (next->client == WORK_URGENT) {
@@ -162,7 +196,7 @@ static void work_lane_ready(struct work_pool *pool, struct work_lane *lane)
         pool->urgent_count++;
         return;
     }
-    queue = &pool->queues[work_hash(client, WORK_QUEUE_BITS)];
+    queue = work_queue_get(pool, next);
     if (list_is_empty(&queue->lanes)) {
         list_push(&pool->turns, &queue->turn);
     }
@@ -194,6 +228,9 @@ static struct work_lane *work_lane_take(struct work_pool *pool)
     pool->ready_count--;
     if (!list_is_empty(&queue->lanes)) {
         list_push(&pool->turns, &queue->turn);
+    } else if (queue->client != 0) {
+        *work_queue_find(pool, queue->client) = queue->next;
+        mem_free(queue);
     }
     return container_of(ready, struct work_lane, ready);
 }

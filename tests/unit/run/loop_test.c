@@ -614,6 +614,46 @@ static void a_client_with_many_jobs_delays_no_other(void **state)
     assert_string_equal(seen, "aababaaaaaaa");
 }
 
+enum { CROWD = 2000 }; /* jobs of one client, and as many other clients */
+
+static struct work crowd[2 * CROWD];
+static int crowd_done_count;
+static int crowd_last_single; /* how many jobs were done with the last one */
+
+static void crowd_done(struct work *work)
+{
+    crowd_done_count++;
+    if (work->client != 1) {
+        crowd_last_single = crowd_done_count;
+    }
+    if (crowd_done_count == 2 * CROWD) {
+        loops_stop(loops);
+    }
+}
+
+static void start_crowd(void *arg)
+{
+    slow_has_begun = false;
+    slow_may_end = false;
+    for (int i = 0; i < 2 * CROWD; i++) {
+        crowd[i] = (struct work){.run = i == 0 ? first_run : quick_run,
+                                 .done = crowd_done,
+                                 .key = (uint64_t)i,
+                                 .client = i < CROWD ? 1 : (uint64_t)i};
+        env_work(env0(), &crowd[i]);
+        while (!slow_has_begun) {
+            sleep_ms(1);
+        }
+    }
+    slow_may_end = true;
+}
+
+static void no_two_clients_share_their_turns(void **state)
+{
+    run_loops(1, 1, start_crowd);
+    assert_int_equal(crowd_last_single, CROWD + 2);
+}
+
 static void urgent_done(struct work *work)
 {
     see(work->client == WORK_URGENT ? "u" : "a");
@@ -1263,6 +1303,7 @@ int main(void)
         cmocka_unit_test(jobs_are_the_same_with_one_thread),
         cmocka_unit_test(a_slow_key_blocks_no_other),
         cmocka_unit_test(a_client_with_many_jobs_delays_no_other),
+        cmocka_unit_test(no_two_clients_share_their_turns),
         cmocka_unit_test(only_urgent_jobs_run_beside_a_full_pool),
         cmocka_unit_test(many_tasks_let_timers_pass_but_no_fence),
         cmocka_unit_test(much_mail_lets_timers_pass_but_no_fence),
