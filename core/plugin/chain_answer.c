@@ -4,9 +4,11 @@
  * them stay alive. */
 #include "plugin/chain_private.h"
 
+#include "base/registry.h"
 #include "base/text.h"
 #include "plugin/plugin_private.h"
 #include "tm/luajson.h"
+#include "tm/tm_json.h"
 #include "tm/tm_verdict.h"
 #include <lauxlib.h>
 
@@ -159,6 +161,24 @@ static void answer_check_fate(const struct chain_pass *pass,
     }
 }
 
+/* Puts the record's registry prefix before a new value that the script has
+ * decoded and encoded again. Consumers could not read the value without it. */
+static void answer_keep_prefix(lua_State *lua, const struct chain_pass *pass,
+                               struct record *record)
+{
+    const struct tm_host *host = tm_host_of(lua);
+
+    if (host->has_read_prefixed && host->has_encoded &&
+        (pass->hook == PLUGIN_ON_PRODUCE || pass->hook == PLUGIN_ON_FETCH) &&
+        registry_has_prefix(pass->record.value) && record->value.len > 0 &&
+        tm_json_is_valid(record->value)) {
+        lua_pushlstring(lua, pass->record.value.ptr, REGISTRY_PREFIX_BYTES);
+        lua_pushlstring(lua, record->value.ptr, record->value.len);
+        lua_concat(lua, 2);
+        record->value = tm_check_str(lua, -1);
+    }
+}
+
 void chain_answer_read(const struct chain_pass *pass, struct chain_answer *out)
 {
     lua_State *lua = pass->member->plugin->vm.lua;
@@ -187,4 +207,5 @@ void chain_answer_read(const struct chain_pass *pass, struct chain_answer *out)
                       "value, or a verdict such as tm.reject(\"why\")",
                       lua_typename(lua, type));
     }
+    answer_keep_prefix(lua, pass, &out->record);
 }

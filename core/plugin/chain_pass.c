@@ -76,6 +76,8 @@ static int chain_pass_call(lua_State *lua)
         vm_begin_input(&pass->member->plugin->vm,
                        plugin_record_size(&pass->record));
         spelling_end_call(&pass->member->plugin->host.spellings);
+        pass->member->plugin->host.has_read_prefixed = false;
+        pass->member->plugin->host.has_encoded = false;
         plugin_push_hook(pass->member->plugin, pass->hook);
         chain_pass_push_record(lua, pass);
         lua_pushvalue(lua, 2);

@@ -6,9 +6,11 @@
 #include "plugin/plugin_record.h"
 
 #include "base/bytes.h"
+#include "base/registry.h"
 #include "base/text.h"
 #include "plugin/plugin_private.h"
 #include "tm/luajson.h"
+#include "tm/tm_json.h"
 #include <lauxlib.h>
 
 /* In the order of plugin_record_fields; 0 is no field. */
@@ -44,7 +46,8 @@ const struct plugin_record_field plugin_record_fields[] = {
     [FIELD_VALUE_SIZE - 1] = {"value_size", "integer",
                               "-1 where there is no value."},
     [FIELD_VALUE_IS_UTF8 - 1] = {"value_is_utf8", "boolean",
-                                 "Whether there is a value, and it is UTF-8."},
+                                 "Whether there is a value, and it is UTF-8. A "
+                                 "registry's prefix before JSON is ignored."},
     {NULL, NULL, NULL},
 };
 
@@ -104,6 +107,15 @@ static lua_Integer plugin_size(struct str s)
     return str_is_null(s) ? -1 : (lua_Integer)s.len;
 }
 
+static bool plugin_is_utf8(struct str value)
+{
+    struct str json = registry_payload(value);
+
+    return !str_is_null(value) && text_is_utf8(json) &&
+           (text_is_utf8(str_sub(value.ptr, value.len - json.len)) ||
+            tm_json_is_valid(json));
+}
+
 static void plugin_push_field(lua_State *lua, const struct plugin_record *it,
                               enum plugin_field field)
 {
@@ -145,8 +157,7 @@ static void plugin_push_field(lua_State *lua, const struct plugin_record *it,
         lua_pushinteger(lua, plugin_size(record->value));
         return;
     case FIELD_VALUE_IS_UTF8:
-        lua_pushboolean(lua, !str_is_null(record->value) &&
-                                 text_is_utf8(record->value));
+        lua_pushboolean(lua, plugin_is_utf8(record->value));
         return;
     }
 }
@@ -165,30 +176,38 @@ static int plugin_record_index(lua_State *lua)
     return 1;
 }
 
-/* record:json([path]) and record:key_json([path]): a value; or nil, and why
- * where the text is not JSON. */
+/* record:json() and record:key_json(): returns a value, or nil and a reason if
+ * the text is not JSON. */
 static int plugin_record_json_of(lua_State *lua, struct str text)
 {
     size_t bytes;
     const char *path = luaL_optlstring(lua, 2, "", &bytes);
+    bool is_big_text = tm_json_wants_big_text(lua, 3);
 
     if (bytes == 0 && !str_is_null(text)) {
-        return luajson_decode(lua, text, false); /* checks its end, too */
+        return luajson_decode(lua, text, is_big_text); /* checks its end, too */
     }
-    return luajson_push_at(lua, text, str_sub(path, bytes));
+    return luajson_push_at(lua, text, str_sub(path, bytes), is_big_text);
+}
+
+/* Returns the value as it was before a codec's encode(). MAY_LJMP. */
+static struct str plugin_record_plain_value(lua_State *lua)
+{
+    const struct plugin_record *it = plugin_record_check(lua);
+
+    return it->plain_value != NULL ? *it->plain_value : it->record.value;
 }
 
 static int plugin_record_json(lua_State *lua)
 {
-    const struct plugin_record *it = plugin_record_check(lua);
-
     return plugin_record_json_of(
-        lua, it->plain_value != NULL ? *it->plain_value : it->record.value);
+        lua, tm_json_payload(lua, plugin_record_plain_value(lua)));
 }
 
 static int plugin_record_key_json(lua_State *lua)
 {
-    return plugin_record_json_of(lua, plugin_record_check(lua)->record.key);
+    return plugin_record_json_of(
+        lua, registry_payload(plugin_record_check(lua)->record.key));
 }
 
 /* record:header_list(): all headers in their order, each {name, value}. */
@@ -273,12 +292,14 @@ static int plugin_record_f64(lua_State *lua)
 }
 
 #define SELF "(self: tidemark.Record"
+#define JSON_SIGNATURE                                                         \
+    SELF ", path?: string, options?: { big: \"string\" }): any, string?"
 
 const struct tm_function plugin_record_methods[] = {
-    {"json", plugin_record_json, SELF ", path?: string): any, string?",
+    {"json", plugin_record_json, JSON_SIGNATURE,
      "The value at a path such as \"address.country\" or \"items.0\"; without "
      "one all of it. nil and a reason where the value is not JSON."},
-    {"key_json", plugin_record_key_json, SELF ", path?: string): any, string?",
+    {"key_json", plugin_record_key_json, JSON_SIGNATURE,
      "The same for the key."},
     {"header_list", plugin_record_header_list, SELF "): string[][]",
      "All headers in their order, each { name, value }."},

@@ -319,13 +319,14 @@ static int luajson_push_failed(lua_State *lua)
     return 2;
 }
 
-int luajson_push_at(lua_State *lua, struct str text, struct str path)
+int luajson_push_at(lua_State *lua, struct str text, struct str path,
+                    bool is_big_text)
 {
     struct jsonscan_value value;
     bool failed = false;
 
     if (!str_is_null(text) && jsonscan_find(text, path, &value, &failed)) {
-        luajson_push_root(lua, &value, NULL, false);
+        luajson_push_root(lua, &value, NULL, is_big_text);
         return 1;
     }
     if (failed) {

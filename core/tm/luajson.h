@@ -35,10 +35,11 @@ void luajson_push_text(lua_State *lua, const struct jsonscan_value *value);
 
 /* Pushes the value at the path ("a.b.0"), or nil where there is none; or nil
  * and a text where it is not JSON. Gives how many were pushed. text: null is
- * accepted, and has no value. MAY_LJMP. */
-int luajson_push_at(lua_State *lua, struct str text, struct str path);
-/* The same for the whole text, with nothing behind it. is_big_text: a whole
- * number that does not fit becomes text in place of a float. MAY_LJMP. */
+ * accepted, and has no value. is_big_text: a whole number that does not fit
+ * becomes text in place of a float. MAY_LJMP. */
+int luajson_push_at(lua_State *lua, struct str text, struct str path,
+                    bool is_big_text);
+/* The same for the whole text, with nothing behind it. MAY_LJMP. */
 int luajson_decode(lua_State *lua, struct str text, bool is_big_text);
 
 /* Adds the value at index to the output of tm (tm.h), names sorted. Raises an

@@ -77,6 +77,10 @@ struct tm_host {
     struct tm_out out; /* kept here, so that an error does not lose it */
     struct arena scratch;
     struct spellings spellings;
+    /* For the current record, the script has read JSON behind a registry's
+     * prefix, and has called tm.json.encode(). */
+    bool has_read_prefixed;
+    bool has_encoded;
 };
 
 struct tm_host *tm_host_of(lua_State *lua);

@@ -6,6 +6,7 @@
 
 #include "base/jsonscan.h"
 #include "base/must.h"
+#include "base/registry.h"
 #include "base/text.h"
 #include "script/vm.h"
 #include "tm/luajson.h"
@@ -19,21 +20,44 @@ struct str tm_json_check(lua_State *lua)
     return text;
 }
 
+struct str tm_json_payload(lua_State *lua, struct str text)
+{
+    if (registry_has_prefix(text)) {
+        tm_host_of(lua)->has_read_prefixed = true;
+    }
+    return registry_payload(text);
+}
+
+bool tm_json_is_valid(struct str text)
+{
+    struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
+    struct jsonscan_value value;
+
+    return jsonscan_read(&scan, &value) && jsonscan_ends(&scan);
+}
+
+bool tm_json_wants_big_text(lua_State *lua, int index)
+{
+    if (lua_isnoneornil(lua, index)) {
+        return false;
+    }
+    luaL_checktype(lua, index, LUA_TTABLE);
+    lua_pushliteral(lua, "big");
+    if (lua_rawget(lua, index) == LUA_TNIL) {
+        return false;
+    }
+    luaL_argcheck(lua,
+                  lua_type(lua, -1) == LUA_TSTRING &&
+                      str_eq(tm_check_str(lua, -1), STR_LIT("string")),
+                  index, "big can only be \"string\"");
+    return true;
+}
+
 static int tm_json_decode(lua_State *lua)
 {
-    struct str text = tm_json_check(lua);
-    bool is_big_text = false;
+    struct str text = tm_json_payload(lua, tm_json_check(lua));
 
-    if (!lua_isnoneornil(lua, 2)) {
-        luaL_checktype(lua, 2, LUA_TTABLE);
-        lua_pushliteral(lua, "big");
-        if (lua_rawget(lua, 2) != LUA_TNIL) {
-            is_big_text = lua_type(lua, -1) == LUA_TSTRING &&
-                          str_eq(tm_check_str(lua, -1), STR_LIT("string"));
-            luaL_argcheck(lua, is_big_text, 2, "big can only be \"string\"");
-        }
-    }
-    return luajson_decode(lua, text, is_big_text);
+    return luajson_decode(lua, text, tm_json_wants_big_text(lua, 2));
 }
 
 /* Pushes the value at index as JSON. path: for errors; null if it has none. */
@@ -52,14 +76,15 @@ static int tm_json_encode(lua_State *lua)
     luaL_checkany(lua, 1);
     arena_reset(&tm_host_of(lua)->scratch);
     tm_json_push_encoded(lua, 1, STR_NULL);
+    tm_host_of(lua)->has_encoded = true;
     return 1;
 }
 
 static int tm_json_get(lua_State *lua)
 {
-    struct str text = tm_json_check(lua);
+    struct str text = tm_json_payload(lua, tm_json_check(lua));
 
-    return luajson_push_at(lua, text, tm_check_str(lua, 2));
+    return luajson_push_at(lua, text, tm_check_str(lua, 2), false);
 }
 
 static int tm_json_array(lua_State *lua)
@@ -321,12 +346,11 @@ static int tm_json_edit(lua_State *lua)
 {
     static const char *const known[] = {"remove", "set"};
     struct str text = tm_json_check(lua);
-    struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
-    struct jsonscan_value value;
+    struct str json = registry_payload(text);
     const struct str *names;
     size_t count;
 
-    if (!jsonscan_read(&scan, &value) || !jsonscan_ends(&scan)) {
+    if (!tm_json_is_valid(json)) {
         return luaL_error(lua, "not JSON");
     }
     luaL_checktype(lua, 2, LUA_TTABLE);
@@ -342,10 +366,16 @@ static int tm_json_edit(lua_State *lua)
                               names[i].ptr);
         }
     }
-    lua_pushvalue(lua, 1);
+    if (json.len < text.len) {
+        lua_pushlstring(lua, text.ptr, REGISTRY_PREFIX_BYTES);
+        lua_pushlstring(lua, json.ptr, json.len);
+    } else {
+        lua_pushvalue(lua, 1);
+    }
     tm_json_remove_all(lua);
     tm_json_set_all(lua);
     tm_json_check_result(lua);
+    lua_concat(lua, json.len < text.len ? 2 : 1);
     return 1;
 }
 

@@ -5,6 +5,7 @@
  * value: empty, or ending in a dot. */
 #include "tm/tm_json.h"
 
+#include "base/registry.h"
 #include "base/text.h"
 #include "script/vm.h"
 #include "tm/luajson.h"
@@ -23,11 +24,8 @@ static void rewrite_value(lua_State *lua, struct rewrite *state,
 static struct str rewrite_replacement(lua_State *lua)
 {
     struct str text = tm_check_str(lua, -1);
-    struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
-    struct jsonscan_value value;
 
-    if (!jsonscan_read(&scan, &value) || !jsonscan_ends(&scan) ||
-        !text_is_utf8(text)) {
+    if (!tm_json_is_valid(text) || !text_is_utf8(text)) {
         luaL_error(lua,
                    "field \"%s\": the rule is not JSON text; make it with "
                    "tm.json.encode",
@@ -125,7 +123,8 @@ static int rewrite_fail(lua_State *lua, const char *reason)
 int tm_json_rewrite(lua_State *lua)
 {
     struct str text = tm_json_check(lua);
-    struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
+    struct str json = registry_payload(text);
+    struct jsonscan scan = {.at = json.ptr, .end = json.ptr + json.len};
     struct rewrite state = {0};
     struct jsonscan_value value;
 
@@ -135,6 +134,7 @@ int tm_json_rewrite(lua_State *lua)
     }
     lua_pushliteral(lua, "");
     tm_out_begin(lua);
+    tm_out_add(lua, str_sub(text.ptr, text.len - json.len));
     rewrite_value(lua, &state, &value);
     if (state.has_nested_text) {
         return rewrite_fail(lua, "an object is encoded as a string");

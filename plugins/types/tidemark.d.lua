@@ -26,12 +26,12 @@
 ---@field key_size integer
 ----1 where there is no value.
 ---@field value_size integer
----Whether there is a value, and it is UTF-8.
+---Whether there is a value, and it is UTF-8. A registry's prefix before JSON is ignored.
 ---@field value_is_utf8 boolean
 ---The value at a path such as "address.country" or "items.0"; without one all of it. nil and a reason where the value is not JSON.
----@field json fun(self: tidemark.Record, path?: string): any, string?
+---@field json fun(self: tidemark.Record, path?: string, options?: { big: "string" }): any, string?
 ---The same for the key.
----@field key_json fun(self: tidemark.Record, path?: string): any, string?
+---@field key_json fun(self: tidemark.Record, path?: string, options?: { big: "string" }): any, string?
 ---All headers in their order, each { name, value }.
 ---@field header_list fun(self: tidemark.Record): string[][]
 ---A byte of the value, from 1 on; nil behind its end.

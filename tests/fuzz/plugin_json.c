@@ -6,6 +6,7 @@
  * be found. */
 #include "base/jsonscan.h"
 #include "base/must.h"
+#include "base/registry.h"
 #include "plugin/plugin_globals.h"
 #include "script/vm.h"
 #include "tm/luajson.h"
@@ -33,7 +34,7 @@ static void encode(lua_State *lua)
 /* Leaves the value of the text at the top; false: it is not JSON. */
 static bool decode(lua_State *lua, struct str text)
 {
-    if (luajson_decode(lua, text, false) == 1) {
+    if (luajson_decode(lua, registry_payload(text), false) == 1) {
         return true;
     }
     lua_pop(lua, 2);
@@ -77,8 +78,8 @@ static void change(lua_State *lua, const struct input *input)
     lua_pushinteger(lua, 77);
     lua_rawset(lua, -3);
     if (edit(lua, input, "set")) {
-        must(
-            jsonscan_find(tm_check_str(lua, -1), input->path, &value, &failed));
+        must(jsonscan_find(registry_payload(tm_check_str(lua, -1)), input->path,
+                           &value, &failed));
         must(str_eq(value.text, STR_LIT("77")));
     }
     lua_settop(lua, 0);
@@ -146,7 +147,7 @@ static int run(lua_State *lua)
 
     lua_settop(lua, 0);
     plugin_globals_open(lua);
-    luajson_push_at(lua, input->text, input->path);
+    luajson_push_at(lua, input->text, input->path, false);
     lua_settop(lua, 0);
     pack(lua, input->text);
     rewrite(lua, input);
