@@ -7,6 +7,7 @@
 #include "attach/plugin_attach.h"
 
 #include "attach/internal_topics.h"
+#include "script/data_file.h"
 
 /* How often others may be faster with the next generation of a plugin. */
 enum { PLUGIN_ATTACH_TRIES_MAX = 100 };
@@ -38,6 +39,26 @@ static bool plugin_attach_keeps(const struct plugin_attach *attach,
 {
     return attach->keeps_lineup &&
            topics_find_lineup(&state->topics, attach->lineup->topic) != NULL;
+}
+
+/* Refuses a binary file as an option while a broker may be unable to read it.
+ */
+static enum err plugin_attach_check_level(const struct attachment_spec *spec,
+                                          const struct state *state,
+                                          struct why *why)
+{
+    const struct str mark = STR_LIT("{\"" DATA_FILE_BYTES "\":");
+
+    if (state->schema_version >= STATE_SCHEMA_OF_FEATURES ||
+        spec->options.len == 0 ||
+        memmem(spec->options.ptr, spec->options.len, mark.ptr, mark.len) ==
+            NULL) {
+        return ERR_NONE;
+    }
+    return why_set(why, ERR_INVALID_CONFIG,
+                   "a binary file as an option of %.*s needs feature level %d: "
+                   "finish the upgrade of all brokers first",
+                   STR_ARG(spec->plugin), STATE_SCHEMA_OF_FEATURES);
 }
 
 /* Whether the topic may have the plugins. Only a partitioner needs it to exist.
@@ -286,6 +307,12 @@ static enum err plugin_attach_prepare(struct controller_change *change,
     struct plugin_attach *attach = plugin_attach_of(change);
     enum err err = plugin_attach_check(attach, state, why);
 
+    for (int32_t i = 0; i < plugin_attach_count(attach) && !err; i++) {
+        err = plugin_attach_check_level(attach->spec != NULL
+                                            ? &attach->spec->wanted
+                                            : &attach->lineup->items[i],
+                                        state, why);
+    }
     change->check_only = true;
     for (size_t i = 0; i < ARRAY_COUNT(plugin_attach_steps) &&
                        err == ERR_NONE && change->check_only;

@@ -5,7 +5,9 @@
 #include "base/jsonscan.h"
 #include "cli/print.h"
 #include "cli_plugin/option_json.h"
+#include "script/data_file.h"
 #include <stdlib.h>
+#include <sys/stat.h>
 
 enum { OPTION_DEPTH_MAX = 8, OPTION_COUNT_MAX = 1000 };
 
@@ -42,12 +44,41 @@ static bool option_is_numbers(struct arena *arena, struct str text,
     return only_numbers;
 }
 
+/* Whether the value is "@FILE". Other values, such as "@timestamp", are text.
+ */
+static bool option_is_file(struct str value)
+{
+    struct stat file;
+
+    return value.ptr[0] == '@' && stat(value.ptr + 1, &file) == 0 &&
+           S_ISREG(file.st_mode);
+}
+
+static enum err option_write_file(FILE *out, struct arena *arena,
+                                  const char *path, struct why *why)
+{
+    struct data_file file;
+
+    if (data_file_read(disk_real(), path, arena, &file, why)) {
+        return ERR_INVALID;
+    }
+    if (file.is_binary) {
+        fprintf(out, "{\"" DATA_FILE_BYTES "\":\"%s\"}", file.text.ptr);
+    } else {
+        print_json_text(out, file.text);
+    }
+    return ERR_NONE;
+}
+
 static enum err option_write_value(FILE *out, struct arena *arena,
                                    struct str value, struct why *why)
 {
     struct jsonscan_value scanned;
     struct str list;
 
+    if (option_is_file(value)) {
+        return option_write_file(out, arena, value.ptr + 1, why);
+    }
     if (option_is_json(value, &scanned)) {
         fwrite(value.ptr, 1, value.len, out);
     } else if (option_is_numbers(arena, value, &list)) {

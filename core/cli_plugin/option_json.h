@@ -2,7 +2,8 @@
  *
  * "regions.eu=0,1" and "field=country" become
  * {"regions":{"eu":[0,1]},"field":"country"}. A value is text, but for numbers,
- * true, false, numbers with commas between them, and JSON. */
+ * true, false, numbers with commas between them, and JSON. "@FILE" is the
+ * content of that file, if it exists. */
 #ifndef CLI_PLUGIN_OPTION_JSON_H
 #define CLI_PLUGIN_OPTION_JSON_H
 

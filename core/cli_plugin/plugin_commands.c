@@ -10,7 +10,8 @@
     {                                                                          \
         "option", "NAME=VALUE",                                                \
             "an option of the plugin, e.g. regions.eu=0,1; may be\n"           \
-            "repeated; JSON works, too: 'regions.us=[2]'"                      \
+            "repeated; JSON works, too: 'regions.us=[2]';\n"                   \
+            "NAME=@FILE takes the content of a file"                           \
     }
 #define PLUGIN_PARTITIONS                                                      \
     {                                                                          \

@@ -10,6 +10,7 @@
 #include "script/secret.h"
 #include "script/vm.h"
 #include "tm/luajson.h"
+#include "tm/tm.h"
 #include <ctype.h>
 #include <lauxlib.h>
 #include <math.h>
@@ -490,12 +491,29 @@ static void option_split(lua_State *lua)
     lua_pop(lua, 1);
 }
 
+/* Replaces the value at the top by its table if it is JSON text of one. */
+static void option_decode_table(lua_State *lua)
+{
+    int given = lua_gettop(lua);
+
+    if (lua_type(lua, given) == LUA_TSTRING &&
+        luajson_decode(lua, text_without_mark(tm_check_str(lua, given)),
+                       false) == 1 &&
+        lua_istable(lua, -1)) {
+        lua_replace(lua, given);
+    }
+    lua_settop(lua, given);
+}
+
 void option_type_convert(lua_State *lua, const struct option_type *type,
                          struct options *o, int declared, struct str path)
 {
     const char *given;
 
     luaL_checkstack(lua, 10, "options");
+    if (type->kind == OPTION_TABLE || type->item != NULL) {
+        option_decode_table(lua);
+    }
     if (o->splits_lists && type->kind == OPTION_LIST && !lua_istable(lua, -1)) {
         option_split(lua);
     }

@@ -13,6 +13,8 @@
 #include "plugin/plugin_globals.h"
 #include "plugin/plugin_private.h"
 #include "script/explain.h"
+#include "base/base64.h"
+#include "script/data_file.h"
 #include "script/secret.h"
 #include "script/vm.h"
 #include "tm/luajson.h"
@@ -211,7 +213,32 @@ void plugin_load_globals(lua_State *lua, const struct plugin_spec *spec)
     lua_setglobal(lua, "require");
 }
 
-/* Pushes what the user gave, {} where that is nothing. */
+/* Replaces each binary file within the value at the top by its bytes. */
+static void load_unwrap_files(lua_State *lua, struct arena *arena)
+{
+    int table = lua_gettop(lua);
+    struct str bytes;
+
+    if (!lua_istable(lua, table)) {
+        return;
+    }
+    luaL_checkstack(lua, 8, "options");
+    if (lua_getfield(lua, table, DATA_FILE_BYTES) == LUA_TSTRING &&
+        base64_read(tm_check_str(lua, -1), arena, &bytes)) {
+        lua_pushlstring(lua, bytes.ptr, bytes.len);
+        lua_replace(lua, table);
+    } else {
+        for (lua_pushnil(lua); lua_next(lua, table) != 0;) {
+            load_unwrap_files(lua, arena);
+            lua_pushvalue(lua, -2);
+            lua_insert(lua, -2);
+            lua_rawset(lua, table);
+        }
+    }
+    lua_settop(lua, table);
+}
+
+/* Pushes the user's options, or {} if there are none. */
 static void load_push_given(lua_State *lua, const struct plugin_spec *spec)
 {
     if (str_is_null(spec->options)) {
@@ -220,6 +247,7 @@ static void load_push_given(lua_State *lua, const struct plugin_spec *spec)
     }
     luajson_decode(lua, spec->options, false);
     secret_wrap_all(lua);
+    load_unwrap_files(lua, &tm_host_of(lua)->scratch);
     if (!lua_istable(lua, -1) || !options_have_names(lua)) {
         luaL_error(lua, "the options are not a JSON object");
     }

@@ -14,8 +14,11 @@
 #include "base/jsonscan.h"
 #include "script/evaluate.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "script/evaluate_private.h"
+#include "script/data_file.h"
 #include "script/explain.h"
+#include "script/lexer.h"
 #include "script/source.h"
 #include <lauxlib.h>
 #include <stdio.h>
@@ -98,18 +101,71 @@ static struct str evaluate_read(lua_State *lua, const char *path)
     return source;
 }
 
-void evaluate_json(lua_State *lua, const char *path)
+static struct data_file evaluate_read_data(lua_State *lua, const char *path)
 {
     struct evaluate *e = evaluate_of(lua);
+    struct why why = {{0}};
+    struct data_file file;
+
+    if (data_file_read(e->input->disk, path, e->complaints->arena, &file,
+                       &why)) {
+        luaL_error(lua, "%s", why.text);
+    }
+    return file;
+}
+
+static void evaluate_count_data(lua_State *lua, struct str text)
+{
+    struct evaluate *e = evaluate_of(lua);
+
+    e->data_bytes += text.len;
+    if (e->data_bytes > EVALUATE_TEXT_BYTES_MAX) {
+        luaL_error(lua, "more than %d MiB of included data files",
+                   EVALUATE_TEXT_BYTES_MAX >> 20);
+    }
+}
+
+bool evaluate_is_lua(lua_State *lua, const char *path)
+{
+    struct str source = evaluate_read(lua, path);
+    bool compiles =
+        luaL_loadbufferx(lua, source.ptr, source.len, path, "t") == LUA_OK;
+    struct lexer lexer;
+
+    lua_pop(lua, 1);
+    evaluate_count_data(lua, source);
+    lexer_init(&lexer, source);
+    lexer_next(&lexer);
+    if (lexer_is_word(&lexer, "return") || lexer_is_word(&lexer, "local")) {
+        lexer_next(&lexer); /* a comma: the word is the title of a column */
+        return compiles || !lexer_is_sign(&lexer, ',');
+    }
+    return compiles;
+}
+
+void evaluate_data(lua_State *lua, const char *path)
+{
+    struct data_file file = evaluate_read_data(lua, path);
+
+    if (file.is_binary) {
+        lua_createtable(lua, 0, 1);
+    }
+    lua_pushlstring(lua, file.text.ptr, file.text.len);
+    if (file.is_binary) {
+        lua_setfield(lua, -2, DATA_FILE_BYTES);
+    }
+}
+
+void evaluate_json(lua_State *lua, const char *path)
+{
     struct str text = evaluate_read(lua, path);
     struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
     struct jsonscan_value value;
     int line = 1;
 
-    e->json_bytes += text.len;
-    if (e->json_bytes > EVALUATE_TEXT_BYTES_MAX) {
-        luaL_error(lua, "more than %d MiB of JSON files",
-                   EVALUATE_TEXT_BYTES_MAX >> 20);
+    evaluate_count_data(lua, text);
+    if (!text_is_utf8(text)) {
+        evaluate_read_data(lua, path); /* raises with the line */
     }
     if (!jsonscan_read(&scan, &value) || !jsonscan_ends(&scan)) {
         for (const char *at = text.ptr; at < scan.at; at++) {

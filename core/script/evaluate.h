@@ -9,7 +9,7 @@
  *   inline(source)          Lua source as a value
  *   include(pattern)        runs other files, in the order of their names,
  *                           relative to this one; gives the result of a single
- *                           one
+ *                           one, or the content of a data file
  *
  * The globals that it assigns are the result, and the entries of a table that
  * it returns. A table that is assigned again is joined with the one before:

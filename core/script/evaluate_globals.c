@@ -244,6 +244,15 @@ static struct str evaluate_source(const struct evaluate *e, const char *path)
     return STR_LIT("");
 }
 
+/* Whether the result of the include at this place is unused. */
+static bool evaluate_is_statement(const struct evaluate *e,
+                                  struct value_place place)
+{
+    return explain_is_statement(e->complaints->arena,
+                                evaluate_source(e, place.file), place.line,
+                                "include");
+}
+
 static int evaluate_include(lua_State *lua)
 {
     const struct evaluate *e = evaluate_of(lua);
@@ -263,9 +272,8 @@ static int evaluate_include(lua_State *lua)
         return evaluate_include_all(lua, folder, pattern);
     }
     path = arena_printf(arena, "%.*s%s", STR_ARG(folder), pattern).ptr;
-    if (evaluate_glob("*.json", pattern)) {
-        if (explain_is_statement(arena, evaluate_source(e, place.file),
-                                 place.line, "include")) {
+    if (evaluate_glob("*.json", pattern) || evaluate_glob("*.avsc", pattern)) {
+        if (evaluate_is_statement(e, place)) {
             return luaL_error(lua,
                               "a JSON file can only be a value, as in schema = "
                               "include \"%s\"",
@@ -274,11 +282,14 @@ static int evaluate_include(lua_State *lua)
         evaluate_json(lua, path);
         return 1;
     }
+    if (!evaluate_glob("*.lua", pattern) && !evaluate_is_statement(e, place) &&
+        !evaluate_is_lua(lua, path)) {
+        evaluate_data(lua, path);
+        return 1;
+    }
     evaluate_include_one(lua, path);
     vm_check_deadline(lua);
-    if (lua_istable(lua, -1) &&
-        explain_is_statement(arena, evaluate_source(e, place.file), place.line,
-                             "include")) {
+    if (lua_istable(lua, -1) && evaluate_is_statement(e, place)) {
         evaluate_assign_result(lua);
         return 0;
     }

@@ -21,7 +21,7 @@ struct evaluate {
     struct lines lines;
     struct vm vm;
     struct evaluate_file files[EVALUATE_FILES_MAX];
-    size_t json_bytes; /* of the JSON files that were included */
+    size_t data_bytes; /* of the data files that were included */
     int file_count;
     struct value *root;
     size_t value_count; /* so far; EVALUATE_VALUES_MAX at most */
@@ -45,6 +45,11 @@ void evaluate_furnish(lua_State *lua);
 void evaluate_chunk(lua_State *lua, const char *path);
 /* Pushes the text of a JSON file; raises if it is not JSON. MAY_LJMP. */
 void evaluate_json(lua_State *lua, const char *path);
+/* Whether a file is Lua source, whatever its name is. MAY_LJMP. */
+bool evaluate_is_lua(lua_State *lua, const char *path);
+/* Pushes a text file as a string, and a binary file as the table that
+ * data_file.h describes. MAY_LJMP. */
+void evaluate_data(lua_State *lua, const char *path);
 /* Assigns the entries of the table on top of the stack, which a file returned
  * and nobody takes, as globals. Pops it. MAY_LJMP. */
 void evaluate_assign_result(lua_State *lua);
