@@ -65,8 +65,12 @@ bool luajson_has_mark(lua_State *lua, int index, enum luajson_mark mark)
 
 bool luajson_is_hidden_mark(lua_State *lua, int index)
 {
-    return luajson_is_mark(lua, index, LUAJSON_ARRAY) ||
-           luajson_is_mark(lua, index, LUAJSON_MAP);
+    for (enum luajson_mark mark = LUAJSON_ARRAY; mark < LUAJSON_MARKS; mark++) {
+        if (luajson_is_mark(lua, index, mark)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void luajson_push_array(lua_State *lua)

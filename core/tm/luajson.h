@@ -20,7 +20,9 @@ void luajson_push_array(lua_State *lua);
 enum luajson_mark {
     LUAJSON_EMPTY_ARRAY, /* scripts see it as a protected metatable */
     LUAJSON_ARRAY,
-    LUAJSON_MAP, /* of MessagePack, with integers as keys */
+    LUAJSON_MAP,       /* of MessagePack, with integers as keys */
+    LUAJSON_TIMESTAMP, /* of MessagePack */
+    LUAJSON_EXTENSION, /* any other extension of MessagePack */
     LUAJSON_MARKS,
 };
 

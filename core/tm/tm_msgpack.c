@@ -167,6 +167,9 @@ static void msgpack_write_table(lua_State *lua, int index,
     const struct str *names;
     size_t count;
 
+    if (msgpack_write_extension(lua, index, field)) {
+        return;
+    }
     if (luajson_is_array(lua, index, &size)) {
         msgpack_write_items(lua, index, size, &member);
         return;
@@ -428,7 +431,7 @@ static bool msgpack_long(lua_State *lua, struct msgpack *in, int first)
             return msgpack_table(lua, in, number, forms[i].kind == 'm');
         }
     }
-    return false; /* an extension, or the one byte that is never used */
+    return false; /* the one byte that is never used */
 }
 
 bool msgpack_read(lua_State *lua, struct msgpack *in)
@@ -450,6 +453,13 @@ bool msgpack_read(lua_State *lua, struct msgpack *in)
         luajson_push_null(lua);
     } else if (first == 0xc2 || first == 0xc3) {
         lua_pushboolean(lua, first == 0xc3);
+    } else if (msgpack_is_extension(first)) {
+        struct msgpack_extension extension;
+
+        if (!msgpack_read_extension(in, first, &extension)) {
+            return false;
+        }
+        msgpack_push_extension(lua, extension);
     } else {
         return msgpack_long(lua, in, first);
     }
@@ -464,7 +474,7 @@ static int tm_msgpack_decode(lua_State *lua)
 
     if (!msgpack_read(lua, &in) || in.at != in.end) {
         lua_pushnil(lua);
-        lua_pushliteral(lua, "not MessagePack, or with extensions");
+        lua_pushliteral(lua, "not MessagePack");
         return 2;
     }
     msgpack_note(lua, &in, NULL, 0);
@@ -476,6 +486,13 @@ static const struct tm_function functions[] = {
      "A value as MessagePack, names sorted."},
     {"decode", tm_msgpack_decode, "(bytes: string): any, string?",
      "The value of MessagePack, or nil and the reason."},
+    {"timestamp", tm_msgpack_timestamp,
+     "(seconds: integer, nanoseconds?: integer): { seconds: integer, "
+     "nanoseconds: integer }",
+     "A table that encode() writes as a timestamp; decode() gives the same."},
+    {"extension", tm_msgpack_extension,
+     "(type: integer, data: string): { type: integer, data: string }",
+     "A table that encode() writes as an extension; decode() gives the same."},
     {"from_json", tm_msgpack_from_json, "(text: string): string",
      "Any text as MessagePack; only the spaces between JSON tokens are lost."},
     {"to_json", tm_msgpack_to_json, "(bytes: string): string?, string?",

@@ -5,6 +5,8 @@
 
 #include "tm/tm.h"
 
+enum { MSGPACK_EXT8 = 0xc7, MSGPACK_EXT32 = 0xc9 };
+
 struct msgpack {
     const uint8_t *at;
     const uint8_t *end;
@@ -28,7 +30,28 @@ bool msgpack_number(struct msgpack *in, size_t bytes, uint64_t *out);
 /* Pushes a value. False: the bytes are damaged, and parts may be pushed. */
 bool msgpack_read(lua_State *lua, struct msgpack *in);
 
-/* tm.msgpack.from_json() and tm.msgpack.to_json(). */
+struct msgpack_extension {
+    int type;
+    struct str data;
+};
+
+/* Whether a value with this first byte is an extension. */
+bool msgpack_is_extension(int first);
+/* Reads the rest of an extension. False: it is cut off. */
+bool msgpack_read_extension(struct msgpack *in, int first,
+                            struct msgpack_extension *out);
+void msgpack_push_extension(lua_State *lua, struct msgpack_extension extension);
+/* Writes a timestamp as a JSON string in the form of RFC 3339. False: the
+ * extension is not a timestamp of the years 0 to 9999. */
+bool msgpack_add_time(lua_State *lua, struct msgpack_extension extension);
+/* Writes the table at index if it is an extension, and returns whether it is.
+ */
+bool msgpack_write_extension(lua_State *lua, int index,
+                             const struct spelling_field *field);
+
+/* The functions of tm.msgpack with these names. */
+int tm_msgpack_timestamp(lua_State *lua);
+int tm_msgpack_extension(lua_State *lua);
 int tm_msgpack_from_json(lua_State *lua);
 int tm_msgpack_to_json(lua_State *lua);
 

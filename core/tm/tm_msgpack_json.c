@@ -20,8 +20,6 @@ enum {
     MSGPACK_NIL = 0xc0,
     MSGPACK_FALSE = 0xc2,
     MSGPACK_TRUE = 0xc3,
-    MSGPACK_EXT8 = 0xc7,
-    MSGPACK_EXT32 = 0xc9,
     MSGPACK_ARRAY16 = 0xdc,
     MSGPACK_MAP16 = 0xde,
     MSGPACK_MAP32 = 0xdf,
@@ -116,14 +114,19 @@ int tm_msgpack_from_json(lua_State *lua)
 
 static bool unpack_value(lua_State *lua, struct msgpack *in);
 
-static bool unpack_verbatim(lua_State *lua, struct msgpack *in, uint64_t bytes)
+static bool unpack_extension(lua_State *lua, struct msgpack *in, int first)
 {
-    if ((uint64_t)(in->end - in->at) <= bytes || *in->at != MSGPACK_VERBATIM) {
+    struct msgpack_extension extension;
+
+    if (!msgpack_read_extension(in, first, &extension)) {
         return false;
     }
-    tm_out_add(lua, str_sub(in->at + 1, bytes));
-    in->at += 1 + bytes;
-    return true;
+    if (extension.type == MSGPACK_VERBATIM &&
+        (first == MSGPACK_EXT8 || first == MSGPACK_EXT32)) {
+        tm_out_add(lua, extension.data);
+        return true;
+    }
+    return msgpack_add_time(lua, extension);
 }
 
 /* False also if the name is not a string. */
@@ -172,9 +175,8 @@ static bool unpack_value(lua_State *lua, struct msgpack *in)
         return msgpack_number(in, first % 2 == 0 ? 2 : 4, &size) &&
                unpack_container(lua, in, size, first >= MSGPACK_MAP16);
     }
-    if (first == MSGPACK_EXT8 || first == MSGPACK_EXT32) {
-        return msgpack_number(in, first == MSGPACK_EXT8 ? 1 : 4, &size) &&
-               unpack_verbatim(lua, in, size);
+    if (msgpack_is_extension((int)first)) {
+        return unpack_extension(lua, in, (int)first);
     }
     in->at--;
     if (!msgpack_read(lua, in) ||

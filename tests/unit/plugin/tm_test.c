@@ -263,7 +263,7 @@ static void other_formats_come_back_as_they_went(void **state)
         "assert(tm.msgpack.decode('\\xca\\x3f\\xc0\\0\\0') == 1.5)",
         "for _, bad in ipairs { '', '\\xdd\\xff\\xff\\xff\\xff', "
         "'\\xdb\\xff',\n"
-        "  '\\x92\\x01', '\\xc1', '\\x01\\x01', '\\xd4\\x01\\x01',\n"
+        "  '\\x92\\x01', '\\xc1', '\\x01\\x01', '\\xd5\\x01\\x01',\n"
         "  ('\\x91'):rep(1000) } do\n"
         "  assert(tm.msgpack.decode(bad) == nil) end",
         "for b, t in pairs { [''] = '', f = 'Zg==', fo = 'Zm8=', foo = "
