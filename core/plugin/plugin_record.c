@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "plugin/plugin_private.h"
 #include "tm/luajson.h"
+#include "tm/tm_format.h"
 #include "tm/tm_json.h"
 #include <lauxlib.h>
 
@@ -210,6 +211,16 @@ static int plugin_record_key_json(lua_State *lua)
         lua, registry_payload(plugin_record_check(lua)->record.key));
 }
 
+static int plugin_record_protobuf(lua_State *lua)
+{
+    return tm_protobuf_read(lua, 2, plugin_record_plain_value(lua));
+}
+
+static int plugin_record_avro(lua_State *lua)
+{
+    return tm_avro_read(lua, 2, plugin_record_plain_value(lua));
+}
+
 /* record:header_list(): all headers in their order, each {name, value}. */
 static int plugin_record_header_list(lua_State *lua)
 {
@@ -301,6 +312,12 @@ const struct tm_function plugin_record_methods[] = {
      "one all of it. nil and a reason where the value is not JSON."},
     {"key_json", plugin_record_key_json, JSON_SIGNATURE,
      "The same for the key."},
+    {"protobuf", plugin_record_protobuf,
+     SELF ", schema: tidemark.ProtobufSchema, path?: string): any, string?",
+     "A field of the Protobuf value; nil and a reason for bad data."},
+    {"avro", plugin_record_avro,
+     SELF ", schema: tidemark.AvroSchema, path?: string): any, string?",
+     "A field of the Avro value; nil and a reason for bad data."},
     {"header_list", plugin_record_header_list, SELF "): string[][]",
      "All headers in their order, each { name, value }."},
     {"u8", plugin_record_u8, SELF ", position: integer): integer?",

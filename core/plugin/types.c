@@ -250,6 +250,8 @@ struct str types_text(struct arena *arena)
     writer_init(&out, arena, 32 << 10);
     types_add(&out, types_head);
     types_class(&out, "Secret", "An option that can be used, and not read.");
+    types_class(&out, "ProtobufSchema", "The result of tm.protobuf.schema().");
+    types_class(&out, "AvroSchema", "The result of tm.avro.schema().");
     types_class(&out, "Record", "A record; it is gone when the call ends.");
     types_fields(&out, plugin_record_fields);
     types_functions(&out, arena, plugin_record_methods);

@@ -37,6 +37,7 @@ struct tm_module {
 };
 
 extern const struct tm_module tm_assign;
+extern const struct tm_module tm_avro;
 extern const struct tm_module tm_base64;
 extern const struct tm_module tm_gzip;
 extern const struct tm_module tm_hash;
@@ -47,6 +48,7 @@ extern const struct tm_module tm_log;
 extern const struct tm_module tm_metric;
 extern const struct tm_module tm_msgpack;
 extern const struct tm_module tm_own;
+extern const struct tm_module tm_protobuf;
 extern const struct tm_module tm_random;
 extern const struct tm_module tm_re;
 extern const struct tm_module tm_time;

@@ -6,6 +6,12 @@
 ---An option that can be used, and not read.
 ---@class tidemark.Secret
 
+---The result of tm.protobuf.schema().
+---@class tidemark.ProtobufSchema
+
+---The result of tm.avro.schema().
+---@class tidemark.AvroSchema
+
 ---A record; it is gone when the call ends.
 ---@class tidemark.Record
 ---Bytes; nil where there is none.
@@ -32,6 +38,10 @@
 ---@field json fun(self: tidemark.Record, path?: string, options?: { big: "string" }): any, string?
 ---The same for the key.
 ---@field key_json fun(self: tidemark.Record, path?: string, options?: { big: "string" }): any, string?
+---A field of the Protobuf value; nil and a reason for bad data.
+---@field protobuf fun(self: tidemark.Record, schema: tidemark.ProtobufSchema, path?: string): any, string?
+---A field of the Avro value; nil and a reason for bad data.
+---@field avro fun(self: tidemark.Record, schema: tidemark.AvroSchema, path?: string): any, string?
 ---All headers in their order, each { name, value }.
 ---@field header_list fun(self: tidemark.Record): string[][]
 ---A byte of the value, from 1 on; nil behind its end.
@@ -303,10 +313,28 @@
 ---@field encode fun(value: any): string
 ---The value of MessagePack, or nil and the reason.
 ---@field decode fun(bytes: string): any, string?
+---A table that encode() writes as a timestamp; decode() gives the same.
+---@field timestamp fun(seconds: integer, nanoseconds?: integer): { seconds: integer, nanoseconds: integer }
+---A table that encode() writes as an extension; decode() gives the same.
+---@field extension fun(type: integer, data: string): { type: integer, data: string }
 ---Any text as MessagePack; only the spaces between JSON tokens are lost.
 ---@field from_json fun(text: string): string
 ---Reverses from_json(), or gives nil and the reason.
 ---@field to_json fun(bytes: string): string?, string?
+
+---Reads Protobuf values.
+---@class tidemark.tm.protobuf
+---Loads a message such as "shop.Order" from the output of protoc --descriptor_set_out; call it in init().
+---@field schema fun(descriptors: string, message?: string): tidemark.ProtobufSchema
+---The field at a path, or the whole message; nil and a reason for bad data.
+---@field get fun(schema: tidemark.ProtobufSchema, bytes: string?, path?: string): any, string?
+
+---Reads Avro values.
+---@class tidemark.tm.avro
+---Loads the writer's schema; call it in init(). prefix: whether values have a registry's prefix; by default each value is examined.
+---@field schema fun(avsc: string|table, prefix?: boolean): tidemark.AvroSchema
+---The field at a path, or the whole value; nil and a reason for bad data.
+---@field get fun(schema: tidemark.AvroSchema, bytes: string?, path?: string): any, string?
 
 ---Base64 encoding.
 ---@class tidemark.tm.base64
@@ -424,6 +452,10 @@
 ---@field json tidemark.tm.json
 ---MessagePack: like JSON, and smaller.
 ---@field msgpack tidemark.tm.msgpack
+---Reads Protobuf values.
+---@field protobuf tidemark.tm.protobuf
+---Reads Avro values.
+---@field avro tidemark.tm.avro
 ---Base64 encoding.
 ---@field base64 tidemark.tm.base64
 ---Bytes as hexadecimal digits.

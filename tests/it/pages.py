@@ -6,6 +6,7 @@
              "# exits with N" names another exit code.
 ```lua       A first line "-- FILE" saves the block. With ": add this at the
              end" or ": replace the line for KEY" it edits the file.
+```protobuf  A first line "// FILE" saves the block.
 
 Indented commands need root, other machines or a terminal of their own.
 test_pages.py checks their names and options.
@@ -31,6 +32,7 @@ tidemark() {
 }
 build/tidemark() { tidemark "$@"; }
 python() { "$PYTHON" "$@"; }
+protoc() { "$PYTHON" -m grpc_tools.protoc -I. "$@"; }
 kcat() { command kcat "${@/#localhost/$BROKER}"; }
 """
 
@@ -108,6 +110,8 @@ class Reader:
         for language, block in FENCE.findall(text):
             if language == "lua":
                 self.save(block)
+            elif language == "protobuf":
+                (self.path / block.split()[1]).write_text(block)
             elif language == "sh":
                 printed += map(self.run, block.splitlines())
             elif language == "console":

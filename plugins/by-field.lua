@@ -1,0 +1,137 @@
+-- by-field: records with the same value in a field share a partition.
+--
+--   topics.orders.partitioner = { "by-field", field = "customer.id" }  -- JSON
+--   topics.orders.partitioner = { "by-field", field = "customer.id",
+--     protobuf = include "order.desc", message = "shop.Order" }
+--   topics.orders.partitioner = { "by-field", field = "customer.id",
+--     avro = include "order.avsc" }
+--
+-- The field is hashed as text, as Kafka's Java client hashes a key. So a value
+-- has the same partition in all three formats. Records without the field stay.
+local place = tm.hash.kafka
+local EXACT = { big = "string" }
+local path
+local read ---@type fun(record: tidemark.Record): any, string?
+
+-- Other notations for paths. They would match nothing, so no record would move.
+local MISTAKES = {
+  "%.%.", "^%.[$@#]%.", "^%.[#$@]?/", "/%.",
+  "[*%[%]{},\"`\\%c]", "%.'", "'%.", "%. ", " %.",
+}
+
+---@param given string
+---@return string # the path without its backslashes
+local function check_path(given)
+  local bare = "." .. given:gsub("\\[^%a.]", "_") .. "."
+  for _, mistake in ipairs(MISTAKES) do
+    if given ~= "" and bare:find(mistake) then
+      error(('field "%s" is not a path: write names and indexes with dots \z
+        between them, such as "customer.id" or "items.0.sku". If a \z
+        sign is part of a name, put a backslash before it'):format(given), 0)
+    end
+  end
+  return (given:gsub("\\(.)", "%1"))
+end
+
+-- A fraction is rounded to 32 bits, because a format may store it so.
+---@param value string|number|boolean
+---@return string
+local function as_text(value)
+  if type(value) ~= "number" or math.type(value) == "integer" then
+    return tostring(value)
+  end
+  if value ~= value then return "nan" end
+  if value == 0 then return "0" end
+  if value % 1 == 0 then return ("%.0f"):format(value) end
+  return ("%.9g"):format((string.unpack("f", string.pack("f", value))))
+end
+
+-- Raises an error if the schema does not have the field.
+---@param avsc string|table
+---@param prefix? boolean
+---@return tidemark.AvroSchema
+local function load_avro(avsc, prefix)
+  local schema = tm.avro.schema(avsc, prefix)
+  tm.avro.get(schema, nil, path)
+  return schema
+end
+
+---@param given table<string|integer, string|table>
+---@return fun(record: tidemark.Record): any, string?
+local function avro_by_id(given)
+  local schemas = {}
+  for key, avsc in pairs(given) do
+    local id = tonumber(key)
+    if not id then error(('avro_by_id: "%s" is not a schema id'):format(key), 0) end
+    schemas[id] = load_avro(avsc, true)
+  end
+  return function(record)
+    if record.value_size < 0 then return nil end
+    local id = record:u8(1) == 0 and record:u32(2)
+    if not id then return nil, "the value has no schema id" end
+    if not schemas[id] then return nil, "add schema " .. id .. " to avro_by_id" end
+    return record:avro(schemas[id], path)
+  end
+end
+
+---@param options table
+local function check_formats(options)
+  local formats = 0
+  for _, name in ipairs { "protobuf", "avro", "avro_by_id" } do
+    if options[name] then formats = formats + 1 end
+  end
+  if formats > 1 then error("set only one of protobuf, avro and avro_by_id", 0) end
+  if options.message and not options.protobuf then
+    error('message needs protobuf = include "FILE.desc"', 0)
+  end
+  if options.prefix ~= nil and not options.avro then
+    error("prefix applies only to the option avro: remove it", 0)
+  end
+end
+
+---@type tidemark.Partitioner
+return {
+  api = 1,
+  kind = "partitioner",
+  name = "by-field",
+  version = "1.0.0",
+  doc = "Places records by a field of their JSON, Protobuf or Avro value",
+  deterministic = "record",
+  options = {
+    field = { type = "string", required = true,
+      doc = 'The path of the field, such as "customer.id"' },
+    protobuf = { type = "string",
+      doc = 'The descriptor set of Protobuf values: include "FILE.desc"' },
+    message = { type = "string",
+      doc = "The Protobuf message, if the .proto file has several" },
+    avro = { type = "json", doc = 'The schema of Avro values: include "FILE.avsc"' },
+    prefix = { type = "boolean",
+      doc = "Whether Avro values have a registry's prefix; by default it is detected" },
+    avro_by_id = { type = "table",
+      doc = "The Avro schema for each id of a registry, in place of avro" },
+  },
+  init = function(options)
+    check_formats(options)
+    path = check_path(options.field)
+    if options.protobuf then
+      local schema = tm.protobuf.schema(options.protobuf, options.message)
+      tm.protobuf.get(schema, nil, path)
+      read = function(record) return record:protobuf(schema, path) end
+    elseif options.avro then
+      local schema = load_avro(options.avro, options.prefix)
+      read = function(record) return record:avro(schema, path) end
+    elseif options.avro_by_id then
+      read = avro_by_id(options.avro_by_id)
+    else
+      read = function(record) return record:json(path, EXACT) end
+    end
+  end,
+  partition = function(_, all, _, record)
+    local value, why = read(record)
+    if value == nil or value == tm.NULL then return nil, why end
+    if type(value) == "table" then
+      return nil, ('"%s" has several values: name one of its fields'):format(path)
+    end
+    return place(as_text(value), #all)
+  end,
+}

@@ -1,0 +1,67 @@
+/* plugin_formats.c - fuzzes tm.protobuf, tm.avro and tm.msgpack.
+ *
+ * The input is a schema, a path and a value, with "|||" between them. A path
+ * must give the same result as a search in the whole decoded value. */
+#include "base/must.h"
+#include "plugin/plugin_globals.h"
+#include "script/vm.h"
+#include "tm/tm.h"
+
+enum { MEMORY_BYTES = 32 << 20, LIMIT_MS = 5000 };
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
+
+/* It raises "BUG" if a property does not hold. */
+static const char script[] =
+    "local input = ...\n"
+    "local a = input:find('|||', 1, true)\n"
+    "local b = a and input:find('|||', a + 3, true)\n"
+    "if not b then return end\n"
+    "local source, path = input:sub(1, a - 1), input:sub(a + 3, b - 1)\n"
+    "local bytes = input:sub(b + 3)\n"
+    "local M = tm.msgpack\n"
+    "local is_packed, packed = pcall(M.encode, (M.decode(bytes)))\n"
+    "assert(not is_packed or M.decode(packed) ~= nil, 'BUG')\n"
+    "pcall(M.to_json, bytes)\n"
+    "local reader = source:find '^[{[\"]' and tm.avro or tm.protobuf\n"
+    "local schema = reader.schema(source)\n"
+    "local at = reader.get(schema, bytes)\n"
+    "local is_valid = at ~= nil\n"
+    "local found, why = reader.get(schema, bytes, path)\n"
+    "if not is_valid or path == '' then return end\n"
+    "assert(not why or why:find 'lacks', 'BUG')\n"
+    "for name in (path .. '.'):gmatch '(.-)%.' do\n"
+    "  if type(at) ~= 'table' then return end\n"
+    "  local index = at[1] ~= nil and name:find '^%d+$' and tonumber(name)\n"
+    "  at = at[index and index + 1 or name]\n"
+    "end\n"
+    "assert(at == nil or at ~= at or at == found or type(at) == 'table', "
+    "'BUG')\n";
+
+static int run(lua_State *lua)
+{
+    const struct str *input = lua_touserdata(lua, 1);
+
+    plugin_globals_open(lua);
+    vm_load_text(lua, str_of(script), "=fuzz");
+    lua_pushlstring(lua, input->ptr, input->len);
+    lua_call(lua, 1, 0);
+    return 0;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
+{
+    struct str input = str_sub(data, bytes);
+    struct tm_host host = {.plugin = "fuzz"};
+    struct why why;
+    struct vm vm;
+
+    must(vm_open(&vm, MEMORY_BYTES, LIMIT_MS, &why) == ERR_NONE);
+    vm.host = &host;
+    if (vm_run(&vm, run, &input, &why) != ERR_NONE) {
+        must(strcmp(why.text, "BUG") != 0);
+    }
+    vm_close(&vm);
+    tm_host_fini(&host);
+    return 0;
+}
