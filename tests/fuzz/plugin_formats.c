@@ -14,6 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 /* It raises "BUG" if a property does not hold. */
 static const char script[] =
     "local input = ...\n"
+    "local function check(holds) if not holds then error('BUG', 0) end end\n"
     "local a = input:find('|||', 1, true)\n"
     "local b = a and input:find('|||', a + 3, true)\n"
     "if not b then return end\n"
@@ -21,7 +22,7 @@ static const char script[] =
     "local bytes = input:sub(b + 3)\n"
     "local M = tm.msgpack\n"
     "local is_packed, packed = pcall(M.encode, (M.decode(bytes)))\n"
-    "assert(not is_packed or M.decode(packed) ~= nil, 'BUG')\n"
+    "check(not is_packed or M.decode(packed) ~= nil)\n"
     "pcall(M.to_json, bytes)\n"
     "local reader = source:find '^[{[\"]' and tm.avro or tm.protobuf\n"
     "local schema = reader.schema(source)\n"
@@ -29,14 +30,13 @@ static const char script[] =
     "local is_valid = at ~= nil\n"
     "local found, why = reader.get(schema, bytes, path)\n"
     "if not is_valid or path == '' then return end\n"
-    "assert(not why or why:find 'lacks', 'BUG')\n"
+    "check(not why or why:find 'lacks')\n"
     "for name in (path .. '.'):gmatch '(.-)%.' do\n"
     "  if type(at) ~= 'table' then return end\n"
     "  local index = at[1] ~= nil and name:find '^%d+$' and tonumber(name)\n"
     "  at = at[index and index + 1 or name]\n"
     "end\n"
-    "assert(at == nil or at ~= at or at == found or type(at) == 'table', "
-    "'BUG')\n";
+    "check(at == nil or at ~= at or at == found or type(at) == 'table')\n";
 
 static int run(lua_State *lua)
 {
