@@ -191,6 +191,9 @@ build/released/%/build/tidemark:
 	+@tests/cluster/build-released $*
 upgrade-test: $(BIN) $(SHIMS) $(RELEASED) ## a rolling upgrade from the released version, under load
 	@OUT=$(OUT) RELEASED=$(abspath $(RELEASED)) tests/cluster/run -n0 upgrade.py
+.PHONY: json-schema-suite
+json-schema-suite: $(BIN) ## the plugin json-schema against JSON-Schema-Test-Suite; SUITE=FOLDER
+	@python3 tests/it/json_schema.py $(SUITE)
 .PHONY: bench bench-programs
 bench: ## figures beside Apache Kafka; T="CASE ...": these, SHORT=1: a quick look
 	+@scripts/deps build bench && scripts/build all && tests/bench/run $(T)

@@ -266,3 +266,13 @@ struct str text_without_mark(struct str text)
                ? str_sub(text.ptr + mark.len, text.len - mark.len)
                : text;
 }
+
+int text_line_at(struct str text, size_t offset)
+{
+    int line = 1;
+
+    for (size_t i = 0; i < offset && i < text.len; i++) {
+        line += text.ptr[i] == '\n';
+    }
+    return line;
+}

@@ -59,6 +59,8 @@ static inline bool text_is_utf8(struct str text)
 {
     return text_utf8(text) == text.len;
 }
+/* The line, from 1, of the byte at an offset of the text. */
+int text_line_at(struct str text, size_t offset);
 /* Counts the characters of the text. Returns false if it is not UTF-8. */
 bool text_count(struct str text, size_t *count);
 /* The text after its UTF-8 byte-order mark, if it has one. */

@@ -3,6 +3,7 @@
  * An object is written from all options that begin with its name: the first of
  * them opens it, the others are found behind it and skipped later. */
 #include "base/jsonscan.h"
+#include "base/text.h"
 #include "cli/print.h"
 #include "cli_plugin/option_json.h"
 #include "script/data_file.h"
@@ -80,6 +81,12 @@ static enum err option_write_value(FILE *out, struct arena *arena,
         return option_write_file(out, arena, value.ptr + 1, why);
     }
     if (option_is_json(value, &scanned)) {
+        if (!text_is_utf8(value)) {
+            return why_set(why, ERR_INVALID,
+                           "the JSON is not UTF-8 at line %d: save its file "
+                           "with the encoding UTF-8",
+                           text_line_at(value, text_utf8(value)));
+        }
         fwrite(value.ptr, 1, value.len, out);
     } else if (option_is_numbers(arena, value, &list)) {
         fwrite(list.ptr, 1, list.len, out);

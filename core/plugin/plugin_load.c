@@ -44,15 +44,21 @@ static int load_compile(lua_State *lua)
     return 0;
 }
 
+/* The place that a message names, or else the plugin's own file. */
+static struct value_place load_place(const struct plugin_load *load,
+                                     const struct message *message)
+{
+    return (struct value_place){str_is_null(message->file)
+                                    ? load->spec->files[0].name.ptr
+                                    : arena_str(load->arena, message->file).ptr,
+                                message->line};
+}
+
 void plugin_load_complain(struct plugin_load *load, const struct why *why)
 {
     const struct message message = message_split(str_of(why->text));
-    const struct value_place place = {
-        str_is_null(message.file) ? load->spec->files[0].name.ptr
-                                  : arena_str(load->arena, message.file).ptr,
-        message.line};
 
-    complaint_add(&load->complaints, place, NULL, "%.*s",
+    complaint_add(&load->complaints, load_place(load, &message), NULL, "%.*s",
                   STR_ARG(message.text));
 }
 
@@ -293,16 +299,39 @@ static int load_init_failed(lua_State *lua)
     return 1;
 }
 
+/* If the error at the top has several lines, makes a complaint of each line. So
+ * init() can list more mistakes than fit in one message. */
+static void load_complain_of_lines(lua_State *lua, struct plugin_load *load)
+{
+    const char *text = lua_tostring(lua, -1);
+    struct value_place place;
+    struct message message;
+
+    if (text == NULL || strchr(text, '\n') == NULL) {
+        return;
+    }
+    message = message_split(str_sub(text, strcspn(text, "\n")));
+    place = load_place(load, &message);
+    for (const char *at = message.text.ptr;
+         *at != '\0' && load->complaints.count < COMPLAINTS_MAX;) {
+        struct str line = str_sub(at, strcspn(at, "\n"));
+
+        complaint_add(&load->complaints, place, NULL, "%.*s", STR_ARG(line));
+        at += line.len + strspn(at + line.len, "\n");
+    }
+}
+
 /* Calls init() of the table, if it has one. The options are at the top. */
-static void load_init(lua_State *lua, int table, const struct plugin_spec *spec)
+static void load_init(lua_State *lua, int table, struct plugin_load *load)
 {
     int options = lua_gettop(lua);
 
     lua_pushcfunction(lua, load_init_failed);
     if (lua_getfield(lua, table, "init") == LUA_TFUNCTION) {
         lua_pushvalue(lua, options);
-        load_push_env(lua, spec);
+        load_push_env(lua, load->spec);
         if (lua_pcall(lua, 2, 0, options + 1) != LUA_OK) {
+            load_complain_of_lines(lua, load);
             lua_error(lua);
         }
     }
@@ -391,7 +420,7 @@ static void load_finish(lua_State *lua, int table)
 static void load_start(lua_State *lua, int table, struct plugin_load *load,
                        struct options *options)
 {
-    load_init(lua, table, load->spec);
+    load_init(lua, table, load);
     plugin_manifest_read_hooks(lua, options, &load->manifest);
     load_stop(lua, load);
     if (load->checks_samples &&

@@ -12,6 +12,7 @@
  * "#N:LINE: " in front of its messages is turned back into a place. All memory
  * that outlives the state is in the arena, so Lua's longjmp loses nothing. */
 #include "base/jsonscan.h"
+#include "base/text.h"
 #include "script/evaluate.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -161,20 +162,23 @@ void evaluate_json(lua_State *lua, const char *path)
     struct str text = evaluate_read(lua, path);
     struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
     struct jsonscan_value value;
-    int line = 1;
+    size_t good_bytes = text_utf8(text);
 
     evaluate_count_data(lua, text);
     if (!text_is_utf8(text)) {
         evaluate_read_data(lua, path); /* raises with the line */
     }
+    if (good_bytes < text.len) {
+        luaL_error(lua,
+                   "%s is not UTF-8 at line %d: save the file with the "
+                   "encoding UTF-8",
+                   path, text_line_at(text, good_bytes));
+    }
     if (!jsonscan_read(&scan, &value) || !jsonscan_ends(&scan)) {
-        for (const char *at = text.ptr; at < scan.at; at++) {
-            line += *at == '\n';
-        }
         luaL_error(lua,
                    "%s is not JSON at line %d: look for a missing or extra "
                    "comma, quote or bracket, or a comment",
-                   path, line);
+                   path, text_line_at(text, (size_t)(scan.at - text.ptr)));
     }
     lua_pushlstring(lua, text.ptr, text.len);
 }

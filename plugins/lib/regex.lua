@@ -1,175 +1,121 @@
 -- regex: the regular expressions of JSON Schema (ECMA 262), in linear time.
 --
--- Supported: characters, . [a-z] [^a-z] \d \w \s \D \W \S \n \r \t \uXXXX ^ $
--- ( ) (?: ) | * + ? {n} {n,} {n,m}. Anything else raises an error.
+-- regex_parser.lua has the syntax. A pattern becomes a graph of nodes. Matching
+-- follows all paths at once, and caches each set of nodes as a state, so most
+-- characters cost one lookup.
 --
--- A pattern becomes a graph of nodes. Matching follows all paths at once, and
--- caches each set of nodes as a state, so most characters cost one lookup.
-local NODES_MAX, CACHED_MAX = 5000, 4000
-local byte = string.byte
+-- A lookaround is a condition of a position, like ^ and $. One pass over the
+-- text finds all positions where it holds; for a lookahead, it runs backwards.
+local parser = require "lib.regex_parser"
+local START, END, byte = parser.START, parser.END, string.byte
 
----@alias regex.Test fun(code: integer): boolean
----@alias regex.Part fun(after: table): table Builds nodes that lead to `after`.
----@alias regex.Parser { text: string, at: integer, nodes: integer }
+-- A node has `test` and `after`; or `bit`, `is_set` and `after`; or it is a
+-- list of the nodes that it forks to.
+---@alias regex.Node table
+---@alias regex.Graph { first: regex.Node, goal: regex.Node, bits: integer }
+---@alias regex.Matcher fun(text: string): boolean
 
----@param bounds string the first and last character of each range
----@return regex.Test
-local function ranges(bounds)
-  local codes = { utf8.codepoint(bounds, 1, -1) }
-  return function(code)
-    for i = 1, #codes, 2 do
-      if code >= codes[i] and code <= codes[i + 1] then return true end
-    end
-    return false
+-- A pattern is built again when its states take too much memory, and so are all
+-- patterns when they do together. A unit is about 20 bytes.
+local CACHED_MAX, STATES_MAX = 600000, 150000
+local NODE_UNITS, STATE_UNITS, STEP_UNITS = 8, 16, 2
+local built, cached = {}, 0 ---@type table<string, regex.Matcher>, integer
+
+---@param whole regex.Tree
+---@param is_backwards boolean
+---@return regex.Graph
+local function build_graph(whole, is_backwards)
+  local count, bits = 0, 0
+  local function node(fields)
+    count = count + 1
+    fields.id = count
+    return fields
   end
-end
-
----@param test regex.Test
----@return regex.Test
-local function except(test)
-  return function(code) return not test(code) end
-end
-
-local ANY = except(ranges "\n\n\r\r\u{2028}\u{2029}")
-local ESCAPES = {
-  d = ranges "09", w = ranges "09AZ__az", n = "\n", r = "\r", t = "\t",
-  s = ranges("\t\r  \u{a0}\u{a0}\u{1680}\u{1680}\u{2000}\u{200a}\u{2028}\z
-    \u{2029}\u{202f}\u{202f}\u{205f}\u{205f}\u{3000}\u{3000}\u{feff}\u{feff}"),
-}
-for name in ("dws"):gmatch "." do
-  ESCAPES[name:upper()] = except(ESCAPES[name])
-end
-
----Consumes the text that a Lua pattern matches next.
----@param p regex.Parser
----@param pattern string
----@return string?
-local function take(p, pattern)
-  local found = p.text:match("^" .. pattern, p.at)
-  if found then p.at = p.at + #found end
-  return found
-end
-
----@param p regex.Parser
----@param fields table test and after; anchor and after; or a list of choices
----@return table
-local function node(p, fields)
-  p.nodes = p.nodes + 1
-  if p.nodes > NODES_MAX then error("it repeats too much", 0) end
-  fields.id = p.nodes
-  return fields
-end
-
----@param p regex.Parser
----@return string|regex.Test # a character, or a class such as \d
-local function character(p)
-  local hex = take(p, "\\u%x%x%x%x")
-  if hex then return utf8.char(tonumber(hex:sub(3), 16)) end
-  local is_escaped = take(p, "\\")
-  local char = take(p, utf8.charpattern) or error("it ends too early", 0)
-  if not is_escaped or not char:find "%w" then return char end
-  return ESCAPES[char] or error("\\" .. char .. " is not supported", 0)
-end
-
----@param p regex.Parser after the "["
----@return regex.Test
-local function class(p)
-  local is_negated, tests = take(p, "%^") ~= nil, {}
-  while not take(p, "%]") do
-    local first = character(p)
-    if type(first) == "string" then
-      local is_range = p.text:find("^%-[^%]]", p.at) and take(p, "%-")
-      local last = is_range and character(p) or first
-      if type(last) ~= "string" or last < first then
-        error("a range in [ ] is wrong", 0)
+  local function build(tree, after)
+    local first = after
+    if tree.test then
+      first = node { test = tree.test, after = after }
+    elseif tree.bit then
+      bits = bits | tree.bit
+      first = node { bit = tree.bit, is_set = tree.is_set, after = after }
+    elseif tree.choices then
+      first = node {}
+      for i, choice in ipairs(tree.choices) do
+        first[i] = build(choice, after)
       end
-      first = ranges(first .. last)
+    elseif tree.repeated then
+      if not tree.most then
+        first = node { after }
+        first[2] = build(tree.repeated, first)
+      end
+      for _ = 1, (tree.most or 0) - tree.least do
+        first = node { build(tree.repeated, first), after }
+      end
+      for _ = 1, tree.least do first = build(tree.repeated, first) end
+    else
+      for i = 1, #tree do
+        first = build(tree[is_backwards and i or #tree + 1 - i], first)
+      end
     end
-    tests[#tests + 1] = first
-  end
-  return function(code)
-    for _, test in ipairs(tests) do
-      if test(code) then return not is_negated end
-    end
-    return is_negated
-  end
-end
-
-local choices
-
----@param p regex.Parser
----@return regex.Part
-local function atom(p)
-  if take(p, "%(%?[^:]") then error("of (? only (?: is supported", 0) end
-  if take(p, "[*+?]") then error("there is nothing to repeat", 0) end
-  if take(p, "%(%?:") or take(p, "%(") then
-    local inner = choices(p)
-    return take(p, "%)") and inner or error("a ) is missing", 0)
-  end
-  local anchor, test = take(p, "[$^]"), nil
-  if not anchor then
-    test = take(p, "%.") and ANY or take(p, "%[") and class(p) or character(p)
-    if type(test) == "string" then test = ranges(test .. test) end
-  end
-  return function(after)
-    return node(p, { anchor = anchor, test = test, after = after })
-  end
-end
-
-local SIGNS = { ["*"] = "{0,}", ["+"] = "{1,}", ["?"] = "{0,1}" }
-
----@param p regex.Parser
----@return regex.Part
-local function repeated(p)
-  local part = atom(p)
-  local count = SIGNS[take(p, "[*+?]")] or take(p, "{%d+,?%d*}")
-  if not count then return part end
-  take(p, "%?") -- laziness does not change whether a text matches
-  local least, most = tonumber(count:match "%d+"), tonumber(count:match "(%d*)}")
-  if most and most < least then error(count .. " is out of order", 0) end
-  return function(after)
-    local first = node(p, { after })
-    if not most then first[2] = part(first) end
-    for _ = least + 1, most or 0 do first = node(p, { part(first), after }) end
-    for _ = 1, least do first = part(first) end
     return first
   end
+  local goal = node {}
+  local first = build(whole, goal)
+  cached = cached + count * NODE_UNITS
+  return { first = first, goal = goal, bits = bits }
 end
 
----@param p regex.Parser
----@return regex.Part
-function choices(p)
-  local all = {}
-  repeat
-    local parts = {}
-    while p.text:find("^[^|)]", p.at) do parts[#parts + 1] = repeated(p) end
-    all[#all + 1] = parts
-  until not take(p, "|")
-  return function(after)
-    local fork = node(p, {})
-    for i, parts in ipairs(all) do
-      fork[i] = after
-      for j = #parts, 1, -1 do fork[i] = parts[j](fork[i]) end
+---Follows the graph over one character. A match may begin at any position.
+---@param graph regex.Graph
+---@param from regex.Node[]
+---@param bits integer the conditions that hold before the character
+---@param code integer
+---@return regex.Node[] # the nodes after the character
+---@return boolean # whether a match ends before the character
+local function advance(graph, from, bits, code)
+  local stack, top = table.move(from, 1, #from, 2, { graph.first }), #from + 1
+  local seen, to = {}, {}
+  while top > 0 do
+    local node = stack[top]
+    top = top - 1
+    if not seen[node] then
+      seen[node] = true
+      if node.test then
+        if node.test(code) then to[#to + 1] = node.after end
+      elseif not node.bit then
+        for i = 1, #node do stack[top + i] = node[i] end
+        top = top + #node
+      elseif (bits & node.bit ~= 0) == node.is_set then
+        top = top + 1
+        stack[top] = node.after
+      end
     end
-    return fork
   end
+  return to, seen[graph.goal] or false
 end
 
----The nodes that can be reached without reading a character.
----@param from table[]
----@param anchors string those that hold here
----@return table[] nodes
----@return table<table, boolean> set
-local function reach(from, anchors)
-  local nodes, set = {}, {}
-  local function visit(n)
-    if set[n] then return end
-    set[n], nodes[#nodes + 1] = true, n
-    for _, choice in ipairs(n) do visit(choice) end
-    if n.anchor and anchors:find(n.anchor, 1, true) then visit(n.after) end
+---Returns a function that finds or creates the state for a set of nodes.
+---@param pattern string
+---@param lazy table the metatable of the states
+---@return fun(nodes: regex.Node[], has_matched: boolean): table
+local function state_cache(pattern, lazy)
+  local states, units = {}, 0
+  return function(nodes, has_matched)
+    if cached > CACHED_MAX then
+      built, cached, states, units = {}, 0, {}, 0
+    elseif units > STATES_MAX then
+      built[pattern], cached, states, units = nil, cached - units, {}, 0
+    end
+    local ids = {}
+    for i = 1, #nodes do ids[i] = nodes[i].id end
+    table.sort(ids)
+    local key = table.concat(ids, ",") .. (has_matched and "!" or "")
+    local added = STEP_UNITS + (states[key] and 0 or STATE_UNITS + #nodes)
+    cached, units = cached + added, units + added
+    states[key] = states[key]
+      or setmetatable({ nodes = nodes, has_matched = has_matched }, lazy)
+    return states[key]
   end
-  for _, n in ipairs(from) do visit(n) end
-  return nodes, set
 end
 
 -- A state's keys are the bytes of ASCII, the negated codes of other characters,
@@ -178,66 +124,157 @@ end
 local PAST, WIDE = 256, {}
 for code = 0, PAST do WIDE[code] = WIDE end
 
----@param first table
----@param goal table
----@return fun(text: string): boolean
-local function matcher(first, goal)
-  local states, cached, start
-  local lazy = {} -- the metatable of states
-  local function new_state(from, anchors)
-    local nodes = reach(from, anchors)
-    local _, at_end = reach(from, anchors .. "$")
-    cached = cached + #nodes
-    local state = { nodes = nodes, matches = at_end[goal] or false }
-    state[PAST] = state
-    return setmetatable(state, lazy)
-  end
-  local function reset()
-    states, cached = {}, 0
-    start = new_state({ first }, "^")
-  end
+---@param pattern string
+---@param graph regex.Graph
+---@return table # the first state; `matches` says if the text may end in a state
+local function plain_states(pattern, graph)
+  local lazy = {}
+  local find_state = state_cache(pattern, lazy)
   function lazy.__index(state, input)
-    if input > 127 then return WIDE end
-    local code = math.abs(input)
-    local from, ids = { first }, {} -- a match may begin anywhere
-    for _, n in ipairs(state.nodes) do
-      if n == goal then from, ids = { goal }, { 0 } break end
-      if n.test and n.test(code) then
-        from[#from + 1], ids[#ids + 1] = n.after, n.id
-      end
+    local bits = rawget(state, "is_first") and START or 0
+    if input == "matches" then
+      state.matches = state.has_matched
+        or select(2, advance(graph, state.nodes, bits | END, 0))
+    elseif input == PAST or input > 127 then
+      state[input] = input == PAST and state or WIDE
+    elseif state.has_matched then
+      state[input] = find_state({}, true)
+    else
+      local nodes, has_matched =
+        advance(graph, state.nodes, bits, math.abs(input))
+      state[input] = find_state(has_matched and {} or nodes, has_matched)
     end
-    if cached > CACHED_MAX then reset() end
-    table.sort(ids)
-    local key = table.concat(ids, ",")
-    states[key] = states[key] or new_state(from, "")
-    state[input], cached = states[key], cached + 1
-    return states[key]
+    return state[input]
   end
-  reset()
-  return function(text)
-    local state = start
-    for i = 1, #text, 8 do -- eight bytes a call: calls cost more than lookups
-      local a, b, c, d, e, f, g, h = byte(text, i, i + 7)
-      local after = h and state[a][b][c][d][e][f][g][h]
-        or state[a][b or PAST][c or PAST][d or PAST][e or PAST][f or PAST]
-          [g or PAST]
-      if after == WIDE then
-        for _, code in utf8.codes(text:sub(i)) do
-          state = state[code > 127 and -code or code]
-        end
-        break
+  return setmetatable({ nodes = {}, has_matched = false, is_first = true }, lazy)
+end
+
+---@param state table
+---@param text string
+---@return boolean
+local function run_plain(state, text)
+  for i = 1, #text, 8 do -- eight bytes a call: calls cost more than lookups
+    local a, b, c, d, e, f, g, h = byte(text, i, i + 7)
+    local after = h and state[a][b][c][d][e][f][g][h]
+      or state[a][b or PAST][c or PAST][d or PAST][e or PAST][f or PAST]
+        [g or PAST]
+    if after == WIDE then
+      for _, code in utf8.codes(text:sub(i)) do
+        state = state[code > 127 and -code or code]
       end
-      state = after
+      break
     end
-    return state.matches
+    state = after
+  end
+  return state.matches
+end
+
+-- A *cell* describes a position: the code of the next character, and above it
+-- the bits of the conditions that hold.
+local CODE_BITS = 21
+local CODE = (1 << CODE_BITS) - 1
+
+---Returns a function that sets a bit in each cell where a match ends. It
+---returns whether there is such a cell.
+---@param pattern string
+---@param tree regex.Tree
+---@param is_backwards boolean
+---@param bit integer
+---@return fun(cells: integer[]): boolean
+local function marker(pattern, tree, is_backwards, bit)
+  local graph, lazy = build_graph(tree, is_backwards), {}
+  local find_state = state_cache(pattern, lazy)
+  function lazy.__index(state, cell)
+    state[cell] =
+      find_state(advance(graph, state.nodes, cell >> CODE_BITS, cell & CODE))
+    return state[cell]
+  end
+  local used, mark = graph.bits << CODE_BITS, bit << CODE_BITS
+  return function(cells)
+    local state, has_matched = find_state({}, false), false
+    local from, to, step, back = 1, #cells, 1, 0
+    if is_backwards then from, to, step, back = to, from, -1, 1 end
+    for i = from, to, step do
+      state = state[cells[i] & used | cells[i - back] & CODE]
+      if state.has_matched then
+        cells[i], has_matched = cells[i] | mark, true
+      end
+    end
+    return has_matched
   end
 end
 
 ---@param pattern string
----@return fun(text: string): boolean # whether the pattern occurs in UTF-8 text
+---@param tree regex.Tree
+---@param looks regex.Look[]
+---@return regex.Matcher
+local function matcher_with_looks(pattern, tree, looks)
+  local markers, whole = {}, marker(pattern, tree, false, 0)
+  for i, look in ipairs(looks) do
+    markers[i] = marker(pattern, look.tree, look.is_ahead, look.bit)
+  end
+  return function(text)
+    local cells, count = { [0] = 0 }, 1
+    for _, code in utf8.codes(text) do cells[count], count = code, count + 1 end
+    cells[count] = END << CODE_BITS
+    cells[1] = cells[1] | START << CODE_BITS
+    for i = 1, #markers do markers[i](cells) end
+    return whole(cells)
+  end
+end
+
+---Splits ^(?=a)(?!b)c into ^a, ^b and ^c, which are much faster to match.
+---@param tree regex.Tree
+---@param looks regex.Look[]
+---@return regex.Tree[]? # nil if the pattern has other lookarounds
+local function split_leading_looks(tree, looks)
+  local anchor, parts = tree[1], {}
+  if looks[1] and not (anchor and anchor.bit == START) then return nil end
+  for i, look in ipairs(looks) do
+    local condition = tree[i + 1]
+    if not (look.is_ahead and condition and condition.bit == look.bit) then
+      return nil
+    end
+    parts[i] = { anchor, look.tree, is_set = condition.is_set }
+  end
+  parts[#looks + 1] = looks[1]
+    and table.move(tree, #looks + 2, #tree, 2, { anchor }) or { tree }
+  return parts
+end
+
+---@param pattern string
+---@return regex.Matcher
+local function build_matcher(pattern)
+  local tree, looks = parser.parse(pattern)
+  local parts = split_leading_looks(tree, looks)
+  if not parts then return matcher_with_looks(pattern, tree, looks) end
+  local starts, wanted = {}, {}
+  for i, part in ipairs(parts) do
+    starts[i] = plain_states(pattern, build_graph(part, false))
+    wanted[i] = part.is_set ~= false
+  end
+  return function(text)
+    for i = 1, #starts do
+      if run_plain(starts[i], text) ~= wanted[i] then return false end
+    end
+    return true
+  end
+end
+
+local matchers = {} ---@type table<string, regex.Matcher> by pattern
+
+---Raises an error if the pattern is wrong or not supported.
+---@param pattern string
+---@return regex.Matcher # whether the pattern occurs in a UTF-8 text
 return function(pattern)
-  local p = { text = pattern, at = 1, nodes = 0 }
-  local whole, goal = choices(p), node(p, {})
-  if p.at <= #pattern then error("a ( is missing", 0) end
-  return matcher(whole(goal), goal)
+  if not matchers[pattern] then
+    parser.parse(pattern)
+    matchers[pattern] = function(text)
+      if built[pattern] then return built[pattern](text) end
+      local matcher = build_matcher(pattern)
+      built[pattern] = matcher
+      return matcher(text)
+    end
+  end
+  return matchers[pattern]
 end
