@@ -44,21 +44,15 @@ static int load_compile(lua_State *lua)
     return 0;
 }
 
-/* The place that a message names, or else the plugin's own file. */
-static struct value_place load_place(const struct plugin_load *load,
-                                     const struct message *message)
-{
-    return (struct value_place){str_is_null(message->file)
-                                    ? load->spec->files[0].name.ptr
-                                    : arena_str(load->arena, message->file).ptr,
-                                message->line};
-}
-
 void plugin_load_complain(struct plugin_load *load, const struct why *why)
 {
     const struct message message = message_split(str_of(why->text));
+    const struct value_place place = {
+        str_is_null(message.file) ? load->spec->files[0].name.ptr
+                                  : arena_str(load->arena, message.file).ptr,
+        message.line};
 
-    complaint_add(&load->complaints, load_place(load, &message), NULL, "%.*s",
+    complaint_add(&load->complaints, place, NULL, "%.*s",
                   STR_ARG(message.text));
 }
 
@@ -279,14 +273,17 @@ static void load_push_env(lua_State *lua, const struct plugin_spec *spec)
     }
 }
 
-/* Lua's message handler: "FILE:LINE: init failed: the message". */
+/* Lua's message handler: "FILE:LINE: init failed: the message". A list of
+ * messages stays as it is. */
 static int load_init_failed(lua_State *lua)
 {
     const char *text = lua_tostring(lua, 1);
     const char *at = text == NULL ? NULL : strstr(text, ".lua:");
     const char *end = at == NULL ? NULL : strstr(at, ": ");
 
-    if (text == NULL) {
+    if (lua_istable(lua, 1) && lua_rawgeti(lua, 1, 1) == LUA_TSTRING) {
+        lua_settop(lua, 1);
+    } else if (text == NULL) {
         luaL_where(lua, 2); /* the caller of error() */
         lua_pushliteral(lua, "init failed: an error that is not text");
         lua_concat(lua, 2);
@@ -299,25 +296,18 @@ static int load_init_failed(lua_State *lua)
     return 1;
 }
 
-/* If the error at the top has several lines, makes a complaint of each line. So
- * init() can list more mistakes than fit in one message. */
-static void load_complain_of_lines(lua_State *lua, struct plugin_load *load)
+/* Makes a complaint of each text in the list at the top. So init() can report
+ * more mistakes than fit in one message. */
+static void load_complain_of_list(lua_State *lua, struct plugin_load *load)
 {
-    const char *text = lua_tostring(lua, -1);
-    struct value_place place;
-    struct message message;
+    for (int i = 1; i <= COMPLAINTS_MAX; i++) {
+        struct why why;
 
-    if (text == NULL || strchr(text, '\n') == NULL) {
-        return;
-    }
-    message = message_split(str_sub(text, strcspn(text, "\n")));
-    place = load_place(load, &message);
-    for (const char *at = message.text.ptr;
-         *at != '\0' && load->complaints.count < COMPLAINTS_MAX;) {
-        struct str line = str_sub(at, strcspn(at, "\n"));
-
-        complaint_add(&load->complaints, place, NULL, "%.*s", STR_ARG(line));
-        at += line.len + strspn(at + line.len, "\n");
+        if (lua_rawgeti(lua, -1, i) == LUA_TSTRING) {
+            why_set(&why, ERR_INVALID, "%s", lua_tostring(lua, -1));
+            plugin_load_complain(load, &why);
+        }
+        lua_pop(lua, 1);
     }
 }
 
@@ -331,7 +321,9 @@ static void load_init(lua_State *lua, int table, struct plugin_load *load)
         lua_pushvalue(lua, options);
         load_push_env(lua, load->spec);
         if (lua_pcall(lua, 2, 0, options + 1) != LUA_OK) {
-            load_complain_of_lines(lua, load);
+            if (lua_istable(lua, -1)) {
+                load_complain_of_list(lua, load);
+            }
             lua_error(lua);
         }
     }

@@ -62,14 +62,14 @@ local function describe(root, findings)
   end
   search(root, 0)
   for i, finding in ipairs(findings) do
-    lines[i] = ("schema" .. paths[finding.holder] .. step(finding.key) .. ": "
-      .. finding.text):gsub("%c", "?")
+    lines[i] = "schema" .. paths[finding.holder] .. step(finding.key) .. ": "
+      .. finding.text
   end
   table.sort(lines)
   return lines
 end
 
----Raises all errors, one in each line. If there are none, logs the warnings.
+---Raises the error, or a list of errors. If there are none, logs the warnings.
 ---@param root table
 function report.finish(root)
   if error_count > 0 then
@@ -77,7 +77,7 @@ function report.finish(root)
     if error_count > #errors then
       lines[#lines + 1] = ("and %d more places"):format(error_count - #errors)
     end
-    error(table.concat(lines, "\n"), 0)
+    error(lines[2] and lines or lines[1], 0)
   end
   if warnings[1] then
     tm.log.warn(table.concat(describe(root, warnings), "; "))
