@@ -47,17 +47,14 @@ static enum err data_file_check_utf8(const char *path, struct str text,
                                      struct why *why)
 {
     size_t good = text_utf8(text);
-    int line = 1;
 
     if (good == text.len) {
         return ERR_NONE;
     }
-    for (size_t i = 0; i < good; i++) {
-        line += text.ptr[i] == '\n';
-    }
-    return why_set(why, ERR_INVALID,
-                   "%s is not UTF-8 at line %d: save the file as UTF-8", path,
-                   line);
+    return why_set(
+        why, ERR_INVALID,
+        "%s is not UTF-8 at line %d: save the file with the encoding UTF-8",
+        path, text_line_at(text, good));
 }
 
 enum err data_file_read(struct disk *disk, const char *path,

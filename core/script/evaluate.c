@@ -15,7 +15,6 @@
 #include "base/text.h"
 #include "script/evaluate.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "script/evaluate_private.h"
 #include "script/data_file.h"
 #include "script/explain.h"
@@ -165,9 +164,6 @@ void evaluate_json(lua_State *lua, const char *path)
     size_t good_bytes = text_utf8(text);
 
     evaluate_count_data(lua, text);
-    if (!text_is_utf8(text)) {
-        evaluate_read_data(lua, path); /* raises with the line */
-    }
     if (good_bytes < text.len) {
         luaL_error(lua,
                    "%s is not UTF-8 at line %d: save the file with the "
