@@ -279,3 +279,13 @@ t.test("patterns stay right when their cache is full", function()
     end
   end
 end)
+
+t.test("a pattern may count many characters", function()
+  local p = t.plugin { schema = { pattern = "^a[é-ü]{300,50000}b$" } }
+  for count, fits in pairs {
+    [299] = false, [300] = true, [50000] = true, [50001] = false,
+  } do
+    t.eq(reason(p, '"a' .. ("é"):rep(count) .. 'b"') == nil, fits)
+  end
+  t.ok(reason(p, '"a' .. ("é"):rep(300) .. 'ab"'))
+end)

@@ -245,7 +245,7 @@ end
 ---@param pattern string
 ---@return regex.Matcher
 local function build_matcher(pattern)
-  local tree, looks = parser.parse(pattern)
+  local tree, looks, lengths = parser.parse(pattern)
   local parts = split_leading_looks(tree, looks)
   if not parts then return matcher_with_looks(pattern, tree, looks) end
   local starts, wanted = {}, {}
@@ -257,7 +257,9 @@ local function build_matcher(pattern)
     for i = 1, #starts do
       if run_plain(starts[i], text) ~= wanted[i] then return false end
     end
-    return true
+    if not lengths then return true end
+    local length = utf8.len(text)
+    return length >= lengths[1] and length <= lengths[2]
   end
 end
 

@@ -3,7 +3,7 @@
 -- It reads characters, not UTF-16 units, as with the flag "u". Like browsers,
 -- it also accepts a lone { or ], and a backslash before any sign. Python's
 -- (?P<name> ), \A and \Z work too. Back references raise an error.
-local SIZE_MAX, DEPTH_MAX, LOOKS_MAX = 20000, 1000, 40
+local SIZE_MAX, DEPTH_MAX, LOOKS_MAX, LONG_SIZE = 20000, 1000, 40, 100
 
 ---@alias regex.Test fun(code: integer): boolean
 
@@ -20,6 +20,7 @@ local SIZE_MAX, DEPTH_MAX, LOOKS_MAX = 20000, 1000, 40
 ---@field most integer?
 
 ---@alias regex.Look { tree: regex.Tree, is_ahead: boolean, bit: integer }
+---@alias regex.Lengths number[] the least and the most characters
 
 local parser = { START = 1, END = 2 }
 
@@ -305,18 +306,43 @@ function choices()
   return all[2] and { size = size, choices = all } or all[1]
 end
 
+---Turns the count in a pattern like ^a[a-z]{0,4095}$ into a limit for the length
+---of the text. Counting characters is much cheaper than a state for each.
+---@param tree regex.Tree changed in place
+---@return regex.Lengths? # nil if the pattern has another form
+local function extract_lengths(tree)
+  if tree[1] ~= START or tree[#tree] ~= END then return nil end
+  local long
+  for i = 2, #tree - 1 do
+    local part = tree[i]
+    if not long and part.repeated and part.repeated.test
+      and part.size > LONG_SIZE then
+      long = part
+    elseif not part.test then
+      return nil
+    end
+  end
+  if not long then return nil end
+  local others = #tree - 3
+  local lengths = { others + long.least, others + (long.most or math.huge) }
+  long.least, long.most, tree.size = 0, nil, #tree + 1
+  return lengths
+end
+
 ---Raises an error if the pattern is wrong or not supported.
 ---@param pattern string
 ---@return regex.Tree
 ---@return regex.Look[] # its lookarounds, the inner before the outer ones
+---@return regex.Lengths? # a further condition for the text
 function parser.parse(pattern)
   text, at, depth, looks, word_edges = pattern, 1, 0, {}, nil
   local tree = choices()
   if at <= #text then fail "a ( is missing" end
+  local lengths = extract_lengths(tree)
   local size = tree.size
   for _, look in ipairs(looks) do size = size + look.tree.size end
   if size > SIZE_MAX then fail "it repeats too much" end
-  return tree, looks
+  return tree, looks, lengths
 end
 
 return parser

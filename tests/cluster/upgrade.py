@@ -2,6 +2,7 @@
 feature level 7. RELEASED=FILE is that program."""
 import contextlib
 import os
+import shutil
 
 import clients
 import lanes
@@ -160,6 +161,25 @@ def test_a_snapshot_fills_a_broker_of_the_other_version(
     assert stored_levels(cluster) == {7}
     query = "select * from offsets order by 1, 2, 3"
     assert late.sql(query) == cluster[1].sql(query) != []
+
+
+def test_released_brokers_run_the_shipped_json_schema(new_cluster):
+    cluster = new_cluster()
+    for node in cluster.nodes[1:]:
+        node.program = RELEASED
+    shutil.copytree(clients.ROOT / "plugins", cluster.plugins,
+                    dirs_exist_ok=True)
+    cluster.start().configure(r"""
+    topics = { t = { partitions = 3, serializers = { {
+      "json-schema", on_error = "drop",
+      schema = { contains = { pattern = [[^(?!B)\p{Lu}]] } } } } } }""")
+    cluster[1].cli("apply", "--yes")
+    cluster.wait_in_sync("t", copies=3)
+    good = [b'["A"]', b'\0\0\0\0\xff["A"]']
+    for index in range(3):
+        cluster.produce("t", [b'["B"]', *good, b"\0\0\0\0\7[]"], index)
+        until("they are stored", lambda i=index: values(cluster, "t", i))
+        assert values(cluster, "t", index) == good
 
 
 def test_a_new_cluster_waits_for_its_released_founder(new_cluster):
