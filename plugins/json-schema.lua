@@ -24,6 +24,7 @@ local BIG_AS_TEXT = { big = "string" }
 
 local root_rule ---@type schema.Rule
 local read_json
+local is_checking = false -- stays true if a record runs out of time
 local has_digits = true -- false if the schema's huge integers are rounded
 
 ---Gives the integers beyond 64 bits of a schema their digits back.
@@ -74,7 +75,7 @@ return {
     root_rule = rules.of[schema]
   end,
   on_produce = function(record)
-    choices.reset()
+    if is_checking or choices.has_results then choices.reset() end
     read_json = read_json or record.json
     -- Data must not cause failures: they would get the plugin disabled.
     local is_read, value = pcall(read_json, record)
@@ -89,8 +90,9 @@ return {
     end
     local check = root_rule[type(value)]
     if not check then return end
+    is_checking = true
     local why, path = check(value)
-    if number.needs_digits() then
+    if number.needs_digits then
       if has_digits then
         choices.reset()
         number.forget()
@@ -98,6 +100,7 @@ return {
       end
       number.forget()
     end
+    is_checking = false
     if why then return tm.reject(rules.explain(why, path or "the value")) end
   end,
 }

@@ -4,13 +4,13 @@
 -- of 0.01. An integer beyond 64 bits is decoded as a float and loses digits.
 -- restore() replaces each such float by a *placeholder*: a huge float of the
 -- same sign, which is the key of its digits. That is slow, so a caller first
--- tries without it, and then asks needs_digits().
+-- tries without it, and then reads `needs_digits`.
 local HUGE, abs, math_type = 2.0 ^ 63, math.abs, math.type
-local number = {}
+-- needs_digits: a result since forget() depended on a huge number.
+local number = { needs_digits = false }
 
 local kept, kept_count = {}, 0 -- the texts of placeholders that never expire
 local texts, count = kept, 0
-local needs_digits = false
 
 ---@param value number
 ---@return boolean # whether it may stand for an integer beyond 64 bits
@@ -31,7 +31,7 @@ end
 ---@param value number
 ---@return string # as in JSON, with all digits
 function number.text(value)
-  if is_huge(value) then needs_digits = true end
+  if is_huge(value) then number.needs_digits = true end
   return texts[value] or kept[value] or shortest(value)
 end
 
@@ -164,12 +164,7 @@ end
 
 ---Forgets the other placeholders, and that digits were needed.
 function number.forget()
-  texts, count, needs_digits = kept, kept_count, false
-end
-
----@return boolean # whether a result since forget() depended on a huge number
-function number.needs_digits()
-  return needs_digits
+  texts, count, number.needs_digits = kept, kept_count, false
 end
 
 return number

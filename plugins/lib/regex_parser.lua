@@ -306,8 +306,8 @@ function choices()
   return all[2] and { size = size, choices = all } or all[1]
 end
 
----Turns the count in a pattern like ^a[a-z]{0,4095}$ into a limit for the length
----of the text. Counting characters is much cheaper than a state for each.
+---Turns the count in a pattern like ^a[a-z]{0,4095}$ into limits for the
+---text's length. Counting characters is cheaper than a state for each.
 ---@param tree regex.Tree changed in place
 ---@return regex.Lengths? # nil if the pattern has another form
 local function extract_lengths(tree)

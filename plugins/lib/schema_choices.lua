@@ -1,7 +1,7 @@
 -- schema_choices: the keywords that apply other schemas to the same value.
 local rules = require "lib.schema_rules"
 local define, explain = rules.define, rules.explain
-local choices = {}
+local choices = { has_results = false } -- if true, it is time for reset()
 
 -- A stack of the reasons and paths of failed choices. They become a message
 -- only if no choice fits.
@@ -16,7 +16,7 @@ local followed, COSTLY = 0, 16
 
 ---Forgets the last record, even if it ran out of time.
 function choices.reset()
-  top, results = 0, nil
+  top, results, choices.has_results = 0, nil, false
 end
 
 define("$ref", nil, function(_, schema, of)
@@ -28,7 +28,7 @@ define("$ref", nil, function(_, schema, of)
     followed = before + 1
     local why, path = check(value)
     if followed - before > COSTLY then
-      results = results or {}
+      results, choices.has_results = results or {}, true
       results[value] = results[value] or {}
       results[value][check] = { why, path }
     end

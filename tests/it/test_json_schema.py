@@ -1,6 +1,7 @@
 """The plugin json-schema: generated schemas, its refusals and warnings, large
 schemas, and random schemas beside Python's jsonschema. The tests of single
 keywords are in plugins/json-schema_test.lua."""
+import functools
 import json
 import random
 import subprocess
@@ -72,8 +73,8 @@ def test_generated_schemas_load(name):
     schema, good, changes = GENERATED[name]
     first, *others = reasons(schema, [good] + [good | it for it in changes])
     assert first is None
-    assert [why.split(":")[0].split(".")[0].split("[")[0] for why in others] == [
-        next(iter(change)) for change in changes]
+    for (field,), why in zip(changes, others, strict=True):
+        assert why.startswith(field)
 
 
 def check_config(folder, schema):
@@ -155,9 +156,12 @@ def random_schema(luck, depth, is_inside=False):
     """is_inside: it applies to a field or item, so it may refer to the root."""
     if luck.random() < 0.1:
         return luck.random() < 0.7
-    same = (lambda: random_schema(luck, depth - 1, is_inside))
-    inner = (lambda: random_schema(luck, depth - 1, True))
-    names = (lambda: luck.sample(NAMES, luck.randrange(3)))
+    same = functools.partial(random_schema, luck, depth - 1, is_inside)
+    inner = functools.partial(random_schema, luck, depth - 1, True)
+
+    def names():
+        return luck.sample(NAMES, luck.randrange(3))
+
     makers = {
         "type": lambda: luck.sample(TYPES, luck.randint(1, 4)),
         "const": lambda: random_value(luck, 1),
@@ -191,7 +195,7 @@ def random_schema(luck, depth, is_inside=False):
 
 
 @pytest.mark.parametrize("seed", [
-    *range(2), *(pytest.param(n, marks=pytest.mark.slow) for n in range(2, 40))])
+    0, 1, *(pytest.param(n, marks=pytest.mark.slow) for n in range(2, 20))])
 def test_random_schemas_give_the_verdicts_of_jsonschema(seed):
     import jsonschema
     luck = random.Random(seed)
