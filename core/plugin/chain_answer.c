@@ -162,7 +162,8 @@ static void answer_check_fate(const struct chain_pass *pass,
 }
 
 /* Puts the record's registry prefix before a new value that the script has
- * decoded and encoded again. Consumers could not read the value without it. */
+ * decoded and encoded again. Consumers could not read the value without it.
+ * The id of a value that was not JSON names a schema of another format. */
 static void answer_keep_prefix(lua_State *lua, const struct chain_pass *pass,
                                struct record *record)
 {
@@ -171,7 +172,8 @@ static void answer_keep_prefix(lua_State *lua, const struct chain_pass *pass,
     if (host->has_read_prefixed && host->has_encoded &&
         (pass->hook == PLUGIN_ON_PRODUCE || pass->hook == PLUGIN_ON_FETCH) &&
         registry_has_prefix(pass->record.value) && record->value.len > 0 &&
-        tm_json_is_valid(record->value)) {
+        tm_json_is_valid(record->value) &&
+        tm_json_is_valid(registry_payload(pass->record.value))) {
         lua_pushlstring(lua, pass->record.value.ptr, REGISTRY_PREFIX_BYTES);
         lua_pushlstring(lua, record->value.ptr, record->value.len);
         lua_concat(lua, 2);

@@ -183,7 +183,8 @@ static int plugin_record_json_of(lua_State *lua, struct str text)
 {
     size_t bytes;
     const char *path = luaL_optlstring(lua, 2, "", &bytes);
-    bool is_big_text = tm_json_wants_big_text(lua, 3);
+    /* In record:json(path:gsub(...)), a count is in the place of options. */
+    bool is_big_text = lua_istable(lua, 3) && tm_json_wants_big_text(lua, 3);
 
     if (bytes == 0 && !str_is_null(text)) {
         return luajson_decode(lua, text, is_big_text); /* checks its end, too */

@@ -71,3 +71,22 @@ def test_a_script_keeps_the_prefix_unless_it_cuts_it_off(
     row, = kit.rows("run", "p", "--keys", "|",
                     given=f'{prefix}{{"id":"k"}}|{prefix}{{"a":1.50}}\n')
     assert row["value"] == wanted.replace("P", prefix)
+
+
+def test_a_binary_value_that_becomes_json_gets_no_prefix(
+        tmp_path: pathlib.Path) -> None:
+    kit = Kit(tmp_path)
+    kit.plugin("p", """return { api = 1, on_produce = function(record)
+        return tm.json.encode(record:json() or { size = record.value_size })
+        end }""")
+    row, = kit.rows("run", "p", given="\0\0\0\0\7\6ada\n")
+    assert row["value"] == '{"size":9}'
+
+
+def test_a_path_may_come_from_gsub(tmp_path: pathlib.Path) -> None:
+    """gsub also returns a count, which is then in the place of the options."""
+    kit = Kit(tmp_path)
+    kit.plugin("p", """return { api = 1, on_produce = function(record)
+        return record:json(("a/b"):gsub("/", ".")) end }""")
+    row, = kit.rows("run", "p", given='{"a":{"b":"c"}}\n')
+    assert row["value"] == "c"
