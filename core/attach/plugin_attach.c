@@ -8,6 +8,7 @@
 
 #include "attach/internal_topics.h"
 #include "script/data_file.h"
+#include "script/lexer.h"
 
 /* How often others may be faster with the next generation of a plugin. */
 enum { PLUGIN_ATTACH_TRIES_MAX = 100 };
@@ -41,24 +42,69 @@ static bool plugin_attach_keeps(const struct plugin_attach *attach,
            topics_find_lineup(&state->topics, attach->lineup->topic) != NULL;
 }
 
-/* Refuses a binary file as an option while a broker may be unable to read it.
- */
+/* Moves over a dot to the name behind it. False: no dot follows. */
+static bool plugin_attach_next_name(struct lexer *lexer)
+{
+    lexer_next(lexer);
+    if (!lexer_is_sign(lexer, '.')) {
+        return false;
+    }
+    lexer_next(lexer);
+    return true;
+}
+
+/* Whether Lua source names a part of tm that feature level 7 does not have. */
+static bool plugin_attach_uses_formats(struct str source)
+{
+    struct lexer lexer;
+
+    lexer_init(&lexer, source);
+    for (lexer_next(&lexer); lexer.kind != LEXER_END; lexer_next(&lexer)) {
+        struct lexer at = lexer;
+
+        if (!lexer_is_word(&at, "tm") || !plugin_attach_next_name(&at)) {
+            continue;
+        }
+        if (lexer_is_word(&at, "protobuf") || lexer_is_word(&at, "avro")) {
+            return true;
+        }
+        if (lexer_is_word(&at, "msgpack") && plugin_attach_next_name(&at) &&
+            (lexer_is_word(&at, "timestamp") ||
+             lexer_is_word(&at, "extension"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Refuses a plugin that a broker at feature level 7 could not run. That broker
+ * would apply on_error to every record, and so place records differently. */
 static enum err plugin_attach_check_level(const struct attachment_spec *spec,
                                           const struct state *state,
                                           struct why *why)
 {
     const struct str mark = STR_LIT("{\"" DATA_FILE_BYTES "\":");
+    const char *reason = NULL;
 
-    if (state->schema_version >= STATE_SCHEMA_OF_FEATURES ||
-        spec->options.len == 0 ||
-        memmem(spec->options.ptr, spec->options.len, mark.ptr, mark.len) ==
-            NULL) {
+    if (state->schema_version >= STATE_SCHEMA_OF_FEATURES) {
+        return ERR_NONE;
+    }
+    for (int32_t i = 0; i < spec->files_count && reason == NULL; i++) {
+        if (plugin_attach_uses_formats(spec->files[i].text)) {
+            reason = "Protobuf, Avro or MessagePack's extensions";
+        }
+    }
+    if (spec->options.len > 0 && memmem(spec->options.ptr, spec->options.len,
+                                        mark.ptr, mark.len) != NULL) {
+        reason = "a binary file as an option";
+    }
+    if (reason == NULL) {
         return ERR_NONE;
     }
     return why_set(why, ERR_INVALID_CONFIG,
-                   "a binary file as an option of %.*s needs feature level %d: "
-                   "finish the upgrade of all brokers first",
-                   STR_ARG(spec->plugin), STATE_SCHEMA_OF_FEATURES);
+                   "%.*s needs feature level %d for %s: finish the upgrade of "
+                   "all brokers first",
+                   STR_ARG(spec->plugin), STATE_SCHEMA_OF_FEATURES, reason);
 }
 
 /* Whether the topic may have the plugins. Only a partitioner needs it to exist.

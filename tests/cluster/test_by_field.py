@@ -79,8 +79,36 @@ def test_each_format_gets_javas_partition_on_every_broker(
 
 
 @pytest.mark.slow
-def test_a_binary_option_needs_the_new_feature_level(new_cluster: Any) -> None:
-    cluster = new_cluster(**{"cluster.max_feature_level": 7}).start()
+@pytest.mark.parametrize("init,option,is_refused", [
+    ("", ', data = include "x.desc"', True),
+    ("tm.avro.schema [[\"int\"]]", "", True),
+    ("local _ = tm . protobuf", "", True),
+    ("tm.msgpack.timestamp(1)", "", True),
+    ("tm.msgpack.encode { avro = 'tm.avro' } --[[ tm.protobuf ]]", "", False),
+])
+def test_a_plugin_that_old_brokers_cannot_run_needs_the_new_level(
+        new_cluster: Any, init: str, option: str, is_refused: bool) -> None:
+    cluster = new_cluster(1, **{"cluster.max_feature_level": 7}).start()
+    folder = cluster[1].folder
+    formats.compile_proto(folder, PROTO)
+    (folder / "plugins").mkdir(exist_ok=True)
+    (folder / "plugins/mine.lua").write_text(f"""return {{ api = 1,
+        options = {{ data = {{ type = "string" }} }},
+        init = function() {init} end, partition = function() end }}""")
+    with (folder / "config.lua").open("a") as config:
+        config.write(f"""topics = {{
+            t = {{ partitioner = {{ "mine"{option} }} }} }}""")
+    done = cluster[1].cli("apply", "--yes", status=int(is_refused))
+    assert is_refused == ("mine needs feature level 8"
+                          in done.stdout + done.stderr)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("brokers", [1, 3])
+def test_new_brokers_attach_it_at_their_first_start(new_cluster: Any,
+                                                    brokers: int) -> None:
+    cluster = new_cluster(brokers)
     declare(cluster)
-    done = cluster[1].cli("apply", "--yes", status=1)
-    assert "by-field needs feature level 8" in done.stdout + done.stderr
+    cluster.start()
+    until("the plugins run on all brokers", lambda: cluster[1].cli(
+        "plugin", "list").stdout.count("works") == brokers * len(OPTIONS))
