@@ -46,31 +46,37 @@ local function as_text(value)
   return ("%.9g"):format((string.unpack("f", string.pack("f", value))))
 end
 
--- Raises an error if the schema does not have the field.
----@param avsc string|table
----@param prefix? boolean
----@return tidemark.AvroSchema
-local function load_avro(avsc, prefix)
-  local schema = tm.avro.schema(avsc, prefix)
-  tm.avro.get(schema, nil, path)
-  return schema
+-- A field may be added or removed over time, so only one schema must have it.
+---@param given table<string|integer, string|table>
+---@return table<number, tidemark.AvroSchema> schemas
+---@return table<number, boolean> has_field
+local function load_by_id(given)
+  local schemas, has_field = {}, {}
+  local is_found, missing = false, "avro_by_id is empty: add a schema"
+  for key, avsc in pairs(given) do
+    local id = tonumber(key)
+    if not id then error(('avro_by_id: "%s" is not a schema id'):format(key), 0) end
+    local is_loaded, schema = pcall(tm.avro.schema, avsc, true)
+    if not is_loaded then error(("avro_by_id[%s]: %s"):format(key, schema), 0) end
+    local has, why = pcall(tm.avro.get, schema, nil, path)
+    schemas[id], has_field[id] = schema, has
+    is_found, missing = is_found or has, why
+  end
+  if not is_found then error(missing, 0) end
+  return schemas, has_field
 end
 
 ---@param given table<string|integer, string|table>
 ---@return fun(record: tidemark.Record): any, string?
 local function avro_by_id(given)
-  local schemas = {}
-  for key, avsc in pairs(given) do
-    local id = tonumber(key)
-    if not id then error(('avro_by_id: "%s" is not a schema id'):format(key), 0) end
-    schemas[id] = load_avro(avsc, true)
-  end
+  local schemas, has_field = load_by_id(given)
   return function(record)
     if record.value_size < 0 then return nil end
     local id = record:u8(1) == 0 and record:u32(2)
     if not id then return nil, "the value has no schema id" end
     if not schemas[id] then return nil, "add schema " .. id .. " to avro_by_id" end
-    return record:avro(schemas[id], path)
+    if has_field[id] then return record:avro(schemas[id], path) end
+    return nil, select(2, record:avro(schemas[id])) -- only checks the value
   end
 end
 
@@ -118,7 +124,8 @@ return {
       tm.protobuf.get(schema, nil, path)
       read = function(record) return record:protobuf(schema, path) end
     elseif options.avro then
-      local schema = load_avro(options.avro, options.prefix)
+      local schema = tm.avro.schema(options.avro, options.prefix)
+      tm.avro.get(schema, nil, path)
       read = function(record) return record:avro(schema, path) end
     elseif options.avro_by_id then
       read = avro_by_id(options.avro_by_id)

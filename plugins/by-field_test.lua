@@ -55,7 +55,18 @@ t.test("each schema id has its own Avro schema", function()
   t.eq(home(BY_ID, nil), nil)
 end)
 
+t.test("a record stays if its schema does not have the field yet", function()
+  local options = { field = "id", avro_by_id = BY_ID.avro_by_id }
+  t.eq(home(options, PREFIX .. AVRO), tm.hash.kafka("42", 1000))
+  t.eq(home(options, "\0\0\0\0\8\x06Ulm"), nil)
+end)
+
 for _, case in ipairs {
+  { "not Avro of this", { field = "id", avro_by_id = BY_ID.avro_by_id },
+    "\0\0\0\0\8" .. AVRO },
+  { 'mean "city"', { field = "cty", avro_by_id = BY_ID.avro_by_id } },
+  { "avro_by_id[7]: not an", { field = "id", avro_by_id = { ["7"] = "x.avsc" } } },
+  { "avro_by_id is empty", { field = "id", avro_by_id = {} } },
   { "not JSON", { field = "city" }, AVRO },
   { "not Avro", { field = "city", avro = AVSC }, JSON },
   { "not a Protobuf Order", { field = "city", protobuf = DESCRIPTORS }, JSON },
