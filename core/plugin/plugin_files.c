@@ -4,6 +4,7 @@
  * requires, which are added at the end if they are not there yet. */
 #include "plugin/plugin_files.h"
 
+#include "base/text.h"
 #include "script/complaint.h"
 #include "script/lexer.h"
 #include "script/source.h"
@@ -124,6 +125,30 @@ static bool files_has(const struct plugin_files *files, struct str name)
     return false;
 }
 
+/* Refuses a string that is not UTF-8, because it would silently differ from the
+ * same word in a record. Comments may have any bytes. */
+static enum err files_check_strings(const struct plugin_file *file,
+                                    struct why *why)
+{
+    struct lexer lexer;
+
+    lexer_init(&lexer, file->text);
+    for (lexer_next(&lexer); lexer.kind != LEXER_END; lexer_next(&lexer)) {
+        struct str token =
+            str_sub(lexer.begin, (size_t)(lexer.at - lexer.begin));
+
+        if (lexer.kind == LEXER_TEXT && !text_is_utf8(token)) {
+            return why_set(why, ERR_INVALID,
+                           "%.*s is not UTF-8 at line %d: save the file with "
+                           "the encoding UTF-8",
+                           STR_ARG(file->name),
+                           lexer.line - 1 +
+                               text_line_at(token, text_utf8(token)));
+        }
+    }
+    return ERR_NONE;
+}
+
 /* Adds what the file at index requires. */
 static enum err files_add_required(struct disk *disk,
                                    const struct plugin_folder *folder,
@@ -178,8 +203,9 @@ enum err plugin_files_of_text(struct disk *disk,
         .count = 1};
     out->items[0] = text;
     for (int32_t i = 0; i < out->count; i++) {
-        enum err err = files_add_required(disk, folder, i, arena, out, why);
+        enum err err = files_check_strings(&out->items[i], why);
 
+        err = err ? err : files_add_required(disk, folder, i, arena, out, why);
         if (err) {
             return err;
         }

@@ -31,8 +31,8 @@ struct plugin_files {
 /* Finds a plugin by its name, in the first of the folders that has it. out: in
  * the arena.
  * Errors: ERR_NOT_FOUND (why names the nearest one, and the folders),
- *         ERR_INVALID (what cannot be a name), ERR_TOO_LARGE, ERR_LIMIT,
- *         ERR_DISK. */
+ *         ERR_INVALID (a wrong name, or a string that is not UTF-8),
+ *         ERR_TOO_LARGE, ERR_LIMIT, ERR_DISK. */
 MUST_USE enum err plugin_files_find(struct disk *disk,
                                     const struct plugin_folder *folders,
                                     size_t folder_count, struct str name,
