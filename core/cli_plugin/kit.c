@@ -81,6 +81,7 @@ enum err kit_load(struct kit *kit, struct str options, int32_t partitions,
                                .kind = PLUGIN_ANY_KIND,
                                .is_check = str_is_null(options),
                                .splits_lists = true,
+                               .logs_load_once = true,
                                .complaints = &kit->complaints};
 
     kit->complaints.arena = &kit->arena;

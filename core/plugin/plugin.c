@@ -67,7 +67,9 @@ static enum err plugin_open_with(struct plugin_program *program,
     load->host = &plugin->host;
     err = vm_open(&plugin->vm, limits->memory_bytes, limits->load_ms, why);
     plugin->vm.host = &plugin->host;
+    plugin->host.is_silent = load->is_silent;
     err = err ? err : vm_run(&plugin->vm, plugin_fill, &opening, why);
+    plugin->host.is_silent = false;
     arena_reset(&plugin->host.scratch);
     if (err) {
         plugin_close(plugin);
@@ -83,6 +85,7 @@ enum err plugin_open(struct plugin_program *program, struct plugin **out,
     struct arena arena = {0};
     struct plugin_load load = {.spec = &program->spec,
                                .fields = program->fields,
+                               .is_silent = program->spec.logs_load_once,
                                .complaints = {.arena = &arena},
                                .arena = &arena};
     enum err err = plugin_open_with(program, &load, out, why);

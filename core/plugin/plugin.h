@@ -40,6 +40,8 @@ struct plugin_spec {
     bool is_check;
     /* The options come from a command line: "a" and "a,b" are lists too. */
     bool splits_lists;
+    /* Only plugin_program_new() shows the log lines of loading. */
+    bool logs_load_once;
     /* Out: all that is wrong, where one thing at a time is not enough; with a
      * path and no place where it is an option ("regions.eu[2]"). NULL: none. */
     struct complaints *complaints;

@@ -15,6 +15,7 @@ struct plugin_load {
     struct plugin_manifest manifest;  /* out */
     unsigned needs;                   /* out: of enum tm_need */
     struct tm_host *host;
+    bool is_silent;      /* tm.log writes nothing */
     bool checks_samples; /* of a codec; once for a program is enough */
 };
 

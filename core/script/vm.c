@@ -27,6 +27,8 @@ enum {
     VM_HOOK_INSTRUCTIONS = 1000,
     VM_GROWTH = 4, /* between collections; measured: garbage is short-lived */
     VM_MERGE_BYTES = 512 << 10,
+    VM_SETUP_NS = 1000000000,    /* the full budget for setup */
+    VM_SETUP_REFILL_NS = 500000, /* each watched call adds this to it */
 };
 
 /* How a script is called, apart from what it may say. */
@@ -140,6 +142,37 @@ void vm_end_loading(struct vm *vm)
     lua_gc(vm->lua, LUA_GCINC, 1000, 0, 0);
     vm_make_room(vm);
     vm->tidy_bytes = vm->limit_bytes;
+    vm->setup_ns = VM_SETUP_NS;
+}
+
+/* Moves the deadline of the running call. */
+static void vm_add_time(struct vm *vm, int64_t added_ns)
+{
+    vm->is_paused = true; /* a reading may change begun_ns too */
+    vm->time.begun_ns += added_ns;
+    vm->is_paused = false;
+}
+
+void vm_call_setup(lua_State *lua, int arguments)
+{
+    struct vm *vm = vm_of(lua);
+    int64_t granted_ns = vm->setup_ns;
+    int64_t begun_ns;
+    int status;
+
+    if (granted_ns == 0) {
+        lua_call(lua, arguments, LUA_MULTRET);
+        return;
+    }
+    vm->setup_ns = 0; /* nested calls get nothing more */
+    vm_add_time(vm, granted_ns);
+    begun_ns = watchdog_cpu_ns();
+    status = lua_pcall(lua, arguments, LUA_MULTRET, 0);
+    vm->setup_ns = MAX(granted_ns - (watchdog_cpu_ns() - begun_ns), 0);
+    vm_add_time(vm, -vm->setup_ns);
+    if (status != LUA_OK) {
+        lua_error(lua);
+    }
 }
 
 struct vm *vm_of(lua_State *lua)
@@ -350,6 +383,7 @@ enum err vm_run(struct vm *vm, lua_CFunction body, void *arg, struct why *why)
 enum err vm_run_watched(struct vm *vm, lua_CFunction body, void *arg,
                         struct allowance allowance, struct why *why)
 {
+    vm->setup_ns = MIN(vm->setup_ns + VM_SETUP_REFILL_NS, VM_SETUP_NS);
 #ifdef __SANITIZE_THREAD__
     /* This sanitizer keeps signals back until a thread calls the system: a hook
      * that counts takes the watchdog's place. */

@@ -31,6 +31,7 @@ struct vm {
     bool has_collected;   /* for the current input */
     bool was_full;        /* this call was refused memory */
     struct allowance_use time;
+    int64_t setup_ns; /* left for vm_call_setup() */
     bool is_counting; /* a hook reads the clock, in place of the watchdog */
     volatile bool is_paused; /* the time does not run */
     volatile bool expired; /* the deadline has passed: nothing runs any more */
@@ -62,6 +63,10 @@ MUST_USE enum err vm_run_watched(struct vm *vm, lua_CFunction body, void *arg,
 void vm_end_loading(struct vm *vm);
 /* Collects all garbage. Call it between two runs. */
 void vm_collect(struct vm *vm);
+
+/* Like lua_call() with all results, but the time comes from the state's budget
+ * for setup while that lasts. There is none during loading. MAY_LJMP. */
+void vm_call_setup(lua_State *lua, int arguments);
 
 /* Private: vm_collect() within a run. MAY_LJMP. */
 void vm_make_room(struct vm *vm);

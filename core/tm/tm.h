@@ -51,6 +51,7 @@ extern const struct tm_module tm_own;
 extern const struct tm_module tm_protobuf;
 extern const struct tm_module tm_random;
 extern const struct tm_module tm_re;
+extern const struct tm_module tm_setup;
 extern const struct tm_module tm_time;
 extern const struct tm_module tm_verdict;
 
@@ -73,6 +74,7 @@ struct tm_out {
 struct tm_host {
     unsigned needs;     /* of enum tm_need; nothing while the file runs */
     const char *plugin; /* its name, for the log */
+    bool is_silent;     /* tm.log writes nothing */
     struct tm_shared *shared;
     uint64_t random; /* state of tm.random */
     struct trace_gate gates[TM_LOG_GATES];

@@ -52,7 +52,8 @@ static int tm_log_write(lua_State *lua, enum trace_level level)
     uint32_t held;
     struct str text;
 
-    if (!trace_gate_pass(tm_log_gate(lua), tm_now_ms(), TM_LOG_A_SECOND,
+    if (tm_host_of(lua)->is_silent ||
+        !trace_gate_pass(tm_log_gate(lua), tm_now_ms(), TM_LOG_A_SECOND,
                          &held)) {
         return 0;
     }

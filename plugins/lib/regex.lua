@@ -15,11 +15,26 @@ local START, END, byte = parser.START, parser.END, string.byte
 ---@alias regex.Graph { first: regex.Node, goal: regex.Node, bits: integer }
 ---@alias regex.Matcher fun(text: string): boolean
 
--- A pattern is built again when its states take too much memory, and so are all
--- patterns when they do together. A unit is about 20 bytes.
-local CACHED_MAX, STATES_MAX = 600000, 150000
-local NODE_UNITS, STATE_UNITS, STEP_UNITS = 8, 16, 2
-local built, cached = {}, 0 ---@type table<string, regex.Matcher>, integer
+-- Graphs and states are built on demand, which costs a record no time.
+local setup = require "lib.setup"
+
+-- All graphs are dropped when they have too many nodes, and all states when
+-- they take too much memory. A unit is about 20 bytes.
+local NODES_MAX, SMALL_CACHE_UNITS, LARGE_CACHE_UNITS = 120000, 50000, 300000
+local STATE_UNITS, STEP_UNITS = 16, 2
+local built, node_count = {}, 0 ---@type table<string, regex.Matcher>, integer
+local states_of = {} ---@type table<table, table<string, table>> by metatable
+local has_steps = {} ---@type table<table, true> by state
+local units, units_max = 0, SMALL_CACHE_UNITS
+
+local function drop_states()
+  for state in next, has_steps do
+    for input in next, state do
+      if type(input) == "number" then state[input] = nil end
+    end
+  end
+  states_of, has_steps, units = {}, {}, 0
+end
 
 ---@param whole regex.Tree
 ---@param is_backwards boolean
@@ -61,7 +76,7 @@ local function build_graph(whole, is_backwards)
   end
   local goal = node {}
   local first = build(whole, goal)
-  cached = cached + count * NODE_UNITS
+  node_count = node_count + count
   return { first = first, goal = goal, bits = bits }
 end
 
@@ -94,28 +109,36 @@ local function advance(graph, from, bits, code)
   return to, seen[graph.goal] or false
 end
 
----Returns a function that finds or creates the state for a set of nodes.
----@param pattern string
----@param lazy table the metatable of the states
----@return fun(nodes: regex.Node[], has_matched: boolean): table
-local function state_cache(pattern, lazy)
-  local states, units = {}, 0
-  return function(nodes, has_matched)
-    if cached > CACHED_MAX then
-      built, cached, states, units = {}, 0, {}, 0
-    elseif units > STATES_MAX then
-      built[pattern], cached, states, units = nil, cached - units, {}, 0
-    end
-    local ids = {}
-    for i = 1, #nodes do ids[i] = nodes[i].id end
-    table.sort(ids)
-    local key = table.concat(ids, ",") .. (has_matched and "!" or "")
-    local added = STEP_UNITS + (states[key] and 0 or STATE_UNITS + #nodes)
-    cached, units = cached + added, units + added
-    states[key] = states[key]
-      or setmetatable({ nodes = nodes, has_matched = has_matched }, lazy)
-    return states[key]
+---Finds or creates the state for a set of nodes.
+---@param lazy table the metatable of the graph's states
+---@param nodes regex.Node[]
+---@param has_matched boolean
+---@return table
+local function find_state(lazy, nodes, has_matched)
+  local ids, states = {}, states_of[lazy] or {}
+  for i = 1, #nodes do ids[i] = nodes[i].id end
+  table.sort(ids)
+  local key = table.concat(ids, ",") .. (has_matched and "!" or "")
+  if not states[key] then
+    states_of[lazy], units = states, units + STATE_UNITS + #nodes
+    states[key] =
+      setmetatable({ nodes = nodes, has_matched = has_matched }, lazy)
   end
+  return states[key]
+end
+
+---@param follow fun(state: table, input: any): any
+---@return table # a metatable for states, which caches the results of `follow`
+local function lazy_steps(follow)
+  local function add_step(state, input)
+    if units > units_max then drop_states() end
+    has_steps[state], units = true, units + STEP_UNITS
+    state[input] = follow(state, input)
+    return state[input]
+  end
+  return {
+    __index = function(state, input) return setup(add_step, state, input) end,
+  }
 end
 
 -- A state's keys are the bytes of ASCII, the negated codes of other characters,
@@ -124,28 +147,21 @@ end
 local PAST, WIDE = 256, {}
 for code = 0, PAST do WIDE[code] = WIDE end
 
----@param pattern string
 ---@param graph regex.Graph
 ---@return table # the first state; `matches` says if the text may end in a state
-local function plain_states(pattern, graph)
-  local lazy = {}
-  local find_state = state_cache(pattern, lazy)
-  function lazy.__index(state, input)
+local function plain_states(graph)
+  local lazy
+  lazy = lazy_steps(function(state, input)
     local bits = rawget(state, "is_first") and START or 0
     if input == "matches" then
-      state.matches = state.has_matched
+      return state.has_matched
         or select(2, advance(graph, state.nodes, bits | END, 0))
-    elseif input == PAST or input > 127 then
-      state[input] = input == PAST and state or WIDE
-    elseif state.has_matched then
-      state[input] = find_state({}, true)
-    else
-      local nodes, has_matched =
-        advance(graph, state.nodes, bits, math.abs(input))
-      state[input] = find_state(has_matched and {} or nodes, has_matched)
     end
-    return state[input]
-  end
+    if input == PAST or input > 127 then return input == PAST and state or WIDE end
+    if state.has_matched then return find_state(lazy, {}, true) end
+    local nodes, has_matched = advance(graph, state.nodes, bits, math.abs(input))
+    return find_state(lazy, has_matched and {} or nodes, has_matched)
+  end)
   return setmetatable({ nodes = {}, has_matched = false, is_first = true }, lazy)
 end
 
@@ -176,22 +192,20 @@ local CODE = (1 << CODE_BITS) - 1
 
 ---Returns a function that sets a bit in each cell where a match ends. It
 ---returns whether there is such a cell.
----@param pattern string
 ---@param tree regex.Tree
 ---@param is_backwards boolean
 ---@param bit integer
 ---@return fun(cells: integer[]): boolean
-local function marker(pattern, tree, is_backwards, bit)
-  local graph, lazy = build_graph(tree, is_backwards), {}
-  local find_state = state_cache(pattern, lazy)
-  function lazy.__index(state, cell)
-    state[cell] =
-      find_state(advance(graph, state.nodes, cell >> CODE_BITS, cell & CODE))
-    return state[cell]
-  end
+local function marker(tree, is_backwards, bit)
+  local graph, lazy = build_graph(tree, is_backwards), nil
+  lazy = lazy_steps(function(state, cell)
+    return find_state(lazy,
+      advance(graph, state.nodes, cell >> CODE_BITS, cell & CODE))
+  end)
+  local start = find_state(lazy, {}, false)
   local used, mark = graph.bits << CODE_BITS, bit << CODE_BITS
   return function(cells)
-    local state, has_matched = find_state({}, false), false
+    local state, has_matched = start, false
     local from, to, step, back = 1, #cells, 1, 0
     if is_backwards then from, to, step, back = to, from, -1, 1 end
     for i = from, to, step do
@@ -204,14 +218,13 @@ local function marker(pattern, tree, is_backwards, bit)
   end
 end
 
----@param pattern string
 ---@param tree regex.Tree
 ---@param looks regex.Look[]
 ---@return regex.Matcher
-local function matcher_with_looks(pattern, tree, looks)
-  local markers, whole = {}, marker(pattern, tree, false, 0)
+local function matcher_with_looks(tree, looks)
+  local markers, whole = {}, marker(tree, false, 0)
   for i, look in ipairs(looks) do
-    markers[i] = marker(pattern, look.tree, look.is_ahead, look.bit)
+    markers[i] = marker(look.tree, look.is_ahead, look.bit)
   end
   return function(text)
     local cells, count = { [0] = 0 }, 1
@@ -245,12 +258,16 @@ end
 ---@param pattern string
 ---@return regex.Matcher
 local function build_matcher(pattern)
+  if node_count > NODES_MAX then
+    drop_states()
+    built, node_count = {}, 0
+  end
   local tree, looks, lengths = parser.parse(pattern)
   local parts = split_leading_looks(tree, looks)
-  if not parts then return matcher_with_looks(pattern, tree, looks) end
+  if not parts then return matcher_with_looks(tree, looks) end
   local starts, wanted = {}, {}
   for i, part in ipairs(parts) do
-    starts[i] = plain_states(pattern, build_graph(part, false))
+    starts[i] = plain_states(build_graph(part, false))
     wanted[i] = part.is_set ~= false
   end
   return function(text)
@@ -267,13 +284,16 @@ local matchers = {} ---@type table<string, regex.Matcher> by pattern
 
 ---Raises an error if the pattern is wrong or not supported.
 ---@param pattern string
+---@param has_much_memory boolean? if true, all states may take 6 MB, not 1 MB
 ---@return regex.Matcher # whether the pattern occurs in a UTF-8 text
-return function(pattern)
+return function(pattern, has_much_memory)
+  if has_much_memory then units_max = LARGE_CACHE_UNITS end
   if not matchers[pattern] then
     parser.parse(pattern)
     matchers[pattern] = function(text)
+      if type(text) == "number" then text = tostring(text) end
       if built[pattern] then return built[pattern](text) end
-      local matcher = build_matcher(pattern)
+      local matcher = setup(build_matcher, pattern)
       built[pattern] = matcher
       return matcher(text)
     end

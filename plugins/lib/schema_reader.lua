@@ -82,7 +82,7 @@ end
 ---@param key string
 ---@param pattern string
 local function read_pattern(holder, key, pattern)
-  local is_good, problem = pcall(regex, pattern)
+  local is_good, problem = pcall(regex, pattern, true)
   if not is_good then report.error(holder, key, tostring(problem)) end
 end
 

@@ -6,6 +6,7 @@
 -- is first needed. The libraries schema_scalars, schema_containers and
 -- schema_choices add the keywords.
 local kind = require("lib.json_value").kind
+local setup = require "lib.setup"
 local getmetatable, next, rawget = getmetatable, next, rawget
 
 ---Returns nothing for a good value, or else the reason and the field's path.
@@ -116,7 +117,7 @@ local LAZY_RULE = {
   __index = function(rule, of)
     local schema = rawget(rule, "schema")
     rule[of] = of == "table" and array_or_object(rule, schema)
-      or compile(schema, of == "userdata" and "null" or of)
+      or setup(compile, schema, of == "userdata" and "null" or of)
     return rule[of]
   end,
 }
@@ -163,7 +164,7 @@ local function likely_kind(schema)
   return "string"
 end
 
----Compiles the likely checks now, because a record has less time than init().
+---Compiles the likely checks now, because older brokers do not have tm.setup.
 ---Long lists of choices come first: one small record needs all of their checks.
 function rules.prepare()
   local schemas, limit = rules.document.schemas, PREPARED_MAX

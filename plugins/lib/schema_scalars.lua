@@ -84,7 +84,15 @@ end
 define("multipleOf", "number", function(given)
   local why = "must be a multiple of " .. number.text(given)
   local is_multiple = number.multiple_test(given)
-  return function(value) if not is_multiple(value) then return why end end
+  return function(value)
+    if is_multiple(value) then return end
+    local times = value / given
+    if given % 1 ~= 0 and math.abs(times) < 1e12
+      and math.abs(times - (times + 0.5) // 1) < math.abs(times) * 1e-15 then
+      return why .. "; it has a rounding error, so round it before sending"
+    end
+    return why
+  end
 end)
 
 ---@param object table

@@ -476,6 +476,8 @@
 ---@field kv tidemark.tm.kv
 ---For assignors: ready-made plans, and parts to build plans.
 ---@field assign tidemark.tm.assign
+---Calls work(...) with a separate budget of time, for one-time setup.
+---@field setup fun(work: function, ...: any): any
 ---The null of JSON.
 ---@field NULL lightuserdata
 tm = {}
