@@ -268,7 +268,7 @@ end)
 t.test("patterns stay right when their cache is full", function()
   for _, pattern in ipairs { "a[ab]{14}$", "a(?=[ab]{14}$)[ab]{14}" } do
     local p, seed = t.plugin { schema = { pattern = pattern } }, 1
-    for _ = 1, 100 do
+    for _ = 1, 200 do
       local letters = {}
       for i = 1, 100 do
         seed = seed * 48271 % 0x7fffffff

@@ -157,7 +157,8 @@ local function plain_states(graph)
       return state.has_matched
         or select(2, advance(graph, state.nodes, bits | END, 0))
     end
-    if input == PAST or input > 127 then return input == PAST and state or WIDE end
+    if input == PAST then return state end
+    if input > 127 then return WIDE end
     if state.has_matched then return find_state(lazy, {}, true) end
     local nodes, has_matched = advance(graph, state.nodes, bits, math.abs(input))
     return find_state(lazy, has_matched and {} or nodes, has_matched)
@@ -197,7 +198,8 @@ local CODE = (1 << CODE_BITS) - 1
 ---@param bit integer
 ---@return fun(cells: integer[]): boolean
 local function marker(tree, is_backwards, bit)
-  local graph, lazy = build_graph(tree, is_backwards), nil
+  local graph = build_graph(tree, is_backwards)
+  local lazy
   lazy = lazy_steps(function(state, cell)
     return find_state(lazy,
       advance(graph, state.nodes, cell >> CODE_BITS, cell & CODE))

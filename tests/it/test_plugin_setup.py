@@ -43,7 +43,8 @@ def test_a_string_that_is_not_utf8_is_refused(tmp_path, line):
 
 
 def test_comments_and_escapes_may_have_any_bytes(tmp_path):
-    source = b'-- "Z\xfcrich"\n--[[\xfc]] return function() local _ = "\\xfc" end'
+    source = (b'-- "Z\xfcrich"\n--[[\xfc]]\n'
+              b'return function() local _ = "\\xfc" end')
     for done in load_everywhere(tmp_path, source):
         assert done.returncode == 0, done
 
@@ -94,6 +95,7 @@ def test_a_partitioner_can_use_the_library_regex(tmp_path):
       return function(_, _, _, record)
         for _, matches in ipairs(all) do matches(record.value) end
         assert(all[1] "ab" and not all[1](12))
+        assert(all[2](record.value) == (record.value:sub(1, 1) == "a"))
       end""", values))
 
 
@@ -117,5 +119,6 @@ def test_compiling_a_schema_costs_records_no_time(schema, value):
 
 def test_a_rounding_error_is_named():
     why = "the value: must be a multiple of 0.01"
+    hint = "; it has a rounding error, so round it before sending"
     assert reasons({"multipleOf": 0.01}, [19.99, 0.001, 0.1 + 0.2]) == [
-        None, why, why + "; it has a rounding error, so round it before sending"]
+        None, why, why + hint]
