@@ -32,13 +32,20 @@ enum rescue_trust {
     RESCUE_REPORTS_LOSS, /* empty, and knows that it had records */
 };
 
+/* A recovery leaves a move away from all former replicas behind. The records
+ * are then on a lost disk, so empty copies prove nothing. */
+static bool rescue_may_follow_recovery(const struct topic_partition *p)
+{
+    return p->awaited.kind == TOPIC_AWAITS_NOTHING &&
+           p->adding_count + p->removing_count >= p->replicas_count;
+}
+
 static bool rescue_is_orphan(const struct local_topic *local, int32_t index)
 {
     const struct topic_partition *p = &local->topic->partitions[index];
 
-    /* A recovery leaves such a move behind: the records are on a lost disk. */
     return p->leader < 0 && p->elr_count == 0 && !local->topic->is_lanes &&
-           !topic_partition_is_moving(p) &&
+           !rescue_may_follow_recovery(p) &&
            p->awaited.kind != TOPIC_AWAITS_DISK;
 }
 
