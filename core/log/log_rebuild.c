@@ -498,8 +498,9 @@ static enum err log_rebuild_read(struct log_rebuild_pass *pass, struct why *why)
     if (pass->plan->holds_point && !below) {
         r->expected = MAX(r->expected, r->log->loaded.offset);
     }
-    /* Above the point the list of epochs may be older, or younger. */
-    scan->epoch_of = below ? scan->epoch_of : NULL;
+    /* Above the point the list of epochs may be older, or younger. A list that
+     * comes from this scan would take the next epoch for damage. */
+    scan->epoch_of = below && !r->learns_epochs ? scan->epoch_of : NULL;
     return pass->first ? scan_next(scan, &pass->batch, why)
                        : scan_next_in(scan, r->expected,
                                       below ? r->batches_end : INT64_MAX,

@@ -29,6 +29,7 @@ struct log_rebuild {
         *stored; /* of the last run, not disproved; may be NULL */
     bool is_compacted;
     bool defers_epochs;  /* to log_rebuild_epochs() */
+    bool learns_epochs;  /* the list was empty, and grows with the scan */
     bool is_short;       /* this segment's file is shorter than it was */
     int64_t expected;    /* the lowest offset that may come */
     int64_t last_end;    /* of the last batch that was looked at */

@@ -583,6 +583,7 @@ enum err log_recover(struct log *log, const struct log_options *options,
     r.b.changed = r.folder.changed;
     r.b.stored = r.folder.damage;
     r.b.defers_epochs = r.folder.doubts_epochs;
+    r.b.learns_epochs = log->epochs.count == 0;
     r.b.is_compacted = log->config.compact || r.folder.was_compacted;
     atomic_store(&log->view.start, MAX(r.folder.start, 0));
     for (uint32_t i = 0; !err && i < r.folder.count; i++) {

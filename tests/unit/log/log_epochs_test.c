@@ -267,6 +267,46 @@ static void log_without_its_list_is_served(void **state)
     }
 }
 
+static struct one_batch numbered(int32_t sequence)
+{
+    return (struct one_batch){
+        .count = 1, .producer_id = 7, .sequence = sequence};
+}
+
+/* All batches are deleted, so the list is empty. A start still reads them, for
+ * the indexes and for the producers. */
+static void log_keeps_the_producers_of_deleted_epochs(void **state)
+{
+    struct one_log one;
+    size_t bytes;
+
+    one_init(&one, 7);
+    one_open(&one, false);
+    for (int32_t i = 0; i < 6; i++) {
+        begin(&one, 1 + i / 3);
+        (void)one_put(&one, numbered(i));
+    }
+    one_show(&one);
+    assert_int_equal(one_raise_start(&one, 6), ERR_NONE);
+    simclock_run_for_ms(&one.clock, 3000);
+    begin(&one, 3);
+    log_flush(one.log);
+    one_settle(&one);
+    one_kill(&one);
+    one_open(&one, false);
+    mem_free(load(&one, &bytes));
+    assert_int_equal(bytes, strlen("0\n0\n"));
+    one_kill(&one);
+    assert_int_equal(disk_remove(one.disk, ONE_FOLDER "/producer-state", NULL),
+                     ERR_NONE);
+    one_open(&one, false);
+    begin(&one, 4);
+    assert_int_equal(one_put(&one, numbered(3)), 3); /* a retry */
+    assert_int_equal(one_put(&one, numbered(6)), 6);
+    one_close(&one);
+    one_fini(&one);
+}
+
 /* With thousands of partitions that nobody has written to, a stop and a start
  * take as long as the syncs that they make. */
 static void log_syncs_nothing_for_an_epoch_without_a_batch(void **state)
@@ -339,6 +379,7 @@ int main(void)
         cmocka_unit_test(log_flushes_no_batch_before_its_epoch_is_listed),
         cmocka_unit_test(log_goes_on_in_the_epoch_that_it_has),
         cmocka_unit_test(log_without_its_list_is_served),
+        cmocka_unit_test(log_keeps_the_producers_of_deleted_epochs),
         cmocka_unit_test(log_syncs_nothing_for_an_epoch_without_a_batch),
         cmocka_unit_test(log_asks_no_lock_of_who_knows_the_last_epoch),
     };
