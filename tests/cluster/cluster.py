@@ -66,6 +66,11 @@ class Broker(Node):
     def reload(self):
         self.process.send_signal(signal.SIGHUP)
 
+    def wait_says(self, words):
+        """A log line may come later than the effect that it reports."""
+        until(f"broker {self.id} says {words}",
+              lambda: words in self.log.read_text(errors="replace"))
+
     def lose_disk(self):
         self.kill()
         shutil.rmtree(self.data)

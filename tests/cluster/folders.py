@@ -31,10 +31,6 @@ def said(node):
     return node.log.read_text(errors="replace")
 
 
-def wait_says(node, words):
-    until(f"broker {node.id} says {words}", lambda: words in said(node))
-
-
 def remedy(node):
     """The commands that the broker printed when it last refused to run."""
     refusal = said(node).rpartition("tidemark: ")[2]

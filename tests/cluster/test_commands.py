@@ -270,7 +270,7 @@ def test_a_cluster_in_trouble_is_described_and_repaired(new_cluster):
         "cluster", "status", status=1).stdout)[1].split()
     assert "lost for good" in one.cli(*elect, status=2).stderr
     assert one.cli(*elect, "--yes").stdout == "Broker 2 leads t-0.\n"
-    assert "an operator made broker 2 the leader" in one.log.read_text()
+    one.wait_says("an operator made broker 2 the leader")
     assert cluster.read("t") == [(0, b"kept")]
 
 

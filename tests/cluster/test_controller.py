@@ -212,7 +212,7 @@ def test_a_start_creates_declared_topics_and_changes_no_others(new_cluster):
     cluster.configure(DECLARED % "new")
     cluster[2].stop()
     cluster.start()
-    assert "existing topics were not changed" in cluster[2].told()
+    cluster[2].wait_says("existing topics were not changed")
     assert "has the partitioner new" not in cluster.told()
     cluster[2].reload()
     attached("new")

@@ -4,7 +4,7 @@ import shutil
 import pytest
 
 from cluster import until
-from folders import create_on, said, values, wait_equal, wait_says
+from folders import create_on, said, values, wait_equal
 
 
 def fill(cluster, node):
@@ -105,5 +105,5 @@ def test_brokers_with_partitions_found_no_new_cluster(cluster):
             path.rename(node.folder / path.name)
     for node in cluster:
         node.spawn()
-    wait_says(cluster[1], "no broker has their metadata")
+    cluster[1].wait_says("no broker has their metadata")
     assert all(node.on_disk("three") for node in cluster)

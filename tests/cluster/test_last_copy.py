@@ -135,7 +135,7 @@ def test_a_single_broker_reports_deleted_folders(new_cluster):
             (1, "found", None, None), (1, "read", 0, 1)]
     cluster.start()
     assert problems(node, "lost") == lost
-    assert "warn  all records of read-0 before 20" in node.log.read_text()
+    node.wait_says("warn  all records of read-0 before 20")
     assert "`tidemark cluster accept-loss orders --partition 0`" in status(
         node, 1)
     assert cluster.produce("read", [b"again"]) == 0

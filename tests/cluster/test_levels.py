@@ -69,7 +69,7 @@ def test_a_setting_or_a_broker_that_is_down_holds_the_level(new_cluster):
 
     cluster.start(two)
     until("the level rises", lambda: stored_levels(cluster) == {8})
-    assert "the cluster's feature level is now 8" in one.told()
+    one.wait_says("the cluster's feature level is now 8")
     assert cluster.read("t") == [(0, b"a")]
 
 

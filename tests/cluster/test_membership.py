@@ -20,11 +20,6 @@ def wait_voters(cluster, *ids):
     until(f"the voters {ids} have the same log", are_level)
 
 
-def wait_says(node, words):
-    until(f"broker {node.id} says {words}",
-          lambda: words in node.log.read_text())
-
-
 def topics(node):
     return {t["Name"] for t in node.metadata()["Topics"]}
 
@@ -37,7 +32,7 @@ def test_a_cluster_forms_only_when_every_peer_has_answered(new_cluster):
               FAULT_HOW="kill")
     two.spawn()
     for node in one, two:
-        wait_says(node, f"waiting for node 3 at {three.place.peers}")
+        node.wait_says(f"waiting for node 3 at {three.place.peers}")
         assert node.sql("select * from sqlite_schema") == []
     two.stop()
     two.spawn()
@@ -61,7 +56,7 @@ def test_two_empty_brokers_do_not_outvote_one_with_data(cluster):
     for node in cluster:
         node.spawn()
     for node in one, two:
-        wait_says(node, "node 3 has the cluster's data")
+        node.wait_says("node 3 has the cluster's data")
         assert node.sql("select * from sqlite_schema") == []
     # With a majority back, the broker without a disk becomes a new voter.
     two.lose_disk()
@@ -168,7 +163,7 @@ def test_a_broker_returns_after_a_long_absence(new_cluster):
     other.kill()
     old = other.data.rename(other.folder / "old")
     cluster.start()
-    wait_says(other, "installed a snapshot")
+    other.wait_says("installed a snapshot")
     cluster.wait_in_sync("new", copies=3)
     offsets = "select * from offsets order by 1, 3"
     for node in late, other:

@@ -24,7 +24,7 @@ def test_a_restart_and_sighup_keep_an_apply(new_cluster, tmp_path):
 
     cluster[3].stop()
     cluster.start()
-    assert 'topic "old" was not created' in cluster[3].told()
+    cluster[3].wait_says('topic "old" was not created')
     reload(cluster[3])
     assert cluster[3].sql(STORED) == APPLIED
     assert cluster[3].sql("select generation from plugin_attachments "

@@ -5,7 +5,7 @@ import pytest
 
 from cluster import Broker, until
 from folders import (copy_folder, create_on, put_back, said, values,
-                     wait_equal, wait_says)
+                     wait_equal)
 
 OLD = "is older than this broker's last run"
 BOTH = [b"old", b"new"]
@@ -91,7 +91,7 @@ def test_an_old_folder_does_not_vote_for_a_broker_that_is_behind(cluster):
     put_back(node, copy)
     node.spawn()
     behind.spawn()
-    wait_says(node, "so it votes only when all other voters run")
+    node.wait_says("so it votes only when all other voters run")
     complete.start(60)
     cluster.wait_brokers()
     wait_equal(cluster, "t")
@@ -115,7 +115,7 @@ def test_a_complete_broker_stays_out_of_a_cluster_that_went_back(cluster):
     put_back(node, copy)
     cluster.start(node, behind)
     complete.spawn()
-    wait_says(complete, "It stays out, and keeps all its data")
+    complete.wait_says("It stays out, and keeps all its data")
     until("the status tells", lambda: f"broker {complete.id} has changes" in
           node.cli("cluster", "status", status=None).stdout)
     assert complete.alive() and complete.on_disk("t") == records

@@ -223,4 +223,4 @@ def test_a_snapshot_brings_the_plugin_to_a_running_broker(new_cluster):
     reassign(cluster, [late.id])
     send_until_stored(cluster, new_splitter(late), range(4))
     check_batches(cluster, 4)
-    assert "installed a snapshot" in late.log.read_text()
+    late.wait_says("installed a snapshot")

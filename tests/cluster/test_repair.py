@@ -122,8 +122,9 @@ def test_a_flipped_bit_on_the_leader_stops_no_consumer(new_cluster):
     until("broker 1 leads", lambda: cluster.leader("t") is cluster[1])
     assert consume(cluster, "t", COUNT) == ALL
     wait_whole(cluster, "t")
-    assert cluster[1].log.read_text().count(
-        "repaired 10 of the offsets 120 to 129 of t-0") == 1
+    repaired = "repaired 10 of the offsets 120 to 129 of t-0"
+    cluster[1].wait_says(repaired)
+    assert cluster[1].log.read_text().count(repaired) == 1
     page = get(cluster[1], "/metrics")[1]
     for line in ("damaged_ranges_total 1", "repaired_ranges_total 1",
                  'problems{kind="damaged"} 0'):
@@ -425,7 +426,7 @@ def test_100_partitions_are_repaired_although_the_broker_is_killed(cluster):
                 overwrite(path, 1000, 1)
                 path.with_suffix(".index").unlink()
     cluster.start()
-    until("broker 1 repairs", lambda: "repaired" in cluster[1].log.read_text())
+    cluster[1].wait_says("repaired")
     cluster[1].kill()
     cluster.start()
     cluster[1].cli("cluster", "verify", status=None)

@@ -185,7 +185,7 @@ def test_replicas_with_bad_disks_leave_the_isr_and_return(new_cluster):
         create(cluster, topic, replicas)
         cluster.produce(topic, [b"x"])
         wait_isr(cluster, topic, healthy)
-    assert "the disk is full" in cluster[2].log.read_text()
+    cluster[2].wait_says("the disk is full")
     cluster[1].kill()
     cluster[2].kill()
     cluster.start().wait_in_sync()
@@ -303,7 +303,7 @@ def test_the_last_eligible_copy_does_not_lead_without_its_files(cluster):
         shutil.rmtree(cluster[3].data / f"log/{topic}-0")
     (cluster[3].data / f"log/tail-0/{0:020}.log").write_bytes(b"")
     cluster.start(cluster[1], cluster[2]).start()
-    assert "tidemark cluster elect" in cluster[3].log.read_text()
+    cluster[3].wait_says("tidemark cluster elect")
     cluster.produce("empty", [b"needs no operator"])
     for topic in "async", "one":  # "tail" knows its end, and is repaired
         assert cluster.partition(topic)["LeaderId"] == -1
@@ -321,7 +321,7 @@ def test_a_leader_that_cannot_open_its_log_resigns(new_cluster):
     create(cluster, "t", [1, 2, 3])
     cluster.produce("t", [b"x"])
     wait_isr(cluster, "t", {2, 3})
-    assert 'could not open partition "t-0"' in cluster[1].log.read_text()
+    cluster[1].wait_says('could not open partition "t-0"')
     cluster[1].stop()
 
 

@@ -237,7 +237,7 @@ def test_the_background_scan_finds_damage_in_a_journal(new_cluster):
     flip(segments(follower, journal)[0], 65)
     until("the journal is repaired",
           lambda: stored(follower, journal).startswith(good))
-    assert f'damage: partition "{journal}-0"' in follower.log.read_text()
+    follower.wait_says(f'damage: partition "{journal}-0"')
     until("a round has ended", lambda: metric(
         cluster[1], "tidemark_scan_last_round_timestamp_seconds"))
 
