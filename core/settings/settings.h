@@ -79,6 +79,7 @@ struct settings_topic {
     int32_t partitions;         /* -1: defaults.partitions */
     int16_t replication_factor; /* -1: defaults.replication_factor */
     struct settings_configs configs;
+    struct settings_configs resets; /* configs that are set to "default" */
     const struct settings_plugin *partitioner; /* NULL: it stays as it is */
     const struct settings_lineup *serializers; /* NULL: likewise */
     bool absent; /* state = "absent": not created at start */
@@ -121,6 +122,7 @@ struct settings {
     size_t listener_count;
 
     struct {
+        const char *id; /* the only cluster that the file is for; "": any */
         /* The peers are sorted by id. None: this is a single node. */
         struct mesh_config mesh;
         int64_t replica_lag_ms; /* a follower that lags longer leaves the ISR */
@@ -170,6 +172,7 @@ struct settings {
     } coordinator;
 
     enum settings_auto_create auto_create;
+    bool strict; /* the file is complete, and some warnings are errors */
 
     struct settings_folders plugins; /* where plugins are, first one first */
 
@@ -178,6 +181,8 @@ struct settings {
     const struct settings_lineup *assignors; /* NULL: they stay as they are */
     const struct settings_skipped *skipped;
     const char *skipped_report; /* why plugins were skipped; "": none was */
+
+    const char *warnings; /* lines about mistakes that `strict` would refuse */
 
     const struct settings_origin *origins; /* of what was given */
     size_t origin_count;

@@ -81,6 +81,13 @@ static void compare_configs(struct settings_comparison *c,
     }
 }
 
+/* Whether the setting is about the file, so that no running broker keeps it. */
+static bool compare_is_of_file(const struct setting *setting)
+{
+    return setting->offset == offsetof(struct settings, strict) ||
+           setting->offset == offsetof(struct settings, cluster.id);
+}
+
 /* A single node that gets peers takes all settings of the mesh as it runs. */
 static bool compare_is_adopted(const struct setting *setting,
                                const struct settings *before,
@@ -117,6 +124,7 @@ void settings_compare(const struct settings *before,
 
     for (size_t i = 0; i < settings_scalar_count; i++) {
         if (settings_scalars[i].type < SETTING_CONFIG &&
+            !compare_is_of_file(&settings_scalars[i]) &&
             !compare_is_adopted(&settings_scalars[i], before, after) &&
             !compare_scalar(&settings_scalars[i], before, after)) {
             each(arg, settings_scalars[i].path);

@@ -75,6 +75,12 @@ const struct setting settings_scalars[] = {
             "Allows listeners without authentication on addresses that other "
             "machines can reach."),
 
+    SETTING("strict", FLAG, strict, "false", 0, 1, NULL, "true",
+            "Says that the file describes the whole cluster. `tidemark apply` "
+            "then removes a config or a plugin whose line you removed, "
+            "`tidemark plan` counts unmanaged items as differences, and some "
+            "warnings become errors."),
+
     {.path = "cluster.peers",
      .type = SETTING_PEERS,
      .initial = "",
@@ -374,9 +380,9 @@ const struct setting settings_of_assignor[ASSIGNOR_FIELDS] = {
 };
 
 const char *const settings_roots[] = {
-    "node",           "listeners",   "storage", "defaults",
-    "limits",         "coordinator", "topics",  "auto_create",
-    "allow_insecure", "plugins",     "cluster", "groups",
+    "node",        "listeners", "storage",     "defaults",       "limits",
+    "coordinator", "topics",    "auto_create", "allow_insecure", "plugins",
+    "cluster",     "groups",    "strict",
 };
 const size_t settings_root_count = ARRAY_COUNT(settings_roots);
 
