@@ -142,6 +142,13 @@ static void broker_plugins_published(void *arg)
 
 static void broker_apply_config(struct server *server)
 {
+    struct why why;
+
+    if (settings_allow_cluster(server->settings,
+                               controller_state(server->controller)->cluster_id,
+                               &why)) {
+        broker_failed(server, &why);
+    }
     server->reload = reload_open(
         &(struct reload_options){.settings = server->settings,
                                  .input = server->input,

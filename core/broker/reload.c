@@ -278,12 +278,26 @@ static void reload_tell_report(const char *report)
           errors == 1 ? "" : "s");
 }
 
-/* False: the peers cannot be used, and the log says why. */
-static bool reload_take_peers(struct reload *reload)
+/* Whether the config that was read is meant for this cluster. */
+static bool reload_is_for_cluster(const struct reload *reload, struct why *why)
+{
+    const struct state *state = controller_state(reload->options.controller);
+
+    return settings_allow_cluster(reload->read, state->cluster_id, why) ==
+           ERR_NONE;
+}
+
+/* False: the config is for another cluster, or the peers cannot be used, and
+ * the log says why. */
+static bool reload_take_cluster(struct reload *reload)
 {
     const struct settings *read = reload->read;
     struct why why = {""};
 
+    if (!reload_is_for_cluster(reload, &why)) {
+        trace(TRACE_ERROR, "%s; nothing was changed", why.text);
+        return false;
+    }
     /* Under another node.id, the list is meant for the next start. */
     if (read->cluster.mesh.peer_count == 0 ||
         read->node.id != reload->options.settings->node.id ||
@@ -304,7 +318,7 @@ static void reload_take(struct work *work)
     }
     mem_free(reload->report);
     if (reload->read == NULL || reload->closed != NULL ||
-        !reload_take_peers(reload)) {
+        !reload_take_cluster(reload)) {
         reload_refuse(reload);
         return;
     }
@@ -344,7 +358,7 @@ static void reload_note_read(struct work *work)
     struct reload *reload = container_of(work, struct reload, work);
 
     mem_free(reload->report);
-    if (reload->read == NULL) {
+    if (reload->read == NULL || !reload_is_for_cluster(reload, NULL)) {
         reload_noted(reload);
         return;
     }

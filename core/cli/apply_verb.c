@@ -151,6 +151,18 @@ static size_t apply_count(const struct plan *plan)
     return count;
 }
 
+/* Repeats the title, which a long plan has pushed off the screen. */
+static bool apply_confirm(const struct planned *planned,
+                          const struct apply *apply, struct arena *arena)
+{
+    fprintf(apply->is_json ? stderr : stdout, "\n%s\n",
+            planned_title(planned, arena));
+    fflush(stdout);
+    return cli_confirm(
+        arena_printf(arena, "apply %s?", apply_changes(arena, apply->count))
+            .ptr);
+}
+
 static int apply_planned(const struct args *args, const struct planned *planned)
 {
     struct apply apply = {.count = apply_count(planned->plan),
@@ -165,9 +177,7 @@ static int apply_planned(const struct args *args, const struct planned *planned)
                 errors, errors == 1 ? "" : "s");
         code = ARGS_FAILED;
     } else if (apply.count > 0 && !args_has(args, "yes") &&
-               !cli_confirm(arena_printf(&arena, "apply %s?",
-                                         apply_changes(&arena, apply.count))
-                                .ptr)) {
+               !apply_confirm(planned, &apply, &arena)) {
         fputs("nothing was applied\n", stderr);
         code = ARGS_FAILED;
     } else if (apply.count > 0) {

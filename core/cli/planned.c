@@ -82,10 +82,17 @@ static enum err planned_compare(const struct args *args, struct planned *out,
         err = plan_look_open(&out->look, out->folder, out->settings, why);
         out->look.ask = planned_ask;
     }
-    if (err == ERR_NONE) {
-        out->plan = plan_new(&input);
+    if (err != ERR_NONE) {
+        return err;
     }
-    return err;
+    err =
+        settings_allow_cluster(out->settings, out->look.state.cluster_id, why);
+    if (err != ERR_NONE) {
+        plan_look_close(&out->look);
+        return err;
+    }
+    out->plan = plan_new(&input);
+    return ERR_NONE;
 }
 
 bool planned_open(const struct args *args, struct planned *out)
@@ -192,6 +199,17 @@ static void planned_print_lines(const struct planned_lines *lines)
     }
 }
 
+const char *planned_title(const struct planned *planned, struct arena *arena)
+{
+    const char *given = planned->settings->config_path;
+    char *whole = realpath(given, NULL);
+    const char *title =
+        plan_title(&planned->look.state, whole == NULL ? given : whole, arena);
+
+    free(whole);
+    return title;
+}
+
 void planned_print(const struct planned *planned, bool is_json)
 {
     const struct plan *plan = planned->plan;
@@ -199,6 +217,9 @@ void planned_print(const struct planned *planned, bool is_json)
     struct planned_lines lines = {.arena = &arena};
 
     lines.end = &lines.first;
+    if (!is_json) {
+        printf("%s\n", planned_title(planned, &arena));
+    }
     for (size_t i = 0; i < plan->count; i++) {
         if (is_json) {
             plan_json_write(&plan->items[i], stdout);

@@ -20,6 +20,8 @@ struct planned {
 MUST_USE bool planned_open(const struct args *args, struct planned *out);
 void planned_close(struct planned *planned);
 
+/* The first line of the plan, which names the cluster and the file. */
+const char *planned_title(const struct planned *planned, struct arena *arena);
 /* Prints the plan to stdout: aligned lines, or JSON, one object a line. */
 void planned_print(const struct planned *planned, bool is_json);
 

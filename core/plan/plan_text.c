@@ -248,6 +248,27 @@ void plan_tell(const struct plan_item *item, struct arena *arena,
     plan_tell_numbers(&to, item->kind == PLAN_ERROR ? '!' : '~');
 }
 
+const char *plan_title(const struct state *state, const char *file,
+                       struct arena *arena)
+{
+    int32_t count = state->brokers == NULL ? 0 : state->brokers->count;
+    const struct broker *first = count == 0 ? NULL : &state->brokers->items[0];
+    struct str address = STR_LIT("");
+
+    if (first != NULL && first->listeners_count > 0) {
+        struct str host = first->listeners[0].host;
+        bool is_ipv6 = host.len > 0 && memchr(host.ptr, ':', host.len) != NULL;
+
+        address = arena_printf(arena, is_ipv6 ? ", [%.*s]:%d" : ", %.*s:%d",
+                               STR_ARG(host), (int)first->listeners[0].port);
+    }
+    return arena_printf(arena, "Cluster %s (%d broker%s%.*s), file %.*s",
+                        state->cluster_id, (int)count, count == 1 ? "" : "s",
+                        STR_ARG(value_escape(arena, address)),
+                        STR_ARG(value_escape(arena, str_of(file))))
+        .ptr;
+}
+
 struct str plan_summary(const struct plan *plan, struct arena *arena)
 {
     const size_t *kinds = plan->kinds;

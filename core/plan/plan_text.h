@@ -16,6 +16,9 @@ struct plan_line {
 void plan_tell(const struct plan_item *item, struct arena *arena,
                void (*each)(void *arg, const struct plan_line *line),
                void *arg);
+/* "Cluster ID (3 brokers, b1:9092), file /etc/config.lua". In the arena. */
+const char *plan_title(const struct state *state, const char *file,
+                       struct arena *arena);
 /* "Plan: 1 to create, 2 to change." In the arena. */
 struct str plan_summary(const struct plan *plan, struct arena *arena);
 

@@ -235,6 +235,12 @@ MUST_USE enum err settings_try_plugins(const struct settings *settings,
                                        int32_t count, int32_t partitions,
                                        struct why *why);
 
+/* Whether cluster.id allows the settings to be used with this cluster.
+ * Errors: ERR_INVALID. */
+MUST_USE enum err settings_allow_cluster(const struct settings *settings,
+                                         const char *cluster_id,
+                                         struct why *why);
+
 /* NULL: the settings do not mention the topic. */
 const struct settings_topic *
 settings_find_topic(const struct settings *settings, struct str name);

@@ -377,6 +377,7 @@ void settings_check(struct settings_work *work)
                                           out->coordinator.session_ms_max));
     }
     settings_check_data_dir(work);
+    settings_check_guard(work);
     settings_check_configs(work);
     settings_check_folders(work);
     settings_check_listeners(work);

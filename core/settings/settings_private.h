@@ -217,6 +217,9 @@ void settings_check_copies(struct settings_work *work,
 struct str settings_secret_read(struct settings_work *work,
                                 const struct setting_given *given);
 
+/* settings_guard.c: checks the form of cluster.id. */
+void settings_check_guard(struct settings_work *work);
+
 /* settings_origins.c: remembers where settings were given. */
 void settings_keep_origins(struct settings_work *work);
 

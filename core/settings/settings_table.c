@@ -81,6 +81,11 @@ const struct setting settings_scalars[] = {
             "`tidemark plan` counts unmanaged items as differences, and some "
             "warnings become errors."),
 
+    SETTING("cluster.id", TEXT, cluster.id, "", 0, 64, NULL,
+            "q1Sh-9_ISia_zwGINzRvyQ",
+            "Ties the file to the cluster with this id, which the first line "
+            "of `tidemark plan` shows. With another cluster, plan, apply, a "
+            "start and SIGHUP refuse the file."),
     {.path = "cluster.peers",
      .type = SETTING_PEERS,
      .initial = "",

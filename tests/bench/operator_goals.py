@@ -49,7 +49,7 @@ def apply(broker: growth.Broker) -> float:
 def plan(broker: growth.Broker) -> float:
     apply(broker)
     seconds, lines = timed(broker, "plan", "--config", declare(broker))
-    expect(lines, ["Nothing to do."])
+    expect(lines[1:], ["Nothing to do."])
     return seconds
 
 

@@ -112,7 +112,7 @@ def test_topics_become_what_the_config_declares(site):
     assert out.endswith("\nApplied 3 changes.\n")
     assert site.topics() == {"a": 3, "b": 2}
     assert site.configs("a") == {"retention.ms": "604800000"}
-    assert site.apply()[0] == "Nothing to do.\n"
+    assert site.apply()[0].splitlines()[1:] == ["Nothing to do."]
 
     site.declare("{\n a = { partitions = 4, config = { ['retention.ms'] = '8d'"
                  " } },\n b = { partitioner = false } }")

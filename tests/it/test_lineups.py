@@ -246,7 +246,7 @@ def test_the_dead_letters_follow_their_topic(site):
     site.declare(declared % "")
     site.apply()
     assert "retention.ms" not in site.configs("t.dlq")
-    assert site.run("plan")[0] == "Nothing to do.\n"
+    assert site.run("plan")[0].splitlines()[1:] == ["Nothing to do."]
 
 
 def test_a_failing_partitioner_can_have_dead_letters(site):

@@ -33,12 +33,14 @@ class Cluster:
         (self.path / name).write_text(text)
 
     def plan(self, *args, code=PENDING, config="config.lua"):
-        """The lines of a plan, without their first blanks."""
+        """The lines of a plan below its title, without their first blanks."""
         done = run(self.path, "plan", "--config", config, "--data",
                    self.broker.dir(), *args)
         assert (done.returncode, done.stderr) == (code, ""), done
-        return [re.sub("  +", "  ", line.strip())
-                for line in done.stdout.splitlines()]
+        lines = done.stdout.splitlines()
+        if "--json" not in args:
+            assert lines.pop(0).startswith("Cluster "), done
+        return [re.sub("  +", "  ", line.strip()) for line in lines]
 
 
 @pytest.fixture

@@ -42,6 +42,10 @@ static void every_setting_is_named_when_it_changes(void **state)
         if (setting->type == SETTING_FOLDERS) {
             continue; /* a running broker obeys it */
         }
+        if (strcmp(setting->path, "strict") == 0 ||
+            strcmp(setting->path, "cluster.id") == 0) {
+            continue; /* they are about the file */
+        }
         if (setting->type == SETTING_PEERS || setting->type == SETTING_SECRET) {
             continue; /* they need each other: settings_cluster_test.c */
         }
