@@ -369,7 +369,7 @@ static void election_finish(struct round *r)
         election_store(r, &r->journal, needed, r->e->journal);
     }
     election_store(r, &r->own, min_insync, r->e->partition);
-    /* It changes only together with the leader or the ELR. */
+    /* It changes only together with the leader, its epoch or the ELR. */
     r->e->partition->awaited =
         r->leader < 0 ? r->awaited : (struct topic_awaited){0};
 }
@@ -427,7 +427,7 @@ void election_lose_disk(const struct election *e, struct topic_awaited lost)
 }
 
 bool election_return_disk(const struct election *e, int32_t broker_id,
-                          int64_t disk_id)
+                          int64_t disk_id, bool has_log)
 {
     struct round r = election_begin(e);
 
@@ -436,7 +436,12 @@ bool election_return_disk(const struct election *e, int32_t broker_id,
         !ids_have(r.replicas, broker_id)) {
         return false;
     }
-    election_appoint(&r, broker_id);
+    if (has_log) {
+        election_appoint(&r, broker_id);
+    } else {
+        r.awaited = (struct topic_awaited){0};
+        r.needs_epoch = true;
+    }
     election_finish(&r);
     return true;
 }

@@ -72,9 +72,10 @@ void election_restart(const struct election *e, int32_t broker_id,
  * leader and awaits `lost`. The only replica still leads from an old copy. */
 void election_lose_disk(const struct election *e, struct topic_awaited lost);
 /* The broker has registered with this disk. If the partition awaits the disk,
- * makes the broker its leader and returns true. */
+ * returns true and makes the broker its leader. If the disk lacks the log, the
+ * partition stays without a leader, and no longer awaits the disk. */
 bool election_return_disk(const struct election *e, int32_t broker_id,
-                          int64_t disk_id);
+                          int64_t disk_id, bool has_log);
 
 /* The broker leader_id asks for another ISR; this may complete a move. An ISR
  * without the leader makes it resign. An accepted request always raises the

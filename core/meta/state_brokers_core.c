@@ -124,7 +124,7 @@ static void state_restart_partitions(struct draft *draft,
         next_copied += is_copied;
         next += is_missing;
         next_lost += is_lost;
-        if (!is_lost && election_return_disk(&e, broker_id, restart->disk_id)) {
+        if (election_return_disk(&e, broker_id, restart->disk_id, !is_lost)) {
             continue;
         }
         if (restart->lost.kind != TOPIC_AWAITS_NOTHING) {

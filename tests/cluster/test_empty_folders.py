@@ -3,6 +3,7 @@ import shutil
 
 import pytest
 
+import placing
 from cluster import until
 from folders import create_on, said, values, wait_equal
 
@@ -45,6 +46,36 @@ def test_the_real_folder_returns_with_its_records(cluster, volume):
     assert values(cluster, "one") == [b"kept"]
     assert values(cluster, "three") == [b"kept", b"meanwhile"]
     node.cli("cluster", "status")
+
+
+@pytest.mark.slow
+def test_a_partition_stops_waiting_for_a_folder_that_returns_without_it(
+        cluster):
+    """A power cut removes the folder of a partition that has no records."""
+    one, _, node = cluster
+    for topic in "empty", "written":
+        placing.create_on(node, topic, [3, 1], **{"min.insync.replicas": 1})
+    cluster.produce("written", [b"kept"])
+    one.stop()
+    until("broker 3 has the last in-sync replicas", lambda: node.sql(
+        "select distinct isr from partitions") == [("[3]",)])
+    node.stop()
+    real = node.data.rename(node.folder / "real")
+    for topic in "empty", "written":
+        shutil.rmtree(real / f"log/{topic}-0")
+    cluster.start()
+    until("both await the disk", lambda: node.sql(
+        "select awaits from partitions") == [("disk",)] * 2)
+    node.stop()
+    shutil.rmtree(node.data)
+    real.rename(node.data)
+    assert cluster.start().produce("empty", [b"needs no operator"]) == 0
+    status = " ".join(node.cli("cluster", "status", status=1).stdout.split())
+    assert "no replica of written-0 is known to be complete" in status
+    assert "former data folder" not in status
+    node.cli("cluster", "elect", "written", "--partition", 0, "--broker", 1,
+             "--yes")
+    assert values(cluster, "written") == [b"kept"]
 
 
 @pytest.mark.slow
