@@ -263,17 +263,25 @@ static void reload_tell_waiting(struct reload *reload)
     settings_compare(&running, reload->read, reload_tell, reload);
 }
 
+/* Logs each line of the text, and returns their number. */
+static size_t reload_tell_lines(enum trace_level level, const char *text)
+{
+    size_t count = 0;
+
+    for (const char *at = text; *at != '\0'; count++) {
+        size_t bytes = strcspn(at, "\n");
+
+        trace(level, "%.*s", (int)bytes, at);
+        at += bytes + (at[bytes] == '\n');
+    }
+    return count;
+}
+
 /* Logs each mistake of the settings, and what follows from them. */
 static void reload_tell_report(const char *report)
 {
-    size_t errors = 0;
+    size_t errors = reload_tell_lines(TRACE_ERROR, report);
 
-    for (const char *at = report; *at != '\0'; errors++) {
-        size_t bytes = strcspn(at, "\n");
-
-        trace(TRACE_ERROR, "%.*s", (int)bytes, at);
-        at += bytes + (at[bytes] == '\n');
-    }
     trace(TRACE_ERROR, "%zu error%s, nothing was changed", errors,
           errors == 1 ? "" : "s");
 }
@@ -323,6 +331,7 @@ static void reload_take(struct work *work)
         return;
     }
     plugin_manager_retry(reload->options.plugins);
+    (void)reload_tell_lines(TRACE_WARN, reload->read->warnings);
     reload_tell_waiting(reload);
     reload->barrier = (struct controller_barrier){
         .controller = reload->options.controller, .done = reload_caught_up};

@@ -105,6 +105,7 @@ static int serve_run(const struct args *args)
         settings_free(settings);
         return ARGS_FAILED;
     }
+    fputs(settings->warnings, stderr);
     input.skips_broken_plugins = false; /* SIGHUP refuses them */
     code = broker_serve(settings, &input);
     if (fflush(stdout) != 0 && errno == EBADF) {
@@ -122,7 +123,7 @@ static int serve_check(const struct args *args)
     if (serve_settings(args, "a broker would not start", &input, &settings)) {
         return ARGS_FAILED;
     }
-    settings_warn(settings, stderr);
+    settings_warn(settings, NULL, stderr);
     printf(
         "%s: %zu listener%s, %zu topic%s, data in %s\n",
         settings->config_path == NULL

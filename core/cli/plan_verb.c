@@ -17,7 +17,7 @@ int plan_verb(const struct args *args)
     plan = planned.plan;
     if (plan->kinds[PLAN_ERROR] > 0) {
         code = ARGS_FAILED;
-    } else if (plan->count > plan->kinds[PLAN_UNMANAGED]) {
+    } else if (plan->count > plan->kinds[PLAN_UNMANAGED] || plan->strays > 0) {
         code = PLAN_VERB_PENDING;
     }
     planned_close(&planned);

@@ -9,6 +9,7 @@
 #include "cli/folder.h"
 #include "cli/print.h"
 #include "plan/plan_json.h"
+#include "plan/plan_strict.h"
 #include "plan/plan_text.h"
 #include "settings/settings_warnings.h"
 
@@ -87,6 +88,7 @@ static enum err planned_compare(const struct args *args, struct planned *out,
     }
     err =
         settings_allow_cluster(out->settings, out->look.state.cluster_id, why);
+    err = err ? err : plan_strict_complete(out->settings, &out->look, why);
     if (err != ERR_NONE) {
         plan_look_close(&out->look);
         return err;
@@ -233,6 +235,6 @@ void planned_print(const struct planned *planned, bool is_json)
         printf("%s\n", plan_summary(plan, &arena).ptr);
     }
     fflush(stdout);
-    settings_warn(planned->settings, stderr);
+    settings_warn(planned->settings, &planned->look.state, stderr);
     arena_reset(&arena);
 }

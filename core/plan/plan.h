@@ -39,6 +39,7 @@ struct plan_config {
     struct str from;    /* null: nobody has set it */
     struct str initial; /* where from is null: the default that it has */
     struct str to;      /* null: it is not in the file, and stays */
+    bool is_reset;      /* the value is removed, and `to` is the default */
     const struct plan_origin *origin; /* of from; NULL: not known */
 };
 
@@ -113,7 +114,9 @@ struct plan {
     size_t count;
     size_t kinds[PLAN_KINDS]; /* how many of each, without ... */
     size_t blocked;           /* ... those that need a flag */
-    struct arena arena;       /* private */
+    size_t
+        strays; /* unmanaged items that strict = true counts as differences */
+    struct arena arena; /* private */
 };
 
 /* Compares. Pure, but for input->look. Any thread that may read the state. */

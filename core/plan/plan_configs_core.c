@@ -55,38 +55,50 @@ static bool plan_config_differs(struct plan_work *work,
     return !str_eq(out->initial, out->to);
 }
 
+/* Whether the topic has a value that the file takes back; then *out says so. */
+static bool plan_reset_differs(struct plan_work *work,
+                               const struct topic *topic,
+                               const struct settings_config *reset,
+                               struct plan_config *out)
+{
+    struct str name = str_of(reset->name);
+    struct str from = topic_find_override(topic, name);
+
+    if (str_is_null(from)) {
+        return false;
+    }
+    *out = (struct plan_config){.name = name,
+                                .from = from,
+                                .to = plan_config_initial(work, topic, name),
+                                .is_reset = true};
+    return true;
+}
+
 /* The configs that differ; gives how many. */
 static size_t plan_find_differences(struct plan_work *work,
                                     const struct settings_topic *wanted,
                                     const struct topic *topic,
                                     struct plan_config **out)
 {
+    size_t sets = wanted->configs.count;
+    size_t all = sets + wanted->resets.count;
     struct plan_config config;
     size_t count = 0;
 
-    for (size_t i = 0; i < wanted->configs.count; i++) {
-        if (!plan_config_differs(work, topic, &wanted->configs.items[i],
-                                 &config)) {
+    for (size_t i = 0; i < all; i++) {
+        if (i < sets ? !plan_config_differs(work, topic,
+                                            &wanted->configs.items[i], &config)
+                     : !plan_reset_differs(work, topic,
+                                           &wanted->resets.items[i - sets],
+                                           &config)) {
             continue;
         }
         if (count == 0) {
-            *out =
-                arena_array(work->arena, wanted->configs.count, sizeof(**out));
+            *out = arena_array(work->arena, all, sizeof(**out));
         }
         (*out)[count++] = config;
     }
     return count;
-}
-
-static bool plan_is_declared(const struct settings_topic *wanted,
-                             struct str name)
-{
-    for (size_t i = 0; i < wanted->configs.count; i++) {
-        if (str_eq(name, str_of(wanted->configs.items[i].name))) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static void plan_find_undeclared(struct plan_work *work,
@@ -100,7 +112,7 @@ static void plan_find_undeclared(struct plan_work *work,
     for (int32_t i = 0; i < topic->overrides_count; i++) {
         const struct topic_override *has = &topic->overrides[i];
 
-        if (plan_is_declared(wanted, has->name)) {
+        if (settings_mentions_config(wanted, has->name)) {
             continue;
         }
         if (configs == NULL) {
@@ -127,6 +139,9 @@ static enum err plan_settle(struct plan_work *work,
 
     *after = work->defaults;
     for (int32_t i = 0; i < count; i++) {
+        if (settings_mentions_config(wanted, topic->overrides[i].name)) {
+            continue;
+        }
         /* One that this version does not know has no effect. */
         (void)!topic_config_set(after, topic->overrides[i].name,
                                 topic->overrides[i].value, NULL);

@@ -345,6 +345,15 @@ static void plan_guard(const struct plan_input *input, struct plan_item *item)
     }
 }
 
+/* No declaration could match the serializers of a deleted topic, so they do not
+ * count. */
+static bool plan_is_stray(const struct plan_input *input,
+                          const struct plan_item *item)
+{
+    return input->settings->strict && item->kind == PLAN_UNMANAGED &&
+           !uuid_is_zero(item->topic_id);
+}
+
 void plan_compare(const struct plan_input *input,
                   const struct topic_settings *defaults, struct plan *plan)
 {
@@ -375,6 +384,7 @@ void plan_compare(const struct plan_input *input,
         } else {
             plan->kinds[work.items[i].kind]++;
         }
+        plan->strays += plan_is_stray(input, &work.items[i]);
     }
     plan->items = work.items;
     plan->count = work.count;

@@ -46,6 +46,7 @@ static void json_configs(FILE *out, const struct plan_item *item)
         json_text(out, "from", config->from);
         json_text(out, "default", config->initial);
         json_text(out, "to", config->to);
+        fputs(config->is_reset ? ",\"reset\":true" : "", out);
         json_origin(out, config->origin);
         fputc('}', out);
     }

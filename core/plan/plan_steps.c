@@ -56,7 +56,9 @@ static void plan_step_configs(const struct plan_item *item, FILE *out)
         jsonwrite_text(out, item->configs[i].name);
         fputs(":{\"from\":", out);
         jsonwrite_text(out, item->configs[i].from);
-        plan_step_text(out, "to", item->configs[i].to);
+        plan_step_text(out, "to",
+                       item->configs[i].is_reset ? STR_NULL
+                                                 : item->configs[i].to);
         fputc('}', out);
     }
     fputc('}', out);

@@ -5,7 +5,7 @@
  *   {"do":"topic.create","topic":"a","partitions":6,"replication_factor":-1,
  *    "configs":{"retention.ms":"604800000"}}
  *   {"do":"topic.configs","topic":"a","topic_id":"...",
- *    "set":{"retention.ms":{"from":"1","to":"2"}}}   from null: it was not set
+ *    "set":{"retention.ms":{"from":"1","to":"2"}}}   null: it is not set
  *   {"do":"topic.partitions","topic":"a","topic_id":"...","from":4,"to":12}
  *   {"do":"topic.copies","topic":"a","topic_id":"...","from":1,"to":3}
  *   {"do":"plugin.attach","topic":"a","topic_id":"...","plugin":"by-region",

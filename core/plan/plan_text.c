@@ -133,9 +133,10 @@ static void plan_tell_configs(const struct plan_teller *to)
         }
         plan_say(to, '~',
                  arena_printf(
-                     arena, "%.*s %.*s%s -> %.*s%.*s", STR_ARG(name),
+                     arena, "%.*s %.*s%s -> %.*s%s%.*s", STR_ARG(name),
                      STR_ARG(from), is_default ? " by default" : "",
                      STR_ARG(plan_value_text(c->name, c->to, arena)),
+                     c->is_reset ? " by default" : "",
                      STR_ARG(plan_origin_text(to->item, c->origin, arena))));
     }
 }
@@ -293,6 +294,14 @@ struct str plan_summary(const struct plan *plan, struct arena *arena)
                                 text.len > 0 ? ", " : "", parts[i].count,
                                 parts[i].text);
         }
+    }
+    if (plan->strays > 0) {
+        return arena_printf(
+            arena,
+            "Plan: %.*s.\nWith strict = true, unmanaged items are differences, "
+            "but apply leaves them: declare them (`tidemark export` prints "
+            "them), or write \"default\" or state = \"absent\".",
+            STR_ARG(text));
     }
     if (plan->count == plan->kinds[PLAN_UNMANAGED]) {
         return arena_printf(arena, "Nothing to do%s%.*s.",

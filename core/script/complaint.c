@@ -111,7 +111,8 @@ static int complaint_compare(const void *a, const void *b)
 
 /* "FILE:LINE: path: text", without the newline. */
 static struct str complaint_line(struct arena *arena,
-                                 const struct complaint *complaint)
+                                 const struct complaint *complaint,
+                                 bool is_warning)
 {
     struct str text = value_escape(arena, str_of(complaint->text));
     int line = complaint->place.line;
@@ -121,6 +122,9 @@ static struct str complaint_line(struct arena *arena,
         text = arena_printf(arena, "%s: %.*s",
                             value_escape(arena, str_of(complaint->path)).ptr,
                             STR_ARG(text));
+    }
+    if (is_warning) {
+        text = arena_printf(arena, "warning: %.*s", STR_ARG(text));
     }
     if (complaint->place.file == NULL) {
         return text;
@@ -145,7 +149,8 @@ char *complaint_report(const struct complaints *complaints)
         qsort(sorted, count, sizeof(sorted[0]), complaint_compare);
     }
     for (size_t i = 0; i < count; i++) {
-        struct str line = complaint_line(&arena, sorted[i]);
+        struct str line =
+            complaint_line(&arena, sorted[i], complaints->are_warnings);
         char *longer = mem_printf("%s%.*s\n", report, STR_ARG(line));
 
         mem_free(report);

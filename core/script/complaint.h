@@ -23,6 +23,7 @@ struct complaint {
 
 struct complaints {
     struct arena *arena;     /* borrowed */
+    bool are_warnings;       /* the lines of the report say so */
     struct complaint *items; /* private from here on; newest first */
     size_t count;
 };

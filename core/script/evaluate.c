@@ -202,7 +202,9 @@ void evaluate_chunk(lua_State *lua, const char *path)
     lines_scan(&e->lines, source, file->path);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, LUA_RIDX_GLOBALS);
     lua_setupvalue(lua, -2, 1);
+    evaluate_entries_forget_read(lua);
     lua_call(lua, 0, 1);
+    evaluate_entries_forget_read(lua);
     file->running = false;
 }
 
@@ -254,6 +256,7 @@ enum err evaluate_file(const struct evaluate_input *input,
     }
     vm_close(&e->vm);
     lines_fini(&e->lines);
+    map_fini(&e->entries);
     mem_free(e);
     return err;
 }

@@ -45,6 +45,9 @@ struct evaluate_input {
     /* The global whose entries are each given once, in any of the files; NULL:
      * none. */
     const char *joined;
+    /* Takes the mistakes that do not stop a run: an entry of `joined` that is
+     * replaced, an include of a missing folder. NULL: they are ignored. */
+    struct complaints *doubts;
     /* The table for settings with dots in their names: for suggestions. */
     const char *dotted;
 };

@@ -94,7 +94,7 @@ static bool evaluate_key(lua_State *lua, const struct evaluate_at *at,
     return false;
 }
 
-static size_t evaluate_count(lua_State *lua, int table)
+size_t evaluate_count(lua_State *lua, int table)
 {
     size_t count = 0;
 
@@ -138,6 +138,7 @@ static void evaluate_table(lua_State *lua, struct evaluate_at *at,
     size_t count = 0;
 
     luaL_checkstack(lua, 8, NULL);
+    evaluate_entries_unwrap(lua, table);
     if (at->depth >= EVALUATE_DEPTH_MAX) {
         complaint_add(e->complaints, out->place, evaluate_path(e, at),
                       "nested deeper than %d tables", EVALUATE_DEPTH_MAX);

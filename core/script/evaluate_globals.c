@@ -186,7 +186,7 @@ static void evaluate_include_one(lua_State *lua, const char *path)
 }
 
 /* Includes all files of a pattern with '*' or '?' in its last name; none is
- * fine. Gives nothing. */
+ * fine if the folder exists. Gives nothing. */
 static int evaluate_include_all(lua_State *lua, struct str folder,
                                 const char *pattern)
 {
@@ -215,6 +215,12 @@ static int evaluate_include_all(lua_State *lua, struct str folder,
     err = disk_list(e->input->disk, where, evaluate_match, matches, &why);
     if (err && err != ERR_NOT_FOUND) {
         return luaL_error(lua, "%s", why.text);
+    }
+    if (err && e->input->doubts != NULL) {
+        complaint_add(e->input->doubts, evaluate_place(lua, 1), NULL,
+                      "include \"%s\": the folder %s does not exist: correct "
+                      "its name, or create it",
+                      pattern, where);
     }
     if (matches->too_many) {
         return luaL_error(lua, "more than %d files", EVALUATE_FILES_MAX);
@@ -323,6 +329,15 @@ static int evaluate_unknown(lua_State *lua, const char *name)
     return luaL_error(lua, EXPLAIN_UNKNOWN "%s\"", name);
 }
 
+/* Whether the value at index is the name of input->joined. */
+static bool evaluate_is_joined(lua_State *lua, int index)
+{
+    const char *joined = evaluate_of(lua)->input->joined;
+
+    return joined != NULL && lua_type(lua, index) == LUA_TSTRING &&
+           strcmp(lua_tostring(lua, index), joined) == 0;
+}
+
 /* Upvalues: the assigned globals, the functions. */
 static int evaluate_index(lua_State *lua)
 {
@@ -331,6 +346,9 @@ static int evaluate_index(lua_State *lua)
     for (int i = 1; i <= 2; i++) {
         lua_pushvalue(lua, 2);
         if (lua_rawget(lua, lua_upvalueindex(i)) != LUA_TNIL) {
+            if (lua_istable(lua, -1) && evaluate_is_joined(lua, 2)) {
+                evaluate_entries_wrap(lua);
+            }
             return 1;
         }
         lua_pop(lua, 1);
@@ -382,7 +400,7 @@ static void evaluate_join(lua_State *lua, int before, int now, int levels)
 /* Upvalues: the assigned globals, the functions. */
 static int evaluate_newindex(lua_State *lua)
 {
-    const struct evaluate *e = evaluate_of(lua);
+    bool is_joined = evaluate_is_joined(lua, 2);
 
     lua_pushvalue(lua, 2);
     if (lua_rawget(lua, lua_upvalueindex(2)) != LUA_TNIL) {
@@ -391,14 +409,14 @@ static int evaluate_newindex(lua_State *lua)
             luaL_tolstring(lua, 2, NULL));
     }
     lua_settop(lua, 3);
+    evaluate_entries_unwrap(lua, 3);
     lua_pushvalue(lua, 2);
-    if (lua_rawget(lua, lua_upvalueindex(1)) == LUA_TTABLE &&
-        lua_istable(lua, 3)) {
-        bool whole = e->input->joined != NULL &&
-                     lua_type(lua, 2) == LUA_TSTRING &&
-                     strcmp(lua_tostring(lua, 2), e->input->joined) == 0;
-
-        evaluate_join(lua, 4, 3, whole ? 0 : 1);
+    lua_rawget(lua, lua_upvalueindex(1));
+    if (is_joined && lua_istable(lua, 3)) {
+        evaluate_entries_note(lua, 4, 3);
+    }
+    if (lua_istable(lua, 4) && lua_istable(lua, 3)) {
+        evaluate_join(lua, 4, 3, is_joined ? 0 : 1);
     }
     lua_settop(lua, 3);
     lua_rawset(lua, lua_upvalueindex(1));
@@ -414,6 +432,7 @@ void evaluate_assign_result(lua_State *lua)
         return;
     }
     luaL_checkstack(lua, 8, NULL);
+    evaluate_entries_unwrap(lua, result);
     lua_getfield(lua, LUA_REGISTRYINDEX, EVALUATE_ASSIGNED);
     lua_pushnil(lua);
     while (lua_next(lua, result + 1) != 0) {
@@ -461,6 +480,7 @@ void evaluate_furnish(lua_State *lua)
 
     lua_rawgeti(lua, LUA_REGISTRYINDEX, LUA_RIDX_GLOBALS);
     luaL_setfuncs(lua, functions, 0);
+    evaluate_entries_furnish(lua);
 
     lua_newtable(lua); /* the environment */
     lua_newtable(lua); /* its metatable */

@@ -23,6 +23,7 @@ struct evaluate {
     struct evaluate_file files[EVALUATE_FILES_MAX];
     size_t data_bytes; /* of the data files that were included */
     int file_count;
+    struct map entries; /* of input->joined: where each was last given */
     struct value *root;
     size_t value_count; /* so far; EVALUATE_VALUES_MAX at most */
     size_t text_bytes;  /* EVALUATE_TEXT_BYTES_MAX at most */
@@ -55,6 +56,22 @@ void evaluate_data(lua_State *lua, const char *path);
 void evaluate_assign_result(lua_State *lua);
 /* Turns the globals that were assigned into e->root. MAY_LJMP. */
 void evaluate_convert(lua_State *lua);
+
+/* The number of entries of the table at an absolute index. */
+size_t evaluate_count(lua_State *lua, int table);
+
+/* evaluate_entries.c: notices an entry of input->joined that is given twice.
+ * All MAY_LJMP. */
+/* Replaces `next` in the table of functions on top of the stack. */
+void evaluate_entries_furnish(lua_State *lua);
+/* Replaces the table on top of the stack by a proxy that watches it. */
+void evaluate_entries_wrap(lua_State *lua);
+/* Replaces a proxy at index by its table; leaves other values. */
+void evaluate_entries_unwrap(lua_State *lua, int index);
+/* Makes the next assignment count as a new declaration, not as a change. */
+void evaluate_entries_forget_read(lua_State *lua);
+/* The table at index `now` is about to be joined with the value at `before`. */
+void evaluate_entries_note(lua_State *lua, int before, int now);
 
 /* Where the calling Lua function is; level as in lua_getstack(). */
 struct value_place evaluate_place(lua_State *lua, int level);

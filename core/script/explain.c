@@ -547,6 +547,10 @@ static const char *explain_name(struct explain *e, const char *name,
         e->tokens[i + 1].begin[0] == '=') {
         return arena_printf(e->arena, "write %s = ..., not ==", name).ptr;
     }
+    if (i < e->count && strcmp(name, "default") == 0 &&
+        !lexer_is_sign(&e->tokens[i + 1], '.')) {
+        is_near = false; /* the word for a config, not the table `defaults` */
+    }
     if (i >= e->count || is_near) {
         return NULL;
     }
@@ -566,6 +570,33 @@ static const char *explain_name(struct explain *e, const char *name,
     return arena_printf(e->arena, "text needs quotes: write \"%.*s\"",
                         STR_ARG(word))
         .ptr;
+}
+
+/* What replaces a name of standard Lua, or of another language; NULL: no idea.
+ */
+static const char *explain_replacement(struct str name)
+{
+    static const char include[] =
+        "a config reads other files with include \"more.lua\"";
+    static const struct {
+        const char *name;
+        const char *instead;
+    } known[] = {
+        {"require", include},
+        {"dofile", include},
+        {"loadfile", include},
+        {"import", include},
+        {"io", include},
+        {"os", "a config reads the environment with env(\"NAME\")"},
+        {"getenv", "a config reads the environment with env(\"NAME\")"},
+    };
+
+    for (size_t i = 0; i < ARRAY_COUNT(known); i++) {
+        if (str_eq(name, str_of(known[i].name))) {
+            return known[i].instead;
+        }
+    }
+    return NULL;
 }
 
 const char *explain_run(struct arena *arena, struct str source, int line,
@@ -589,9 +620,12 @@ const char *explain_run(struct arena *arena, struct str source, int line,
     if (!explain_starts(message, EXPLAIN_UNKNOWN)) {
         return message;
     }
-    remedy = explain_name(explain_begin(arena, source, line),
-                          arena_str(arena, name).ptr,
-                          strstr(message, "did you mean") != NULL, dotted);
+    remedy = explain_replacement(name);
+    if (remedy == NULL) {
+        remedy = explain_name(explain_begin(arena, source, line),
+                              arena_str(arena, name).ptr,
+                              strstr(message, "did you mean") != NULL, dotted);
+    }
     return remedy == NULL ? message
                           : arena_printf(arena, EXPLAIN_UNKNOWN "%.*s\"; %s",
                                          STR_ARG(name), remedy)

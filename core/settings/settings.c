@@ -28,6 +28,7 @@ static bool settings_read_file(struct settings_work *work)
         .names = settings_roots,
         .name_count = settings_root_count,
         .joined = "topics",
+        .doubts = &work->doubts,
         .dotted = "node = { config = { ... } }",
     };
     struct value root;
@@ -83,6 +84,21 @@ static void settings_report_plugins(struct settings_work *work)
     }
 }
 
+/* The release accepted these mistakes, so only a strict file is refused. Beside
+ * errors they are left out, because they may repeat one. */
+static void settings_report_doubts(struct settings_work *work)
+{
+    char *report;
+
+    if (work->out->strict && work->complaints.count == 0) {
+        complaint_add_all(&work->complaints, &work->doubts);
+    }
+    work->doubts.are_warnings = true;
+    report = complaint_report(&work->doubts);
+    work->out->warnings = arena_str(&work->out->arena, str_of(report)).ptr;
+    mem_free(report);
+}
+
 enum err settings_load(const struct settings_input *input,
                        struct settings **out, char **report)
 {
@@ -96,12 +112,14 @@ enum err settings_load(const struct settings_input *input,
     work->env = input->env == NULL ? settings_getenv : input->env;
     work->complaints.arena = &scratch;
     work->of_plugins.arena = &scratch;
+    work->doubts.arena = &scratch;
     if (settings_read_file(work)) {
         for (size_t i = 0; i < input->set_count; i++) {
             settings_take_set(work, input->sets[i]);
         }
         settings_check(work);
     }
+    settings_report_doubts(work);
     settings_report_plugins(work);
     *report = complaint_report(&work->complaints);
     if (work->complaints.count > 0) {

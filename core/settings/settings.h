@@ -245,6 +245,13 @@ MUST_USE enum err settings_allow_cluster(const struct settings *settings,
 const struct settings_topic *
 settings_find_topic(const struct settings *settings, struct str name);
 
+/* NULL: the list lacks the config. */
+const struct settings_config *
+settings_find_config(const struct settings_configs *configs, struct str name);
+/* Whether the topic declares a value for the config, or "default". */
+bool settings_mentions_config(const struct settings_topic *topic,
+                              struct str name);
+
 /* What topics get that do not say otherwise. */
 struct topic_settings settings_topic_defaults(const struct settings *settings);
 

@@ -65,6 +65,7 @@ static const char *settings_config_text(struct settings_work *work,
 static void settings_config_unknown(struct settings_work *work,
                                     const struct setting_config_given *config)
 {
+    const char *field = settings_hint_field(str_of(config->name));
     const char *names[128];
     size_t count = 0;
     const char *nearest = NULL;
@@ -80,6 +81,17 @@ static void settings_config_unknown(struct settings_work *work,
             strcmp(known->broker_name, config->name) == 0) {
             nearest = known->name;
         }
+    }
+    if (nearest == NULL && field != NULL) {
+        complaint_add(&work->complaints, config->given.value->place,
+                      config->given.path,
+                      "unknown key \"%s\"; write %s = ... beside config, not "
+                      "inside it",
+                      config->name, field);
+        return;
+    }
+    if (nearest == NULL) {
+        nearest = settings_hint_config(str_of(config->name));
     }
     if (nearest == NULL) {
         nearest = complaint_nearest(str_of(config->name), names, count);
@@ -105,6 +117,27 @@ static const char *settings_units_hint(const char *name)
                : "";
 }
 
+static bool settings_is_reset(const struct value *value)
+{
+    return value->kind == VALUE_TEXT && str_eq(value->text, STR_LIT("default"));
+}
+
+/* Names the word for the default if the value looks like an attempt at it. */
+static const char *settings_reset_hint(const struct value *value)
+{
+    static const char *const tries[] = {"",      "none",    "nil",    "null",
+                                        "unset", "Default", "DEFAULT"};
+    bool is_attempt = (value->kind == VALUE_BOOL && !value->flag) ||
+                      (value->kind == VALUE_MAP && value->table.count == 0);
+
+    for (size_t i = 0; value->kind == VALUE_TEXT && i < ARRAY_COUNT(tries);
+         i++) {
+        is_attempt |= str_eq(value->text, str_of(tries[i]));
+    }
+    return is_attempt ? "; for the default, write \"default\"" : "";
+}
+
+/* False: the config has no value, because it is wrong or "default". */
 static bool settings_store_config(struct settings_work *work,
                                   const struct setting_config_given *config,
                                   struct settings_config *out)
@@ -121,16 +154,21 @@ static bool settings_store_config(struct settings_work *work,
         settings_config_unknown(work, config);
         return false;
     }
+    if (settings_is_reset(given->value)) {
+        return false;
+    }
     text = settings_config_text(work, config->name, given->value);
     if (text == NULL) {
         complaint_add(&work->complaints, given->value->place, given->path,
-                      "%s: expected text or a number, got %s", config->name,
-                      value_show(work->complaints.arena, given->value).ptr);
+                      "%s: expected text or a number, got %s%s", config->name,
+                      value_show(work->complaints.arena, given->value).ptr,
+                      settings_reset_hint(given->value));
         return false;
     }
     if (topic_config_set(NULL, str_of(config->name), str_of(text), &why)) {
         complaint_add(&work->complaints, given->value->place, given->path,
-                      "%s%s", why.text, settings_units_hint(config->name));
+                      "%s%s%s", why.text, settings_units_hint(config->name),
+                      settings_reset_hint(given->value));
         return false;
     }
     out->name = arena_str(arena, str_of(config->name)).ptr;
@@ -185,6 +223,26 @@ void settings_store_configs(struct settings_work *work,
         settings_check_together(work, &given->given, out);
         qsort(out->items, out->count, sizeof(*out->items),
               settings_compare_configs);
+    }
+}
+
+void settings_store_resets(struct settings_work *work,
+                           const struct setting_config_given *given,
+                           struct settings_configs *out)
+{
+    struct arena *arena = &work->out->arena;
+    const struct setting_config_given *c;
+    size_t count = 0;
+
+    for (c = given; c != NULL; c = c->next) {
+        count += settings_is_reset(c->given.value);
+    }
+    out->items = arena_array(arena, count, sizeof(*out->items));
+    for (c = given; c != NULL; c = c->next) {
+        if (settings_is_reset(c->given.value)) {
+            out->items[out->count++].name =
+                arena_str(arena, str_of(c->name)).ptr;
+        }
     }
 }
 

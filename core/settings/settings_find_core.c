@@ -17,3 +17,21 @@ settings_find_topic(const struct settings *settings, struct str name)
                : bsearch(&name, settings->topics, settings->topic_count,
                          sizeof(settings->topics[0]), settings_order_name);
 }
+
+const struct settings_config *
+settings_find_config(const struct settings_configs *configs, struct str name)
+{
+    for (size_t i = 0; i < configs->count; i++) {
+        if (str_eq(name, str_of(configs->items[i].name))) {
+            return &configs->items[i];
+        }
+    }
+    return NULL;
+}
+
+bool settings_mentions_config(const struct settings_topic *topic,
+                              struct str name)
+{
+    return settings_find_config(&topic->configs, name) != NULL ||
+           settings_find_config(&topic->resets, name) != NULL;
+}

@@ -204,6 +204,7 @@ static const char *list_config_example(const struct topic_config *config)
            : list_ends_with(config->name, ".bytes") ? "2MiB"
            : config->type == TOPIC_CONFIG_DOUBLE    ? "0.2"
            : config->type == TOPIC_CONFIG_LONG      ? "1000"
+           : config->min == 1                       ? "1"
                                                     : "2";
 }
 

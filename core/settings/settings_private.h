@@ -141,6 +141,7 @@ struct settings_work {
     const char *(*env)(const char *name); /* never NULL */
     struct complaints complaints;
     struct complaints of_plugins; /* that are skipped */
+    struct complaints doubts;     /* warnings, or errors with strict = true */
     struct setting_given scalars[SETTINGS_SCALARS_MAX];
     struct setting_config_given *configs; /* defaults.config */
     struct listener_given listeners[SETTINGS_LISTENERS_MAX];
@@ -205,6 +206,17 @@ void settings_check_configs(struct settings_work *work);
 void settings_store_configs(struct settings_work *work,
                             struct setting_config_given *given,
                             struct settings_configs *out);
+
+/* Collects the names of the configs that are set to "default". */
+void settings_store_resets(struct settings_work *work,
+                           const struct setting_config_given *given,
+                           struct settings_configs *out);
+
+/* settings_hints.c: what an unknown key of a topic probably means. The key of
+ * the topic, such as "replication_factor"; NULL: none. */
+const char *settings_hint_field(struct str key);
+/* The topic config, such as "retention.ms"; NULL: none. */
+const char *settings_hint_config(struct str key);
 
 /* settings_cluster.c; after the listeners. */
 void settings_check_cluster(struct settings_work *work);

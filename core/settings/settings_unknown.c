@@ -41,19 +41,32 @@ static const char *take_elsewhere(struct str key)
     return NULL;
 }
 
-/* Whether key is a topic config that belongs one table deeper; then it
- * complains. */
+/* Whether key is a topic config that belongs one table deeper, or another
+ * tool's name for a key of a topic; then it complains. */
 static bool take_is_config(struct settings_work *work,
                            const struct taken *taken, const char *parent,
                            struct str key)
 {
-    if (topic_config_find(key) == NULL ||
+    const char *config = settings_hint_config(key);
+    const char *field = settings_hint_field(key);
+
+    if ((config == NULL && field == NULL) ||
         (strcmp(parent, "defaults") != 0 &&
          strncmp(parent, "topics.", strlen("topics.")) != 0)) {
         return false;
     }
-    complaint_add(&work->complaints, taken->value->place, parent,
-                  "write config = { [\"%.*s\"] = ... }", STR_ARG(key));
+    if (field != NULL) {
+        complaint_add(&work->complaints, taken->value->place, parent,
+                      "unknown key \"%.*s\"; did you mean \"%s\"?",
+                      STR_ARG(key), field);
+    } else if (str_eq(key, str_of(config))) {
+        complaint_add(&work->complaints, taken->value->place, parent,
+                      "write config = { [\"%s\"] = ... }", config);
+    } else {
+        complaint_add(&work->complaints, taken->value->place, parent,
+                      "unknown key \"%.*s\"; write config = { [\"%s\"] = ... }",
+                      STR_ARG(key), config);
+    }
     return true;
 }
 

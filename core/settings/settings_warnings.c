@@ -71,9 +71,64 @@ static void warnings_check_dead_letters(const struct settings *settings,
             topic->name, mask->spec.plugin.ptr, STR_ARG(dlq), STR_ARG(dlq));
 }
 
-void settings_warn(const struct settings *settings, FILE *out)
+/* The replicas that the topic will have; without a state, at most. */
+static int32_t warnings_count_replicas(const struct settings *settings,
+                                       const struct state *state,
+                                       const struct settings_topic *wanted)
 {
+    enum { DEFAULT_REPLICAS_MAX = 3 };
+    const struct topic *topic =
+        state == NULL ? NULL
+                      : topics_find(&state->topics, str_of(wanted->name));
+    int32_t brokers = state == NULL ? DEFAULT_REPLICAS_MAX
+                                    : brokers_count_staying(state->brokers);
+
+    if (wanted->replication_factor > 0) {
+        return wanted->replication_factor;
+    }
+    if (topic != NULL) {
+        return topic_partition_target_count(&topic->partitions[0]);
+    }
+    return settings->defaults.replication_factor > 0
+               ? settings->defaults.replication_factor
+               : MIN(brokers, (int32_t)DEFAULT_REPLICAS_MAX);
+}
+
+static void warnings_check_min_insync(const struct settings *settings,
+                                      const struct state *state,
+                                      const struct settings_topic *topic,
+                                      FILE *out)
+{
+    struct str name = STR_LIT("min.insync.replicas");
+    const struct settings_config *config =
+        settings_find_config(&topic->configs, name);
+    int32_t replicas = warnings_count_replicas(settings, state, topic);
+    int64_t wanted;
+
+    if (config == NULL) {
+        config = settings_find_config(&settings->defaults.configs, name);
+    }
+    if (topic->absent || config == NULL ||
+        !str_to_i64(str_of(config->value), &wanted) || wanted <= replicas) {
+        return;
+    }
+    if (topic->file != NULL && topic->line > 0) {
+        fprintf(out, "%s:%d: ", topic->file, topic->line);
+    }
+    fprintf(out,
+            "warning: topics.%s: min.insync.replicas is %s, but the topic has "
+            "only %d replica%s, so writes succeed with fewer replicas than you "
+            "ask for: lower it, or raise replication_factor\n",
+            topic->name, config->value, (int)replicas,
+            replicas == 1 ? "" : "s");
+}
+
+void settings_warn(const struct settings *settings, const struct state *state,
+                   FILE *out)
+{
+    fputs(settings->warnings, out);
     for (size_t i = 0; i < settings->topic_count; i++) {
         warnings_check_dead_letters(settings, &settings->topics[i], out);
+        warnings_check_min_insync(settings, state, &settings->topics[i], out);
     }
 }

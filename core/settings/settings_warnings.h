@@ -2,12 +2,15 @@
 #ifndef SETTINGS_SETTINGS_WARNINGS_H
 #define SETTINGS_SETTINGS_WARNINGS_H
 
+#include "meta/state_core.h"
 #include "settings/settings.h"
 
 #include <stdio.h>
 
-/* Prints a line for each topic whose masked fields are readable in its dead
- * letters. */
-void settings_warn(const struct settings *settings, FILE *out);
+/* Prints settings->warnings, and a line for each topic whose masked fields are
+ * readable in its dead letters, or whose min.insync.replicas exceeds its
+ * replicas. state: of the cluster; NULL: not known. */
+void settings_warn(const struct settings *settings, const struct state *state,
+                   FILE *out);
 
 #endif

@@ -7,7 +7,7 @@ import pytest
 
 import clients
 from test_broker import topics
-from test_sqlite import select
+from test_sqlite import wait_rows
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -100,10 +100,9 @@ def test_what_env_sizes_durations_and_names_of_kafka_say_is_obeyed(
                 "RebalanceTimeoutMs": 10_000, "ProtocolType": "consumer",
                 "Protocols": [{"Name": "range", "Metadata": b""}]})[
                     "ErrorCode"] == error
-    assert {("retention.ms", str(7 * 86_400_000)),
-            ("segment.bytes", str(2 << 20))} <= set(select(
-                broker, "select name, value from topic_configs where topic ="
-                " 'named'"))
+    wait_rows(broker, "select name, value from topic_configs where topic ="
+              " 'named' order by name", [("retention.ms", str(7 * 86_400_000)),
+                                         ("segment.bytes", str(2 << 20))])
 
 
 def test_topics_that_are_there_are_not_altered_and_that_is_said(

@@ -1,0 +1,187 @@
+"""The word "default", `strict = true`, and the guard `cluster.id`."""
+import os
+import re
+import signal
+import time
+
+import pytest
+
+import calls
+from test_apply import Site
+from test_config import refused, run
+from test_plan import alter
+
+pytestmark = pytest.mark.ours
+
+OTHER = "q1Sh-9_ISia_zwGINzRvyQ"
+
+
+@pytest.fixture
+def site(tmp_path, start_broker):
+    return Site(tmp_path, start_broker())
+
+
+def write(site, text):
+    (site.path / "config.lua").write_text(text)
+
+
+def overrides(site):
+    out, _ = site.run("sql", "--csv", "select topic, name, value from "
+                      "topic_configs where topic not like '\\_\\_%' escape '\\' "
+                      "order by 1, 2")
+    return out.splitlines()[1:]
+
+
+def test_the_word_default_takes_a_config_back(site):
+    site.declare("{ a = { config = { ['retention.ms'] = '1h', "
+                 "['segment.ms'] = '7d' } } }")
+    site.apply()
+    reset = ("{ config = { ['retention.ms'] = 'default', "
+             "['segment.ms'] = 'default', ['flush.ms'] = 'default' } }")
+    site.declare(f"{{ a = {reset}, new = {reset} }}")
+    out, _ = site.run("plan", code=2)
+    assert "retention.ms 3600000 (1h) -> 604800000 (7d) by default" in out
+    site.apply()
+    assert overrides(site) == []
+    site.run("plan")
+
+
+def test_a_strict_file_takes_back_what_a_file_set_and_nothing_else(site):
+    write(site, "strict = true\ngroups = { g = { assignor = 'deal' } }\n"
+          "topics = { gone = {}, a = { partitioner = 'first', serializers = "
+          "{ 'check' }, config = { ['segment.ms'] = '1h' } } }\n")
+    site.apply()
+    alter(site.raw, "a", "flush.ms", "5")
+    site.declare("{ a = {} }")
+    assert "Nothing to do: 5 unmanaged." in site.run("plan")[0]
+
+    write(site, "strict = true\ntopics = { a = {} }\n")
+    assert "Applied 4 changes." in site.apply("--allow-delete", "--force")[0]
+    assert overrides(site) == ["a,flush.ms,5"]
+    out, _ = site.run("plan", code=2)
+    assert re.findall(r"^  (.) topic (\w+)", out, re.M) == [
+        ("?", "a"), ("?", "gone")]
+
+    write(site, "strict = true\ntopics = { gone = {}, a = { config = "
+          "{ ['flush.ms'] = 'default' } } }\n")
+    site.apply()
+    site.run("plan")
+
+
+def cluster_of(site):
+    site.declare("{}")
+    title = site.run("plan")[0].splitlines()[0]
+    found = re.fullmatch(r"Cluster (\S{22}) \(1 broker, \S+\), file (.*)", title)
+    assert found[2] == str((site.path / "config.lua").resolve())
+    return found[1]
+
+
+def test_plan_and_apply_refuse_the_file_of_another_cluster(site):
+    own = cluster_of(site)
+    write(site, f"topics = {{ a = {{}} }}\ncluster = {{ id = '{OTHER}' }}\n")
+    for out, err in site.run("plan", code=1), site.apply(code=1):
+        assert out == ""
+        assert re.search(f"config.lua:2 cluster.id: .*{OTHER}.*{own}", err)
+    write(site, f"topics = {{ a = {{}} }}\ncluster = {{ id = '{own}' }}\n")
+    assert "Applied 1 change." in site.apply()[0]
+    line, = refused(site.path, "cluster = { id = env('ID', '') }")
+    assert "is not the id of a cluster" in line
+
+
+def test_a_start_and_sighup_refuse_the_file_of_another_cluster(
+        tmp_path, start_broker):
+    config = tmp_path / "config.lua"
+    config.write_text("topics = {}\n")
+    broker = start_broker(CONFIG=str(config))
+    config.write_text(f"cluster = {{ id = '{OTHER}' }} topics = {{ a = {{}} }}")
+    os.kill(int(broker.pid()), signal.SIGHUP)
+    deadline = time.monotonic() + 60
+    while "change cluster.id; nothing was changed" not in broker.log():
+        assert time.monotonic() < deadline, broker.log()
+        time.sleep(0.02)
+    assert run(tmp_path, "topic", "list", "--json", "--server",
+               broker.bootstrap).stdout == ""
+    done = run(tmp_path, "serve", "--set", "listeners.1.bind=127.0.0.1:0",
+               "--set", "node.data_dir=other")
+    assert done.returncode == 1
+    assert f"this config is for the cluster {OTHER}" in done.stderr
+
+
+LOOP = "for _, n in ipairs { 'a', 'b' } do topics[n] = { partitions = 2 } end\n"
+TWICE = "topics.b: is given twice with different values, first at "
+
+
+@pytest.mark.parametrize("config,more,place,said", [
+    (f"topics = {{}}\n{LOOP}include 'more.lua'", "\ntopics = { b = {} }",
+     "more.lua:2", TWICE + "config.lua:2"),
+    (f"topics = {{}}\n{LOOP}include 'more.lua'", "topics.b = {}",
+     "more.lua:1", TWICE + "config.lua:2"),
+    (f"topics = {{}}\n{LOOP}include 'm*.lua'", "return { topics = { b = {} } }",
+     "more.lua:1", TWICE + "config.lua:2"),
+    (f"include 'more.lua'\n{LOOP}", "topics = { b = {} }",
+     "config.lua:2", TWICE + "more.lua:1"),
+    (f"topics = {{ b = {{}} }}\n{LOOP}", "",
+     "config.lua:2", TWICE + "config.lua:1"),
+    ("\ninclude 'topcis/*.lua'", "",
+     "config.lua:2", 'include "topcis/*.lua": the folder topcis/ does not'),
+])
+def test_a_doubtful_line_is_a_warning_and_with_strict_an_error(
+        tmp_path, config, more, place, said):
+    (tmp_path / "more.lua").write_text(more)
+    (tmp_path / "config.lua").write_text(config)
+    done = run(tmp_path, "config", "check")
+    assert done.returncode == 0
+    assert done.stderr.startswith(f"{place}: warning: {said}")
+    line, = refused(tmp_path, config + "\nstrict = true")
+    assert line.startswith(f"{place}: {said}")
+
+
+def test_a_strict_file_may_read_and_change_its_topics(tmp_path):
+    (tmp_path / "empty").mkdir()
+    (tmp_path / "more.lua").write_text(
+        f"topics = topics or {{}}\n{LOOP}return topics")
+    (tmp_path / "config.lua").write_text(f"""strict = true
+        topics = {{}} {LOOP}
+        include 'more.lua' include 'empty/*.lua'
+        topics.a = {{ partitions = topics.a.partitions + 1 }}
+        for name in pairs(topics) do topics[name] = {{}} end
+        assert(type(topics) == 'table' and next(topics) and #topics == 0)
+        local all = topics
+        topics = nil
+        topics = {{ c = all.a }}
+        topics.c = nil
+        topics.c = {{ partitions = 5 }}
+        topics.d = all.b""")
+    done = run(tmp_path, "config", "check")
+    assert (done.returncode, done.stderr) == (0, "")
+    assert "2 topics" in done.stdout
+
+
+@pytest.mark.parametrize("text,hint", [
+    ("topics = { a = { replicas = 3 } }", '"replication_factor"'),
+    ("defaults = { replicationFactor = 1 }", '"replication_factor"'),
+    ("topics = { a = { retention = '7d' } }", 'config = { ["retention.ms"]'),
+    ("topics = { a = { cleanup_policy = 'x' } }", '["cleanup.policy"]'),
+    ("topics = { a = { config = { ttl = '7d' } } }", '"retention.ms"'),
+    ("topics = { a = { config = { partitions = 2 } } }", "beside config"),
+    ("topics = { a = { config = { ['flush.ms'] = false } } }", '"default"'),
+    ("topics = { a = { config = { ['flush.ms'] = default } } }",
+     'write "default"'),
+    ("require 'x'", 'include "more.lua"'),
+    ("local x = require('x')", 'include "more.lua"'),
+    ("local x = os.getenv('X')", 'env("NAME")'),
+])
+def test_a_word_of_another_tool_is_answered_with_ours(tmp_path, text, hint):
+    line, = refused(tmp_path, text)
+    assert hint in line
+
+
+def test_more_in_sync_replicas_than_replicas_get_a_warning(site):
+    calls.create(site.raw, "a")
+    site.declare("{ a = { config = { ['min.insync.replicas'] = 2 } },\n"
+                 "b = { config = { ['min.insync.replicas'] = 5 } } }")
+    checked = run(site.path, "config", "check").stderr
+    assert re.findall(r"warning: topics\.(\w)", checked) == ["b"]
+    _, err = site.run("plan", code=2)
+    assert "config.lua:1: warning: topics.a: min.insync.replicas is 2, but " \
+           "the topic has only 1 replica," in err
