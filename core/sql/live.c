@@ -1,11 +1,15 @@
 /* live.c - fills live tables with the rows of the broker.
  *
  * They are temporary tables and not virtual ones: so SQLite joins and sorts
- * them by indexes that it makes as it needs them. */
+ * them by indexes that it makes as it needs them.
+ *
+ * The compiled query says which tables it opens. SQLite's authorizer does not:
+ * it is not called for the columns of USING, for example. */
 #include "sql/live.h"
 
 #include "base/jsonwrite.h"
 #include "base/must.h"
+#include "sql/tokens.h"
 
 #include <sqlite3.h>
 #include <stdlib.h>
@@ -32,9 +36,14 @@ static const struct {
      "ifnull(excluded.split_records, 0), "
      "parts = ifnull(parts, 0) + ifnull(excluded.parts, 0)"},
 };
-static_assert(ARRAY_COUNT(live_tables) < PERMIT_TABLES_MAX, "room to watch");
 
-enum { LIVE_COLUMNS_MAX = 32 };
+enum {
+    LIVE_COLUMNS_MAX = 32,
+    LIVE_OPCODE = 1, /* columns of EXPLAIN */
+    LIVE_ROOT_PAGE = 3,
+    LIVE_DATABASE = 4,
+    LIVE_DATABASE_TEMP = 1, /* SQLite's number of the schema temp */
+};
 
 /* A table that is being filled. */
 struct live_filling {
@@ -43,13 +52,6 @@ struct live_filling {
     int count;
     int rc;
 };
-
-void live_watch(struct permit *permit)
-{
-    for (size_t i = 0; i < ARRAY_COUNT(live_tables); i++) {
-        permit->watched[i] = live_tables[i].name;
-    }
-}
 
 /* Objects and arrays become JSON, for json_each(). */
 static int live_bind_tree(sqlite3_stmt *insert, int place,
@@ -161,14 +163,84 @@ static enum err live_fill_table(sqlite3 *db, size_t table,
     return err;
 }
 
-enum err live_fill(sqlite3 *db, const struct permit *permit,
-                   const struct sql_source *source, struct why *why)
+/* Marks the live table that owns this root page of a table or an index. */
+static int live_mark(sqlite3_stmt *owner, int root_page, bool *is_opened)
 {
+    sqlite3_bind_int(owner, 1, root_page);
+    if (sqlite3_step(owner) == SQLITE_ROW) {
+        const char *name = (const char *)sqlite3_column_text(owner, 0);
+
+        for (size_t i = 0; i < ARRAY_COUNT(live_tables); i++) {
+            is_opened[i] |= sqlite3_stricmp(live_tables[i].name, name) == 0;
+        }
+    }
+    return sqlite3_reset(owner);
+}
+
+/* Prepares the EXPLAIN of the query, which may begin with ";". */
+static int live_explain(sqlite3_stmt *query, sqlite3_stmt **program)
+{
+    struct str rest = str_of(sqlite3_sql(query));
+    struct token first;
+    char *text;
+    int rc;
+
+    do {
+        first = token_take(&rest);
+    } while (token_is(first, ";"));
+    text = sqlite3_mprintf("explain %s", first.text.ptr);
+    rc = text == NULL ? SQLITE_NOMEM
+                      : sqlite3_prepare_v2(sqlite3_db_handle(query), text, -1,
+                                           program, NULL);
+    sqlite3_free(text);
+    return rc;
+}
+
+static int live_find_opened(sqlite3_stmt *query, bool *is_opened)
+{
+    sqlite3_stmt *program = NULL;
+    sqlite3_stmt *owner = NULL;
+    int rc = live_explain(query, &program);
+
+    if (rc == SQLITE_OK) {
+        rc = sqlite3_prepare_v2(
+            sqlite3_db_handle(query),
+            "select tbl_name from temp.sqlite_schema where rootpage = ?", -1,
+            &owner, NULL);
+    }
+    while (rc == SQLITE_OK && (rc = sqlite3_step(program)) == SQLITE_ROW) {
+        const char *opcode =
+            (const char *)sqlite3_column_text(program, LIVE_OPCODE);
+
+        rc = opcode == NULL ? SQLITE_NOMEM : SQLITE_OK;
+        if ((sqlite3_stricmp(opcode, "OpenRead") == 0 ||
+             sqlite3_stricmp(opcode, "ReopenIdx") == 0) &&
+            sqlite3_column_int(program, LIVE_DATABASE) == LIVE_DATABASE_TEMP) {
+            rc = live_mark(owner, sqlite3_column_int(program, LIVE_ROOT_PAGE),
+                           is_opened);
+        }
+    }
+    sqlite3_finalize(owner);
+    sqlite3_finalize(program);
+    return rc;
+}
+
+enum err live_fill(sqlite3_stmt *query, const struct sql_source *source,
+                   struct why *why)
+{
+    bool is_opened[ARRAY_COUNT(live_tables)] = {0};
+    int rc = sqlite3_stmt_isexplain(query) ? SQLITE_DONE
+                                           : live_find_opened(query, is_opened);
     enum err err = ERR_NONE;
 
+    if (rc != SQLITE_DONE) {
+        return why_set(why, rc == SQLITE_NOMEM ? ERR_TOO_LARGE : ERR_DISK,
+                       "could not find the live tables of the query: %s",
+                       sqlite3_errstr(rc));
+    }
     for (size_t i = 0; i < ARRAY_COUNT(live_tables) && err == ERR_NONE; i++) {
-        if (permit->is_read[i]) {
-            err = live_fill_table(db, i, source, why);
+        if (is_opened[i]) {
+            err = live_fill_table(sqlite3_db_handle(query), i, source, why);
         }
     }
     return err;

@@ -62,20 +62,6 @@ static int permit_function(struct permit *permit, const char *name)
     return SQLITE_DENY;
 }
 
-static int permit_read(struct permit *permit, const char *table,
-                       const char *schema)
-{
-    for (size_t i = 0; i < PERMIT_TABLES_MAX && permit->watched[i] != NULL;
-         i++) {
-        /* Of count(*), SQLite may not tell the schema. */
-        if ((schema == NULL || strcmp(schema, "temp") == 0) &&
-            strcmp(permit->watched[i], table) == 0) {
-            permit->is_read[i] = true;
-        }
-    }
-    return SQLITE_OK;
-}
-
 static const char permit_writes[] =
     "change anything; `tidemark topic` and `tidemark group` change topics and "
     "groups";
@@ -88,6 +74,7 @@ static int permit_ask(void *arg, int action, const char *first,
     struct permit *permit = arg;
     const char *denied = permit_writes;
 
+    (void)schema;
     (void)inside;
     if (permit->is_ours) {
         return SQLITE_OK;
@@ -95,9 +82,8 @@ static int permit_ask(void *arg, int action, const char *first,
     switch (action) {
     case SQLITE_SELECT:
     case SQLITE_RECURSIVE:
-        return SQLITE_OK;
     case SQLITE_READ:
-        return permit_read(permit, first, schema);
+        return SQLITE_OK;
     case SQLITE_FUNCTION:
         return permit_function(permit, second);
     case SQLITE_PRAGMA:

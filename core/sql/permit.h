@@ -10,14 +10,11 @@
 struct sqlite3;
 struct sqlite3_stmt;
 
-enum { PERMIT_TABLES_MAX = 16, PERMIT_DENIED_BYTES = 160 };
+enum { PERMIT_DENIED_BYTES = 160 };
 
 /* Zero allows nothing but reading. */
 struct permit {
     bool is_ours; /* the statement is the engine's own: all is allowed */
-    /* Tables of the schema temp to be told of; borrowed. */
-    const char *watched[PERMIT_TABLES_MAX];
-    bool is_read[PERMIT_TABLES_MAX]; /* a statement reads the watched one */
     /* What the last refused statement would do: "a query cannot ..."; empty:
      * nothing was refused. */
     char denied[PERMIT_DENIED_BYTES];

@@ -13,6 +13,7 @@
 #include "sql/live.h"
 #include "sql/mistake.h"
 #include "sql/partition_live.h"
+#include "sql/permit.h"
 #include "sql/records_time.h"
 #include "sql/texts.h"
 
@@ -179,7 +180,6 @@ enum err sql_open(const struct sql_options *options, struct sql **out,
         sqlite3_busy_timeout(sql->db, SQL_BUSY_MS);
         sql->permit.is_ours = true;
         permit_install(&sql->permit, sql->db);
-        live_watch(&sql->permit);
         sql_restrict(sql, options->memory_bytes);
         err = sql_define(sql, why);
     }
@@ -272,7 +272,7 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
         is_good = permit_statement(&sql->permit, statement);
         if (is_good) {
             sql->permit.is_ours = true;
-            err = live_fill(sql->db, &sql->permit, sql->source, &mistake->why);
+            err = live_fill(statement, sql->source, &mistake->why);
             sql->permit.is_ours = false;
             is_good = err || sql_step(statement, sink);
         }
@@ -293,7 +293,6 @@ static enum err sql_begin(struct sql *sql, struct why *why)
 
     clock_gettime(CLOCK_REALTIME, &now);
     sql->now_ms = now.tv_sec * 1000 + now.tv_nsec / 1000000;
-    memset(sql->permit.is_read, 0, sizeof(sql->permit.is_read));
     sql->permit.denied[0] = '\0';
     sql->permit.is_ours = true;
     return sqlite3_exec(sql->db, "begin; select log_index from main.applied",

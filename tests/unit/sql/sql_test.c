@@ -205,6 +205,25 @@ static void a_table_that_no_query_names_is_not_asked_for(void **state)
     assert_string_equal(w->asked, SYNC SYNC "{\"verb\":\"live.members\"}\n");
 }
 
+static void a_live_table_has_its_rows_however_it_is_named(void **state)
+{
+    static const char *const queries[] = {
+        "select count(*) from MEMBERS",
+        "; /* c */ ; SELECT COUNT(*) FROM temp.[Members]",
+        "select count(*) from (select 'billing' group_id) join members using "
+        "(group_id)",
+        "select count(*) from (select 4 joined_at) natural join members",
+        "with m as materialized (select 1 from `memberS`) select * from m",
+        "select exists (select 1 from \"MEMBERS\")",
+    };
+
+    for (size_t i = 0; i < ARRAY_COUNT(queries); i++) {
+        check(*state, queries[i], "1\n");
+    }
+    assert_int_equal(ask(*state, "explain select * from connections"),
+                     ERR_NONE);
+}
+
 static void a_topic_is_asked_for_alone_and_once(void **state)
 {
     struct world *w = *state;
@@ -396,6 +415,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(stored_and_live_tables_join),
         TEST(a_table_that_no_query_names_is_not_asked_for),
+        TEST(a_live_table_has_its_rows_however_it_is_named),
         TEST(a_topic_is_asked_for_alone_and_once),
         TEST(many_topics_are_asked_for_together),
         TEST(ends_are_younger_than_offsets),
