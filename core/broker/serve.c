@@ -93,7 +93,8 @@ static bool serve_check_plugins(const struct settings *settings)
 
 static int serve_run(const struct args *args)
 {
-    struct settings_input input = {.skips_broken_plugins = true};
+    struct settings_input input = {.skips_broken_plugins = true,
+                                   .is_for_broker = true};
     struct settings *settings;
     int code;
 

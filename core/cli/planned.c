@@ -9,6 +9,7 @@
 #include "cli/folder.h"
 #include "cli/print.h"
 #include "plan/plan_json.h"
+#include "plan/plan_print.h"
 #include "plan/plan_strict.h"
 #include "plan/plan_text.h"
 #include "settings/settings_warnings.h"
@@ -137,70 +138,6 @@ void planned_close(struct planned *planned)
     settings_free(planned->settings);
 }
 
-/* --- for people --- */
-
-enum {
-    PLANNED_WHAT_MAX = 44, /* a longer name moves only its own line */
-    PLANNED_UNMANAGED_LINES = 20,
-};
-
-struct planned_line {
-    struct plan_line line;
-    struct planned_line *next;
-};
-
-struct planned_lines {
-    struct arena *arena;
-    struct planned_line *first;
-    struct planned_line **end;
-    int width;
-    size_t unmanaged;
-};
-
-static void planned_take(void *arg, const struct plan_line *line)
-{
-    struct planned_lines *lines = arg;
-    struct planned_line *copy;
-
-    if (line->mark == '?' && ++lines->unmanaged > PLANNED_UNMANAGED_LINES) {
-        return;
-    }
-    copy = ARENA_NEW(lines->arena, struct planned_line);
-    copy->line = *line;
-    *lines->end = copy;
-    lines->end = &copy->next;
-    lines->width =
-        MIN(MAX(lines->width, (int)line->what.len), PLANNED_WHAT_MAX);
-}
-
-static const char *planned_colour(char mark)
-{
-    return mark == '+'   ? "\033[32m"
-           : mark == '~' ? "\033[33m"
-           : mark == '?' ? "\033[2m"
-                         : "\033[31m";
-}
-
-static void planned_print_lines(const struct planned_lines *lines)
-{
-    bool has_colours = isatty(STDOUT_FILENO) && getenv("NO_COLOR") == NULL;
-
-    for (const struct planned_line *at = lines->first; at; at = at->next) {
-        const struct plan_line *line = &at->line;
-
-        printf("  %s%c %-*.*s  %.*s%s%.*s%s\n",
-               has_colours ? planned_colour(line->mark) : "", line->mark,
-               MAX(lines->width, (int)line->what.len), STR_ARG(line->what),
-               STR_ARG(line->text), line->note.len > 0 ? "  " : "",
-               STR_ARG(line->note), has_colours ? "\033[0m" : "");
-    }
-    if (lines->unmanaged > PLANNED_UNMANAGED_LINES) {
-        printf("  ? %zu more lines about what is not in the file: --json "
-               "prints all\n",
-               lines->unmanaged - PLANNED_UNMANAGED_LINES);
-    }
-}
-
 const char *planned_title(const struct planned *planned, struct arena *arena)
 {
     const char *given = planned->settings->config_path;
@@ -216,22 +153,15 @@ void planned_print(const struct planned *planned, bool is_json)
 {
     const struct plan *plan = planned->plan;
     struct arena arena = {0};
-    struct planned_lines lines = {.arena = &arena};
 
-    lines.end = &lines.first;
+    for (size_t i = 0; is_json && i < plan->count; i++) {
+        plan_json_write(&plan->items[i], stdout);
+        fputc('\n', stdout);
+    }
     if (!is_json) {
         printf("%s\n", planned_title(planned, &arena));
-    }
-    for (size_t i = 0; i < plan->count; i++) {
-        if (is_json) {
-            plan_json_write(&plan->items[i], stdout);
-            fputc('\n', stdout);
-        } else {
-            plan_tell(&plan->items[i], &arena, planned_take, &lines);
-        }
-    }
-    if (!is_json) {
-        planned_print_lines(&lines);
+        plan_print(plan, isatty(STDOUT_FILENO) && getenv("NO_COLOR") == NULL,
+                   stdout);
         printf("%s\n", plan_summary(plan, &arena).ptr);
     }
     fflush(stdout);

@@ -83,10 +83,10 @@ void plugin_attach_digest(const struct plugin_source_file *files, int32_t count,
 
     writer_init(&w, &arena, 4096);
     for (int32_t i = 0; i < count; i++) {
-        writer_i64(&w, (int64_t)files[i].name.len);
-        writer_raw(&w, files[i].name.ptr, files[i].name.len);
-        writer_i64(&w, (int64_t)files[i].text.len);
-        writer_raw(&w, files[i].text.ptr, files[i].text.len);
+        struct str code = plugin_source_code(&files[i]);
+
+        writer_i64(&w, (int64_t)code.len);
+        writer_raw(&w, code.ptr, code.len);
     }
     digest_sha256(writer_output(&w), digest);
     arena_reset(&arena);

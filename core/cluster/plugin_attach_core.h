@@ -20,9 +20,9 @@ MUST_USE enum err plugin_attach_allows(struct str topic,
 MUST_USE enum err plugin_attach_allows_item(struct str topic, int32_t flags,
                                             struct why *why);
 
-/* The SHA-256 of the files of a plugin, as struct plugin_source has it. Counts
- * all names and texts, each with its length, so no two lists of files give the
- * same bytes. */
+/* The SHA-256 of the code of a plugin's files, wherever they are. Older
+ * versions hashed the paths too: to compare with a stored source, hash its
+ * files. */
 void plugin_attach_digest(const struct plugin_source_file *files, int32_t count,
                           char sha256[PLUGIN_ATTACH_DIGEST_BYTES]);
 

@@ -18,6 +18,19 @@ struct plugin_source_file {
     struct str text;
 };
 
+/* The text without its leading empty lines. An inline plugin has one for each
+ * line above it in the config. */
+static inline struct str
+plugin_source_code(const struct plugin_source_file *file)
+{
+    struct str text = file->text;
+
+    while (text.len > 0 && text.ptr[0] == '\n') {
+        text = str_sub(text.ptr + 1, text.len - 1);
+    }
+    return text;
+}
+
 /* One generation of a plugin. */
 struct plugin_source {
     _Atomic uint32_t refs; /* private */

@@ -106,18 +106,13 @@ static void declared_add(struct declared_builder *builder, struct str topic,
     declared_push(builder, entry);
 }
 
-uint64_t declared_hash_source(const struct plugin_source_file *files,
-                              int32_t count)
+static uint64_t declared_hash_source(const struct plugin_source_file *files,
+                                     int32_t count)
 {
     uint64_t hash = 0;
 
     for (int32_t i = 0; i < count; i++) {
-        struct str text = files[i].text;
-
-        while (text.len > 0 && text.ptr[0] == '\n') {
-            text = str_sub(text.ptr + 1, text.len - 1);
-        }
-        fingerprint_text(&hash, text);
+        fingerprint_text(&hash, plugin_source_code(&files[i]));
     }
     return hash;
 }

@@ -52,10 +52,6 @@ bool declared_eq(const struct declared *a, const struct declared *b);
 /* The index at which the declaration was first read; 0: unknown. */
 uint64_t declared_since(const struct declared *declared, struct str topic,
                         enum declared_part part);
-/* The fingerprint of a plugin's code. It ignores file names and leading empty
- * lines, which change when a folder or an inline plugin only moves. */
-uint64_t declared_hash_source(const struct plugin_source_file *files,
-                              int32_t count);
 
 /* The bytes of the file, in the arena. */
 struct str declared_encode(const struct declared *declared,

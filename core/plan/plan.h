@@ -74,6 +74,11 @@ struct plan_item {
     const struct lineup *lineup_now;      /* NULL: it was never set */
     const struct plan_plugin *plugins;    /* those of it that change */
     size_t plugins_count;
+    /* For people: all wanted plugins in order, then the removed ones. Here a
+     * serializer is paired with the stored one of its name, not of its place.
+     */
+    const struct plan_plugin *chain;
+    size_t chain_count;
     const struct plan_origin *origin; /* of the part; NULL: not known */
 
     /* PLAN_PLUGIN: it comes before the configs of the topic: compaction refuses

@@ -111,6 +111,7 @@ void plan_json_write(const struct plan_item *item, FILE *out)
     json_numbers(out, item);
     if (item->kind == PLAN_PLUGIN || item->kind == PLAN_LINEUP) {
         json_text(out, "plugin", plan_plugin_text(item, &arena));
+        plan_details_write(item, out);
     } else if (item->attached != NULL) {
         json_text(out, "plugin", item->attached->plugin);
     }

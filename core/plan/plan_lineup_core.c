@@ -46,6 +46,54 @@ static size_t plan_pair_plugins(struct plan_work *work,
     return count;
 }
 
+/* The place in now of the first unpaired plugin with the wanted pattern, or of
+ * the first such serializer with the wanted name; -1: none. */
+static int32_t plan_find_namesake(const struct lineup *now,
+                                  const struct attachment_spec *wanted,
+                                  const bool *is_paired)
+{
+    for (int32_t i = 0; i < lineup_count(now); i++) {
+        if (!is_paired[i] &&
+            (str_is_null(wanted->pattern)
+                 ? str_eq(now->items[i].plugin, wanted->plugin)
+                 : str_eq(now->items[i].pattern, wanted->pattern))) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+static void plan_list_chain(struct plan_work *work, struct plan_item *item)
+{
+    const struct lineup *now = item->lineup_now;
+    size_t stored = (size_t)lineup_count(now);
+    size_t count = (size_t)item->lineup->count;
+    struct plan_plugin *chain =
+        arena_array(work->arena, count + stored, sizeof(*chain));
+    bool *is_paired = arena_array(work->arena, stored, sizeof(bool));
+
+    for (size_t i = 0; i < count; i++) {
+        const struct settings_plugin *wanted = &item->lineup->items[i];
+        int32_t old = plan_find_namesake(now, &wanted->spec, is_paired);
+
+        chain[i].wanted = wanted;
+        if (old >= 0) {
+            is_paired[old] = true;
+            chain[i].attached = &now->items[old];
+        }
+    }
+    for (size_t i = 0; i < stored; i++) {
+        if (!is_paired[i]) {
+            chain[count++].attached = &now->items[i];
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        (void)plan_plugin_is_same(work, &chain[i]);
+    }
+    item->chain = chain;
+    item->chain_count = count;
+}
+
 void plan_compare_lineup(struct plan_work *work,
                          const struct settings_topic *wanted,
                          const struct topic *topic)
@@ -84,4 +132,5 @@ void plan_compare_lineup(struct plan_work *work,
     item->lineup_now = now;
     item->plugins = plugins;
     item->plugins_count = count;
+    plan_list_chain(work, item);
 }

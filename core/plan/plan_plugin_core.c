@@ -6,16 +6,18 @@
 
 /* The digest of a plugin's files, which topics share. */
 static const char *plan_digest(struct plan_work *work,
-                               const struct settings_plugin *wanted)
+                               const struct plugin_source_file *files,
+                               int32_t count)
 {
-    struct str key = str_sub(&wanted->files, sizeof(wanted->files));
+    uintptr_t address = (uintptr_t)files;
+    struct str key = str_sub(&address, sizeof(address));
     char *digest = map_find(&work->digests, key);
 
     if (digest != NULL) {
         return digest;
     }
     digest = arena_alloc(work->arena, PLUGIN_ATTACH_DIGEST_BYTES);
-    plugin_attach_digest(wanted->spec.files, wanted->spec.files_count, digest);
+    plugin_attach_digest(files, count, digest);
     (void)map_put(&work->digests, key, digest);
     return digest;
 }
@@ -30,7 +32,8 @@ bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin)
                                              now->plugin, now->generation);
     }
     if (wanted != NULL && !str_is_null(wanted->spec.plugin)) {
-        plugin->digest = plan_digest(work, wanted);
+        plugin->digest =
+            plan_digest(work, wanted->spec.files, wanted->spec.files_count);
     }
     if (now == NULL || wanted == NULL || plugin->source == NULL ||
         plugin->digest == NULL) {
@@ -38,7 +41,9 @@ bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin)
     }
     return attachment_spec_matches(&wanted->spec, now) &&
            now->flags == wanted->spec.flags &&
-           str_eq(plugin->source->sha256, str_of(plugin->digest));
+           strcmp(plugin->digest, plan_digest(work, plugin->source->files,
+                                              plugin->source->files_count)) ==
+               0;
 }
 
 void plan_compare_plugin(struct plan_work *work,
@@ -72,6 +77,9 @@ void plan_compare_plugin(struct plan_work *work,
             (after->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0 &&
             (topic->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) == 0;
         item->digest = pair.digest;
+        item->chain = memcpy(ARENA_NEW(work->arena, struct plan_plugin), &pair,
+                             sizeof(pair));
+        item->chain_count = 1;
     }
     item->attached = now;
     item->source = pair.source;

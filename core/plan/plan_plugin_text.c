@@ -4,14 +4,12 @@
  * them and does not call them a secret. */
 #include "plan/plan_private.h"
 
-#include "base/jsonscan.h"
 #include "base/units.h"
+#include "cluster/plugin_attach_core.h"
+#include "diff/diff_json_core.h"
 #include "script/value.h"
 
-enum {
-    PLAN_DIGEST_SHOWN = 8, /* characters */
-    PLAN_OPTION_SHOWN = 60,
-};
+enum { PLAN_DIGEST_SHOWN = 8 }; /* characters */
 
 static void plan_append(struct arena *arena, struct str *text, const char *name,
                         struct str from, struct str to)
@@ -30,55 +28,57 @@ static struct str plan_plugin_name(struct arena *arena, struct str name,
         (int)MIN(digest.len, (size_t)PLAN_DIGEST_SHOWN), digest.ptr);
 }
 
+static struct str plan_source_name(struct arena *arena,
+                                   const struct plugin_source *source)
+{
+    char digest[PLUGIN_ATTACH_DIGEST_BYTES];
+
+    plugin_attach_digest(source->files, source->files_count, digest);
+    return plan_plugin_name(arena, source->name, source->version,
+                            str_of(digest));
+}
+
 static struct str plan_option_text(struct arena *arena,
                                    const struct jsonscan_value *value)
 {
-    struct str text = value->text;
-    struct str shown;
+    struct str shown = value_escape(arena, value->text);
 
-    if (text.len > PLAN_OPTION_SHOWN) {
-        return STR_LIT("...");
-    }
-    shown = value_escape(arena, text);
     return value->kind == JSONSCAN_TEXT
                ? arena_printf(arena, "\"%.*s\"", STR_ARG(shown))
                : shown;
 }
 
-static bool plan_option_is_secret(const struct settings_plugin *wanted,
-                                  struct str name)
+/* from: NULL if the option was not set. */
+static void plan_append_option(struct arena *arena, struct str *text,
+                               const char *name,
+                               const struct jsonscan_value *from,
+                               const struct jsonscan_value *to)
 {
-    for (int32_t i = 0; i < wanted->secrets_count; i++) {
-        if (str_eq(wanted->secrets[i], name)) {
-            return true;
-        }
-    }
-    return false;
-}
+    struct diff diff = {.arena = arena};
 
-/* A member of a JSON object. False: it has none of this name. */
-static bool plan_option_find(struct str options, struct str name,
-                             struct jsonscan_value *out)
-{
-    struct jsonscan scan = {.at = options.ptr,
-                            .end = options.ptr + options.len};
-    struct jsonscan_value key;
-
-    while (jsonscan_next(&scan, &key, out)) {
-        if (str_eq(key.text, name)) {
-            return true;
-        }
+    if (MAX(to->text.len, from == NULL ? 0 : from->text.len) <=
+        PLAN_OPTION_SHOWN) {
+        plan_append(arena, text, name,
+                    from == NULL ? STR_LIT("not set")
+                                 : plan_option_text(arena, from),
+                    plan_option_text(arena, to));
+        return;
     }
-    return false;
+    diff_json(&diff, STR_LIT(""), from, to);
+    *text = arena_printf(arena, "%.*s%s%s %s", STR_ARG(*text),
+                         text->len > 0 ? ", " : "", name,
+                         from == NULL        ? "added"
+                         : diff.omitted == 0 ? "changed only in its layout"
+                                             : "changed");
 }
 
 /* Options that the file sets to another value, then those that it leaves out.
  */
 static void plan_options_text(struct arena *arena,
-                              const struct settings_plugin *wanted,
-                              struct str before, struct str *text)
+                              const struct plan_plugin *pair, struct str *text)
 {
-    struct str after = wanted->spec.options;
+    struct str before = pair->attached->options;
+    struct str after = pair->wanted->spec.options;
     struct jsonscan scan = {.at = after.ptr, .end = after.ptr + after.len};
     struct jsonscan_value key;
     struct jsonscan_value to;
@@ -91,13 +91,11 @@ static void plan_options_text(struct arena *arena,
         if (was_there && from.kind == to.kind && str_eq(from.text, to.text)) {
             continue;
         }
-        if (plan_option_is_secret(wanted, key.text)) {
+        if (plan_option_is_secret(pair, key.text)) {
             plan_append(arena, text, name, STR_LIT("***"), STR_LIT("***"));
         } else {
-            plan_append(arena, text, name,
-                        was_there ? plan_option_text(arena, &from)
-                                  : STR_LIT("not set"),
-                        plan_option_text(arena, &to));
+            plan_append_option(arena, text, name, was_there ? &from : NULL,
+                               &to);
         }
     }
     scan = (struct jsonscan){.at = before.ptr, .end = before.ptr + before.len};
@@ -128,7 +126,16 @@ static void plan_words_text(struct arena *arena,
     }
 }
 
-static struct str plan_pair_text(const struct plan_plugin *pair,
+static struct str plan_change_text(struct str from, struct str to,
+                                   struct arena *arena)
+{
+    return str_eq(from, to) ? to
+                            : arena_printf(arena, "%.*s -> %.*s", STR_ARG(from),
+                                           STR_ARG(to));
+}
+
+/* is_new: its topic is created by the same plan. */
+static struct str plan_pair_text(const struct plan_plugin *pair, bool is_new,
                                  struct arena *arena)
 {
     const struct settings_plugin *wanted = pair->wanted;
@@ -138,8 +145,7 @@ static struct str plan_pair_text(const struct plan_plugin *pair,
     struct str text;
 
     if (source != NULL) {
-        from = plan_plugin_name(arena, source->name, source->version,
-                                source->sha256);
+        from = plan_source_name(arena, source);
     } else if (pair->attached != NULL) {
         from = STR_LIT("false");
     }
@@ -149,16 +155,14 @@ static struct str plan_pair_text(const struct plan_plugin *pair,
     } else if (wanted != NULL && !str_is_null(wanted->spec.pattern)) {
         to = STR_LIT("false");
     }
-    text = str_eq(from, to) ? from
-                            : arena_printf(arena, "%.*s -> %.*s", STR_ARG(from),
-                                           STR_ARG(to));
+    text = plan_change_text(is_new ? to : from, to, arena);
     if (wanted == NULL || pair->digest == NULL) {
         return text;
     }
     if (source != NULL) {
         plan_words_text(arena, wanted, pair->attached, &text);
         if (str_eq(source->name, wanted->spec.plugin)) {
-            plan_options_text(arena, wanted, pair->attached->options, &text);
+            plan_options_text(arena, pair, &text);
         }
     } else if (wanted->spec.stage != ATTACHMENT_ASSIGNOR) {
         text = arena_printf(arena, "%.*s, mode %s", STR_ARG(text),
@@ -181,6 +185,88 @@ static const char *plan_letters_text(bool has_letters, int64_t retention_ms,
         .ptr;
 }
 
+static struct str plan_join(struct arena *arena, struct str list,
+                            struct str name)
+{
+    return str_is_null(list) ? name
+                             : arena_printf(arena, "%.*s, %.*s", STR_ARG(list),
+                                            STR_ARG(name));
+}
+
+/* The stored serializers, in their order. */
+static struct str plan_stored_chain(const struct plan_item *item,
+                                    struct arena *arena)
+{
+    struct str list = STR_NULL;
+
+    for (int32_t i = 0; i < lineup_count(item->lineup_now); i++) {
+        for (size_t j = 0; j < item->chain_count; j++) {
+            const struct plan_plugin *pair = &item->chain[j];
+
+            if (pair->attached == &item->lineup_now->items[i] &&
+                pair->source != NULL) {
+                list = plan_join(arena, list,
+                                 plan_source_name(arena, pair->source));
+            }
+        }
+    }
+    return str_is_null(list) ? STR_LIT("none") : list;
+}
+
+/* "a@1f -> a@1f, b@2e; a: on_error reject -> mark" */
+static struct str plan_serializers_text(const struct plan_item *item,
+                                        struct arena *arena)
+{
+    struct str list = STR_NULL;
+    struct str changes = STR_LIT("");
+
+    for (int32_t i = 0; i < item->lineup->count; i++) {
+        const struct plan_plugin *pair = &item->chain[i];
+        const struct attachment_spec *spec = &pair->wanted->spec;
+        struct str change = STR_LIT("");
+
+        list = plan_join(arena, list,
+                         plan_plugin_name(arena, spec->plugin, spec->version,
+                                          str_of(pair->digest)));
+        if (pair->source != NULL) {
+            plan_words_text(arena, pair->wanted, pair->attached, &change);
+            plan_options_text(arena, pair, &change);
+        } else if (!str_eq(spec->words.mode, STR_LIT("live"))) {
+            change = arena_printf(arena, "mode %s", spec->words.mode.ptr);
+        }
+        if (change.len > 0) {
+            changes =
+                arena_printf(arena, "%s; %s: %s", changes.ptr,
+                             value_escape(arena, spec->plugin).ptr, change.ptr);
+        }
+    }
+    list = str_is_null(list) ? STR_LIT("none") : list;
+    if (!plan_adds_to_new_topic(item)) {
+        list = plan_change_text(plan_stored_chain(item, arena), list, arena);
+    }
+    return arena_printf(arena, "%s%s", list.ptr, changes.ptr);
+}
+
+/* "b*: none -> deal@1f; a: deal@1f -> none" */
+static struct str plan_assignors_text(const struct plan_item *item,
+                                      struct arena *arena)
+{
+    struct writer w;
+
+    writer_init(&w, arena, 256);
+    for (size_t i = 0; i < item->plugins_count; i++) {
+        const struct plan_plugin *pair = &item->plugins[i];
+        struct str pattern = pair->wanted != NULL ? pair->wanted->spec.pattern
+                                                  : pair->attached->pattern;
+        struct str part = arena_printf(arena, "%s%s: %s", i == 0 ? "" : "; ",
+                                       value_escape(arena, pattern).ptr,
+                                       plan_pair_text(pair, false, arena).ptr);
+
+        writer_raw(&w, part.ptr, part.len);
+    }
+    return arena_str(arena, writer_output(&w));
+}
+
 static struct str plan_lineup_text(const struct plan_item *item,
                                    struct arena *arena)
 {
@@ -192,28 +278,13 @@ static struct str plan_lineup_text(const struct plan_item *item,
     const char *to =
         plan_letters_text(item->lineup->has_dead_letters,
                           item->lineup->dead_letter_retention_ms, arena);
-    struct writer w;
-    struct str part;
+    struct str text = item->topic.len == 0 ? plan_assignors_text(item, arena)
+                                           : plan_serializers_text(item, arena);
 
-    writer_init(&w, arena, 256);
-    for (size_t i = 0; i < item->plugins_count; i++) {
-        const struct plan_plugin *pair = &item->plugins[i];
-        const char *pattern = pair->wanted != NULL
-                                  ? pair->wanted->spec.pattern.ptr
-                                  : pair->attached->pattern.ptr;
-
-        part = arena_printf(arena, "%s%s%s%s", i == 0 ? "" : "; ",
-                            pattern == NULL ? "" : pattern,
-                            pattern == NULL ? "" : ": ",
-                            plan_pair_text(pair, arena).ptr);
-        writer_raw(&w, part.ptr, part.len);
-    }
-    if (strcmp(from, to) != 0) {
-        part = arena_printf(arena, "%sdead letters %s -> %s",
-                            item->plugins_count == 0 ? "" : "; ", from, to);
-        writer_raw(&w, part.ptr, part.len);
-    }
-    return arena_str(arena, writer_output(&w));
+    return strcmp(from, to) == 0
+               ? text
+               : arena_printf(arena, "%s; dead letters %s -> %s", text.ptr,
+                              from, to);
 }
 
 struct str plan_plugin_text(const struct plan_item *item, struct arena *arena)
@@ -226,6 +297,8 @@ struct str plan_plugin_text(const struct plan_item *item, struct arena *arena)
         return plan_lineup_text(item, arena);
     }
     pair.wanted = item->wanted->partitioner;
-    return arena_printf(arena, "%s%s", plan_pair_text(&pair, arena).ptr,
-                        plan_origin_text(item, item->origin, arena).ptr);
+    return arena_printf(
+        arena, "%s%s",
+        plan_pair_text(&pair, plan_adds_to_new_topic(item), arena).ptr,
+        plan_origin_text(item, item->origin, arena).ptr);
 }

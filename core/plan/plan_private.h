@@ -2,7 +2,11 @@
 #ifndef PLAN_PLAN_PRIVATE_H
 #define PLAN_PLAN_PRIVATE_H
 
+#include "base/jsonscan.h"
 #include "plan/plan.h"
+
+/* Longer values of options are shown by their changed keys or lines. */
+enum { PLAN_OPTION_SHOWN = 60 };
 
 /* A plan that is being made. */
 struct plan_work {
@@ -51,7 +55,24 @@ struct str plan_origin_text(const struct plan_item *item,
                             const struct plan_origin *origin,
                             struct arena *arena);
 
+/* Whether the item gives a topic that does not exist yet its first plugins. */
+static inline bool plan_adds_to_new_topic(const struct plan_item *item)
+{
+    return item->topic.len > 0 && uuid_is_zero(item->topic_id) &&
+           lineup_count(item->lineup_now) == 0;
+}
+
 /* plan_plugin_text.c: of a PLAN_PLUGIN or a PLAN_LINEUP. In the arena. */
 struct str plan_plugin_text(const struct plan_item *item, struct arena *arena);
+
+/* plan_details.c: the changed keys and lines of the item's plugins, as indented
+ * lines in the arena, or as further members of a JSON object. */
+struct str plan_details_text(const struct plan_item *item, struct arena *arena);
+void plan_details_write(const struct plan_item *item, FILE *out);
+/* Whether the option must not be shown. The pair has both plugins. */
+bool plan_option_is_secret(const struct plan_plugin *pair, struct str name);
+/* A member of a JSON object. False: it has none of this name. */
+bool plan_option_find(struct str options, struct str name,
+                      struct jsonscan_value *out);
 
 #endif

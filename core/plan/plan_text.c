@@ -226,7 +226,8 @@ void plan_tell(const struct plan_item *item, struct arena *arena,
         return;
     case PLAN_PLUGIN:
     case PLAN_LINEUP:
-        plan_say(&to, '~', plan_plugin_text(item, arena));
+        plan_say(&to, plan_adds_to_new_topic(item) ? '+' : '~',
+                 plan_plugin_text(item, arena));
         return;
     case PLAN_DELETE:
         plan_tell_delete(&to);

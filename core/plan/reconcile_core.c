@@ -52,23 +52,13 @@ enum reconcile_action reconcile_select(enum reconcile_occasion occasion,
     return age <= highest[kind] ? RECONCILE_RUN : rule->otherwise;
 }
 
-/* Whether the pair only updates the source of a plugin: to edited code, or to
- * the same code at another path or line. An edited plugin file must not replace
- * the plugins or the options that an apply has chosen. */
+/* Whether the pair only updates a plugin to edited code. An edited plugin file
+ * must not replace the plugins or the options that an apply has chosen. */
 static bool reconcile_updates_source(const struct plan_plugin *pair,
                                      bool is_edited)
 {
-    const struct plugin_source *source = pair->source;
-    const struct attachment_spec *spec;
-
-    if (pair->wanted == NULL || source == NULL) {
-        return false;
-    }
-    spec = &pair->wanted->spec;
-    return attachment_spec_matches(spec, pair->attached) &&
-           (is_edited ||
-            declared_hash_source(spec->files, spec->files_count) ==
-                declared_hash_source(source->files, source->files_count));
+    return is_edited && pair->wanted != NULL && pair->source != NULL &&
+           attachment_spec_matches(&pair->wanted->spec, pair->attached);
 }
 
 /* Whether one plugin may change in a list that does not count as edited. */

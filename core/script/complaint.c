@@ -1,7 +1,7 @@
 /* complaint.c - everything that is wrong with a config, told at once.
  *
  * 1. complaint_add() keeps each with its place, path and text, in the arena;
- *    beyond COMPLAINTS_MAX they are only counted.
+ *    beyond COMPLAINTS_MAX they are only counted. So are repeats on one line.
  * 2. complaint_report() sorts them: what was written wrong, by file and line,
  *    then what is missing, for its name may be what was written wrong.
  * 3. Each becomes a line, control characters escaped: names and texts of a
@@ -15,33 +15,73 @@
 
 enum { COMPLAINT_BYTES_MAX = 1024, COMPLAINT_NAME_BYTES_MAX = 128 };
 
+/* The part of a path that stays the same when a loop declares many topics. */
+static const char *complaint_key(const char *path)
+{
+    const char *dot = path == NULL ? NULL : strrchr(path, '.');
+
+    if (dot == NULL) {
+        return path;
+    }
+    return strncmp(path, "topics.", (size_t)(dot - path) + 1) == 0 ? "topics"
+                                                                   : dot;
+}
+
+/* The kept complaint with the same line, key and text; NULL: there is none. */
+static struct complaint *complaint_find(const struct complaints *complaints,
+                                        const struct complaint *like)
+{
+    struct str key = str_of(complaint_key(like->path));
+
+    for (struct complaint *c = complaints->items;
+         c != NULL && like->place.file != NULL; c = c->next) {
+        if (c->place.line == like->place.line &&
+            str_eq(str_of(c->place.file), str_of(like->place.file)) &&
+            str_eq(str_of(complaint_key(c->path)), key) &&
+            strcmp(c->text, like->text) == 0) {
+            return c;
+        }
+    }
+    return NULL;
+}
+
+/* Keeps a copy, or only counts it if it is a repeat or there are enough. */
+static void complaint_keep(struct complaints *complaints,
+                           const struct complaint *from)
+{
+    struct complaint *complaint = complaint_find(complaints, from);
+    size_t kept = complaints->items == NULL ? 0 : complaints->items->order;
+
+    complaints->count += 1 + from->repeats;
+    if (complaint != NULL) {
+        complaint->repeats += 1 + from->repeats;
+    } else if (kept < COMPLAINTS_MAX) {
+        complaint = ARENA_NEW(complaints->arena, struct complaint);
+        *complaint = *from;
+        complaint->path = arena_str(complaints->arena, str_of(from->path)).ptr;
+        complaint->text = arena_str(complaints->arena, str_of(from->text)).ptr;
+        complaint->order = kept + 1;
+        complaint->next = complaints->items;
+        complaints->items = complaint;
+    }
+}
+
 static void complaint_add_va(struct complaints *complaints,
                              struct value_place place, const char *path,
                              bool missing, const char *format, va_list args)
     __attribute__((format(printf, 5, 0)));
 
-/* Kept, or only counted when there are enough. */
 static void complaint_add_va(struct complaints *complaints,
                              struct value_place place, const char *path,
                              bool missing, const char *format, va_list args)
 {
-    struct complaint *complaint;
     char text[COMPLAINT_BYTES_MAX];
 
-    complaints->count++;
-    if (complaints->count > COMPLAINTS_MAX) {
-        return;
-    }
     vsnprintf(text, sizeof(text), format, args);
-    complaint = ARENA_NEW(complaints->arena, struct complaint);
-    complaint->place = place;
-    complaint->path =
-        path == NULL ? NULL : arena_str(complaints->arena, str_of(path)).ptr;
-    complaint->text = arena_str(complaints->arena, str_of(text)).ptr;
-    complaint->missing = missing;
-    complaint->order = complaints->count;
-    complaint->next = complaints->items;
-    complaints->items = complaint;
+    complaint_keep(complaints, &(struct complaint){.place = place,
+                                                   .path = path,
+                                                   .text = text,
+                                                   .missing = missing});
 }
 
 void complaint_add(struct complaints *complaints, struct value_place place,
@@ -75,16 +115,11 @@ void complaint_add_all(struct complaints *complaints,
         items[count++] = c;
     }
     while (count > 0) { /* the oldest is the last */
-        const struct complaint *c = items[--count];
-        const struct value_place place = {
-            arena_str(complaints->arena, str_of(c->place.file)).ptr,
-            c->place.line};
+        struct complaint copy = *items[--count];
 
-        if (c->missing) {
-            complaint_add_missing(complaints, place, c->path, "%s", c->text);
-        } else {
-            complaint_add(complaints, place, c->path, "%s", c->text);
-        }
+        copy.place.file =
+            arena_str(complaints->arena, str_of(copy.place.file)).ptr;
+        complaint_keep(complaints, &copy);
     }
 }
 
@@ -118,6 +153,10 @@ static struct str complaint_line(struct arena *arena,
     int line = complaint->place.line;
     const char *file;
 
+    if (complaint->repeats > 0) {
+        text = arena_printf(arena, "%.*s (and %zu more like it)", STR_ARG(text),
+                            complaint->repeats);
+    }
     if (complaint->path != NULL) {
         text = arena_printf(arena, "%s: %.*s",
                             value_escape(arena, str_of(complaint->path)).ptr,
@@ -140,10 +179,12 @@ char *complaint_report(const struct complaints *complaints)
     const struct complaint *sorted[COMPLAINTS_MAX];
     struct arena arena = {0};
     char *report = mem_dupz("");
+    size_t untold = complaints->count;
     size_t count = 0;
 
     for (struct complaint *c = complaints->items; c != NULL; c = c->next) {
         sorted[count++] = c;
+        untold -= 1 + c->repeats;
     }
     if (count > 0) {
         qsort(sorted, count, sizeof(sorted[0]), complaint_compare);
@@ -156,9 +197,8 @@ char *complaint_report(const struct complaints *complaints)
         mem_free(report);
         report = longer;
     }
-    if (complaints->count > count) {
-        char *longer =
-            mem_printf("%sand %zu more\n", report, complaints->count - count);
+    if (untold > 0) {
+        char *longer = mem_printf("%sand %zu more\n", report, untold);
 
         mem_free(report);
         report = longer;

@@ -16,8 +16,9 @@ struct complaint {
     struct value_place place;
     const char *path; /* "topics.orders.partitions"; NULL: none */
     const char *text;
-    bool missing; /* what is not there: told after the others */
-    size_t order; /* in which they came */
+    bool missing;   /* what is not there: told after the others */
+    size_t order;   /* in which they came, from 1 */
+    size_t repeats; /* further complaints with the same line, key and text */
     struct complaint *next;
 };
 

@@ -206,6 +206,9 @@ struct settings_input {
     /* Only a broker and `config check` read secrets, so other commands work
      * without access to them. */
     bool reads_secrets;
+    /* A broker starts with the settings. For it, no peers mean one node. Other
+     * readers may have a file of topics that is meant for any cluster. */
+    bool is_for_broker;
 };
 
 /* Evaluates and checks. On success *out is the caller's, with settings_free().

@@ -229,15 +229,18 @@ void settings_check_cluster(struct settings_work *work)
           cluster_compare_peers);
     mesh->peers = peers.items;
     mesh->peer_count = peers.count;
+    if (!work->input->reads_secrets) {
+        return;
+    }
     if (secret->source == SETTING_NOT_GIVEN) {
         complaint_add_missing(
             &work->complaints, peers.given->value->place, "cluster.secret",
             "is missing: write secret = secret(\"file:cluster.secret\"), and "
             "give every node the same file (openssl rand -hex 32)");
-    } else if (work->input->reads_secrets) {
+    } else {
         mesh->secret = settings_secret_read(work, secret);
     }
-    if (old->source != SETTING_NOT_GIVEN && work->input->reads_secrets) {
+    if (old->source != SETTING_NOT_GIVEN) {
         mesh->old_secret = settings_secret_read(work, old);
     }
 }
@@ -245,9 +248,12 @@ void settings_check_cluster(struct settings_work *work)
 void settings_check_copies(struct settings_work *work,
                            const struct setting_given *given, int16_t copies)
 {
-    int brokers = MAX((int)work->out->cluster.mesh.peer_count, 1);
+    size_t peers = work->out->cluster.mesh.peer_count;
+    int brokers = MAX((int)peers, 1);
+    bool knows_brokers =
+        peers > 0 ? work->input->reads_secrets : work->input->is_for_broker;
 
-    if (copies > brokers) {
+    if (knows_brokers && copies > brokers) {
         complaint_add(&work->complaints, given->value->place, given->path,
                       "%d needs %d brokers, the cluster has %d", copies, copies,
                       brokers);

@@ -220,7 +220,8 @@ const char *settings_hint_config(struct str key);
 
 /* settings_cluster.c; after the listeners. */
 void settings_check_cluster(struct settings_work *work);
-/* Complains about a replication factor above the number of peers. */
+/* Complains about a replication factor above the number of peers. Commands that
+ * work with a running cluster leave that check to the plan. */
 void settings_check_copies(struct settings_work *work,
                            const struct setting_given *given, int16_t copies);
 

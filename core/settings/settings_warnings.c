@@ -123,10 +123,30 @@ static void warnings_check_min_insync(const struct settings *settings,
             replicas == 1 ? "" : "s");
 }
 
+/* Without peers, the file is good for apply, but not for a start. */
+static void warnings_check_single(const struct settings *settings, FILE *out)
+{
+    int16_t most = settings->defaults.replication_factor;
+
+    for (size_t i = 0; i < settings->topic_count; i++) {
+        most = MAX(most, settings->topics[i].replication_factor);
+    }
+    if (most > 1 && settings->cluster.mesh.peer_count == 0) {
+        fprintf(out,
+                "note: replication_factor = %d is checked by `tidemark plan`, "
+                "which asks the cluster. A broker starts with this file only "
+                "if it also has cluster.peers\n",
+                most);
+    }
+}
+
 void settings_warn(const struct settings *settings, const struct state *state,
                    FILE *out)
 {
     fputs(settings->warnings, out);
+    if (state == NULL) {
+        warnings_check_single(settings, out);
+    }
     for (size_t i = 0; i < settings->topic_count; i++) {
         warnings_check_dead_letters(settings, &settings->topics[i], out);
         warnings_check_min_insync(settings, state, &settings->topics[i], out);

@@ -265,7 +265,7 @@ def test_a_plan_shows_each_plugin_that_changes(site):
                  "  { 'check', on_error = 'mark' }, 'flip' } } }\n"
                  "groups = { ['b*'] = { assignor = 'deal' } }")
     out = re.sub(r"@\w{8}", "", site.run("plan", code=2)[0])
-    assert "check, on_error reject -> mark; none -> flip" in out
+    assert "check -> check, flip; check: on_error reject -> mark" in out
     assert "b*: none -> deal; a: deal -> none" in out
     site.apply()
     assert site.configs("t") == {"tidemark.serializers": "check,flip"}

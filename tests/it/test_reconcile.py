@@ -88,7 +88,7 @@ def test_unchanged_declarations_do_not_undo_an_apply(own, how):
     own.apply_elsewhere()
     told = own.read_again(how)
     assert own.stored() == APPLIED
-    for warning in ("topic a partitioner: last", "js serializers: redact",
+    for warning in ("topic a partitioner: last", "js serializers: .*redact",
                     "group assignors: g: share", 'topic "old" was not created',
                     "`tidemark apply` changes"):
         assert re.search(f"warn.*{warning}", told), told

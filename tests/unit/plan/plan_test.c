@@ -398,7 +398,7 @@ static void shows_what_changes_about_a_plugin(void **state)
                "topics = { a = { partitioner = { 'mine', field = 'x',\n"
                "  token = 'hush' } } }\n",
                "a 1\n__lanes.a 1\n");
-    expect(&w, "~ topic a partitioner: none -> mine 1.0.0@6167ca3f, mode live\n"
+    expect(&w, "~ topic a partitioner: none -> mine 1.0.0@ed31ec29, mode live\n"
                "Plan: 1 to change.\n");
     attach(&w);
     expect(&w, "Nothing to do.\n");
@@ -406,17 +406,17 @@ static void shows_what_changes_about_a_plugin(void **state)
     write_file("plugins/mine.lua", text);
     declare(&w, "topics = { a = { partitioner = { 'mine', field = 'y',\n"
                 "  token = 'secret', mode = 'shadow' } } }\n");
-    expect(&w, "~ topic a partitioner: mine 1.0.0@6167ca3f -> mine "
-               "1.1.0@5b90399c, mode live -> shadow, field \"x\" -> \"y\", "
+    expect(&w, "~ topic a partitioner: mine 1.0.0@ed31ec29 -> mine "
+               "1.1.0@f6b4dc63, mode live -> shadow, field \"x\" -> \"y\", "
                "token *** -> ***\n"
                "Plan: 1 to change.\n");
     declare(&w, "topics = { a = { partitioner = false,\n"
                 "  config = { ['cleanup.policy'] = 'compact' } } }\n");
-    expect(&w, "~ topic a partitioner: mine 1.0.0@6167ca3f -> none\n"
+    expect(&w, "~ topic a partitioner: mine 1.0.0@ed31ec29 -> none\n"
                "~ topic a: cleanup.policy delete by default -> compact\n"
                "Plan: 2 to change.\n");
     declare(&w, "topics = { a = { partitioner = false } }\n");
-    expect(&w, "~ topic a partitioner: mine 1.0.0@6167ca3f -> none\n"
+    expect(&w, "~ topic a partitioner: mine 1.0.0@ed31ec29 -> none\n"
                "Plan: 1 to change.\n");
     expect_steps(&w, "{\"do\":\"plugin.attach\",\"topic\":\"a\",\"topic_id\":"
                      "\"AQAAAAAAAAAAAAAAAAAAAA\",\"plugin\":null,\"from\":{"

@@ -131,6 +131,10 @@ static void other_commands_need_no_access_to_the_secret(void **state)
     assert_string_equal(report, "");
     assert_true(str_is_null(settings->cluster.mesh.secret));
     settings_free(settings);
+    settings =
+        load("peers = { 'a:1' }", "defaults.replication_factor=3", false);
+    assert_string_equal(report, "");
+    settings_free(settings);
 }
 
 static void note(void *arg, const char *path)

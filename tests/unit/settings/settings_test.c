@@ -49,6 +49,7 @@ static enum err load(const char *config, const char *const *sets,
         .config_path = config == NULL ? NULL : "config.lua",
         .sets = sets,
         .machine_bytes = UINT64_C(8) << 30,
+        .is_for_broker = true,
         .env = no_env,
     };
 

@@ -1,0 +1,17 @@
+/* diff_json_core.h - the differences between two JSON values. Pure. */
+#ifndef DIFF_DIFF_JSON_CORE_H
+#define DIFF_DIFF_JSON_CORE_H
+
+#include "base/jsonscan.h"
+#include "diff/diff_core.h"
+
+/* Adds a change for each member or item that differs, with its values as JSON
+ * without blanks. The order of members does not count. Two strings are compared
+ * as JSON if both hold an object or an array, else by lines if one has several.
+ * Arrays count from 1, as in Lua. from, to: NULL if the value does not exist.
+ */
+void diff_json(struct diff *diff, struct str path,
+               const struct jsonscan_value *from,
+               const struct jsonscan_value *to);
+
+#endif

@@ -1,0 +1,186 @@
+/* plan_print.c - see plan_print.h.
+ *
+ * A loop in the config can give many topics the same error or the same edited
+ * script. Both are printed once. */
+#include "plan/plan_print.h"
+
+#include "plan/plan_private.h"
+#include "plan/plan_text.h"
+
+enum {
+    PRINT_WHAT_MAX = 44, /* a longer name moves only its own line */
+    PRINT_UNMANAGED_LINES = 20,
+};
+
+struct print_line {
+    struct plan_line line;
+    struct str details; /* whole lines; may be null */
+    size_t repeats;     /* further topics with this error */
+    struct print_line *next;
+};
+
+/* The lines of one topic, or of the assignors. */
+struct print_group {
+    struct print_line *first;
+    struct print_line *last;
+    struct print_group *next; /* in the order of printing */
+    bool is_listed;
+};
+
+struct printer {
+    struct arena arena;
+    struct map groups;  /* by topic */
+    struct map errors;  /* lines, by place and text */
+    struct map details; /* lines, by their details */
+    struct print_group *first;
+    struct print_group **end;
+    const struct plan_item *item; /* that is being told */
+    int width;
+    size_t unmanaged;
+};
+
+static struct print_group *print_find_group(struct printer *p, struct str topic)
+{
+    struct print_group *group = map_find(&p->groups, topic);
+
+    if (group == NULL) {
+        group = ARENA_NEW(&p->arena, struct print_group);
+        (void)map_put(&p->groups, topic, group);
+    }
+    return group;
+}
+
+/* True: an earlier line has this error of the same declaration, and counts it.
+ */
+static bool print_is_repeat(struct printer *p, struct print_line *line)
+{
+    const struct settings_topic *wanted = p->item->wanted;
+    struct print_line *first;
+    struct str key;
+
+    if (p->item->kind != PLAN_ERROR || wanted == NULL || wanted->file == NULL) {
+        return false;
+    }
+    key = arena_printf(&p->arena, "%s:%d: %.*s", wanted->file, wanted->line,
+                       STR_ARG(line->line.text));
+    first = map_find(&p->errors, key);
+    if (first == NULL) {
+        (void)map_put(&p->errors, key, line);
+        return false;
+    }
+    first->repeats++;
+    return true;
+}
+
+/* plan_tell()'s each */
+static void print_take(void *arg, const struct plan_line *told)
+{
+    struct printer *p = arg;
+    struct print_group *group = print_find_group(p, p->item->topic);
+    struct print_line *line = ARENA_NEW(&p->arena, struct print_line);
+
+    line->line = *told;
+    if ((told->mark == '?' && ++p->unmanaged > PRINT_UNMANAGED_LINES) ||
+        print_is_repeat(p, line)) {
+        return;
+    }
+    if (p->item->kind != PLAN_ERROR) {
+        struct arena scratch = {0};
+
+        line->details =
+            arena_str(&p->arena, plan_details_text(p->item, &scratch));
+        arena_reset(&scratch);
+    }
+    /* The serializers of a new topic are stored before it is created. */
+    if (p->item->kind == PLAN_CREATE && group->first != NULL) {
+        line->next = group->first;
+        group->first = line;
+    } else {
+        *(group->last == NULL ? &group->first : &group->last->next) = line;
+        group->last = line;
+    }
+    p->width = MIN(MAX(p->width, (int)told->what.len), PRINT_WHAT_MAX);
+}
+
+static void print_list_group(struct printer *p, struct str topic)
+{
+    struct print_group *group = print_find_group(p, topic);
+
+    if (!group->is_listed) {
+        group->is_listed = true;
+        *p->end = group;
+        p->end = &group->next;
+    }
+}
+
+static const char *print_colour(char mark)
+{
+    return mark == '+'   ? "\033[32m"
+           : mark == '~' ? "\033[33m"
+           : mark == '?' ? "\033[2m"
+                         : "\033[31m";
+}
+
+static void print_details(struct printer *p, struct print_line *line, FILE *out)
+{
+    const struct print_line *first = map_find(&p->details, line->details);
+
+    if (first == NULL) {
+        (void)map_put(&p->details, line->details, line);
+        fprintf(out, "%.*s", STR_ARG(line->details));
+    } else {
+        fprintf(out, "      the same differences as in %.*s\n",
+                STR_ARG(first->line.what));
+    }
+}
+
+static void print_one(struct printer *p, struct print_line *at,
+                      bool has_colours, FILE *out)
+{
+    const struct plan_line *line = &at->line;
+
+    fprintf(out, "  %s%c %-*.*s  %.*s",
+            has_colours ? print_colour(line->mark) : "", line->mark,
+            MAX(p->width, (int)line->what.len), STR_ARG(line->what),
+            STR_ARG(line->text));
+    if (at->repeats > 0) {
+        fprintf(out, " (and %zu more like it)", at->repeats);
+    }
+    fprintf(out, "%s%.*s%s\n", line->note.len > 0 ? "  " : "",
+            STR_ARG(line->note), has_colours ? "\033[0m" : "");
+    if (at->details.len > 0) {
+        print_details(p, at, out);
+    }
+}
+
+void plan_print(const struct plan *plan, bool has_colours, FILE *out)
+{
+    struct printer p = {0};
+
+    p.end = &p.first;
+    for (size_t i = 0; i < plan->count; i++) {
+        p.item = &plan->items[i];
+        plan_tell(p.item, &p.arena, print_take, &p);
+        if (p.item->kind == PLAN_CREATE) {
+            print_list_group(&p, p.item->topic);
+        }
+    }
+    for (size_t i = 0; i < plan->count; i++) {
+        print_list_group(&p, plan->items[i].topic);
+    }
+    for (struct print_group *group = p.first; group; group = group->next) {
+        for (struct print_line *at = group->first; at; at = at->next) {
+            print_one(&p, at, has_colours, out);
+        }
+    }
+    if (p.unmanaged > PRINT_UNMANAGED_LINES) {
+        fprintf(out,
+                "  ? %zu more lines about what is not in the file: --json "
+                "prints all\n",
+                p.unmanaged - PRINT_UNMANAGED_LINES);
+    }
+    map_fini(&p.groups);
+    map_fini(&p.errors);
+    map_fini(&p.details);
+    arena_reset(&p.arena);
+}
