@@ -90,12 +90,55 @@ select * from (
     from main.partitions)
 natural join main.partitions;
 
+-- "next" is the offset from which lag counts. Brokers below feature level 8
+-- cannot be asked for rates.
 create temp view lag as
-select group_id, topic, partition, "offset",
-    live_high_watermark(topic, partition) as end_offset,
-    max(live_high_watermark(topic, partition) - "offset", 0) as lag,
-    case when live_high_watermark(topic, partition) <= "offset" then 0
-        else max(now() - record_time(topic, partition, "offset"), 0)
-    end as behind_ms,
-    committed_at
-from main.offsets;
+select group_id, topic, partition, "offset", end_offset,
+    cast(max(end_offset - next, 0) as integer) as lag,
+    cast(case when end_offset <= next then 0
+        else max(now() - record_time(topic, partition, next), 0)
+    end as integer) as behind_ms,
+    committed_at,
+    cast(max(log_start - max(next, 0), 0) as integer) as lost,
+    cast(produced as real) as produced_per_second,
+    cast(consumed as real) as consumed_per_second,
+    cast(produced - consumed as real) as growth_per_second,
+    cast(case when end_offset <= max(next, log_start) then 0
+        when consumed > produced then
+            (end_offset - max(next, log_start)) * 1000 / (consumed - produced)
+    end as integer) as catch_up_ms
+from (
+    select *,
+        ifnull("offset", live_log_start(topic, partition)) as next,
+        live_log_start(topic, partition) as log_start,
+        cast(live_high_watermark(topic, partition) as integer) as end_offset,
+        case when (select max(version) from main.migrations) >= 8
+            then live_produced(group_id, topic, partition) end as produced,
+        case when (select max(version) from main.migrations) >= 8
+            then live_consumed(group_id, topic, partition) end as consumed
+    from (
+        select group_id, topic, partition, "offset", committed_at
+        from main.offsets
+        union all
+        select u.group_id, u.topic, u.partition, o."offset", o.committed_at
+        from (
+            select distinct g.group_id, p.topic, p.partition
+            from main.groups g
+            cross join main.group_members m on m.group_id = g.group_id
+            cross join json_each(assigned_partitions(m.assignment)) t
+            cross join json_each(t.value) i
+            cross join main.partitions p
+                on p.topic = t.key and p.partition = i.value
+            where g.protocol_type = 'consumer') u
+        left join main.offsets o using (group_id, topic, partition)
+        where o.group_id is null));
+
+-- A group may only have commits, or be in its first rebalance.
+create temp view groups as
+select i.group_id, generation, protocol_type, protocol, leader, saved_at,
+    cast(live_group_state(i.group_id) as text) as state
+from (
+    select group_id from main.groups
+    union select group_id from main.offsets
+    union select cast(value as text) from json_each(live_group_ids())) i
+left join main.groups g on g.group_id = i.group_id;

@@ -100,6 +100,10 @@ const struct admin_verb admin_live_verbs[] = {
     {"live.rebalances",
      "Lists the last rebalances of consumer groups, the oldest first.",
      live_rebalances, ADMIN_ALL},
+    {"live.rates",
+     "Lists how fast groups read their partitions, and how fast these grow; "
+     "\"group\": a text, all groups without it.",
+     live_rates, ADMIN_REACHABLE},
     {"live.producers",
      "Lists the idempotent producers that partitions remember; \"topic\": as "
      "for live.partitions.",
@@ -116,5 +120,9 @@ const struct admin_verb admin_live_verbs[] = {
      "Lists the \"folder\" of a partition, or reads \"bytes\" at \"position\" "
      "of its \"file\".",
      log_files, ADMIN_HERE},
+    {"log.render",
+     "Reads \"bytes\" from \"offset\" of a \"partition\" of a \"topic\", as "
+     "its serializers give them to consumers.",
+     log_render, ADMIN_HERE},
     {NULL, NULL, NULL, ADMIN_HERE},
 };

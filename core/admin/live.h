@@ -28,10 +28,12 @@ struct live_topics live_sort_topics(const struct image *image,
 void live_partitions(struct admin_call *call);
 void live_members(struct admin_call *call);
 void live_rebalances(struct admin_call *call);
+void live_rates(struct admin_call *call); /* live_members.c */
 void live_connections(struct admin_call *call);
 void live_producers(struct admin_call *call);
 void live_problems(struct admin_call *call); /* problems.c */
 void log_files(struct admin_call *call);
+void log_render(struct admin_call *call);
 void cluster_accept_loss(struct admin_call *call); /* in problems_damage.c */
 
 /* Writes ,"name":text, then a number or a time; -1: null. before: the bytes up

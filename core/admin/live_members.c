@@ -1,72 +1,22 @@
-/* live_members.c - the verbs live.members and live.rebalances. */
+/* live_members.c - the verbs live.members, live.rebalances and live.rates. */
 #include "admin/live.h"
 
-#include "base/jsonwrite.h"
+#include "coord/assigned.h"
+#include "coord/lag.h"
 #include "coord/member_walk.h"
-#include "wire/consumer_protocol.h"
 
-#include <inttypes.h>
+#include <math.h>
 
-/* A longer assignment is left out: a client may send any bytes, and one row
- * must fit into memory. It has room for some two hundred thousand partitions.
- */
-enum { LIVE_ASSIGNMENT_BYTES_MAX = 1 << 20 };
-
-static void live_write_partitions(
-    FILE *out, const struct consumer_protocol_assignment_topic_partition *topic)
-{
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
-        fprintf(out, "%s%" PRId32, i == 0 ? "" : ",", topic->partitions[i]);
-    }
-}
-
-/* Writes {"topic":[0,1]}, or null: the bytes are not of the consumer protocol.
- */
-static void live_write_assignment(FILE *out, struct str bytes)
-{
-    struct consumer_protocol_assignment assignment;
-    struct arena arena = {0};
-    struct reader r;
-    int16_t version;
-
-    reader_init(&r, bytes.ptr, bytes.len);
-    version = reader_i16(&r);
-    consumer_protocol_assignment_init(&assignment);
-    consumer_protocol_assignment_decode(
-        &r, &arena, MIN(MAX(version, (int16_t)0), (int16_t)3), &assignment);
-    if (r.failed || version < 0) {
-        fputs("null", out);
-        arena_reset(&arena);
-        return;
-    }
-    fputc('{', out);
-    for (int32_t i = 0; i < assignment.assigned_partitions_count; i++) {
-        fputs(i == 0 ? "" : ",", out);
-        jsonwrite_text(out, assignment.assigned_partitions[i].topic);
-        fputs(":[", out);
-        live_write_partitions(out, &assignment.assigned_partitions[i]);
-        fputc(']', out);
-    }
-    fputc('}', out);
-    arena_reset(&arena);
-}
-
-/* What a member was assigned holds while its group is stable. An assignment of
- * no bytes has no partitions. */
+/* What a member was assigned holds while its group is stable. */
 static void live_members_assignment(struct admin_call *call,
                                     const struct member_walk_step *step)
 {
-    struct str bytes = step->member->assignment;
-
     fputs(",\"assignment\":", call->out);
-    if (step->group->state != GROUP_STABLE ||
-        !str_eq(step->group->protocol_type, STR_LIT("consumer")) ||
-        bytes.len > LIVE_ASSIGNMENT_BYTES_MAX) {
-        fputs("null", call->out);
-    } else if (bytes.len == 0) {
-        fputs("{}", call->out);
+    if (step->group->state == GROUP_STABLE &&
+        str_eq(step->group->protocol_type, STR_LIT("consumer"))) {
+        assigned_write_json(call->out, step->member->assignment);
     } else {
-        live_write_assignment(call->out, bytes);
+        fputs("null", call->out);
     }
 }
 
@@ -130,4 +80,48 @@ void live_rebalances(struct admin_call *call)
 {
     call->own = ARENA_NEW(&call->arena, uint64_t);
     admin_rows(call, live_rebalances_row, admin_done);
+}
+
+/* Records in 1,000 seconds, because jsontree keeps no fractions. */
+static void live_rate(struct admin_call *call, const char *before,
+                      double per_second)
+{
+    live_number(call, before,
+                per_second < 0 ? -1 : (int64_t)round(per_second * 1000));
+}
+
+static bool live_rates_row(struct admin_call *call)
+{
+    struct lag_rates rates;
+
+    if (!lag_walk_next_rates(call->own, &rates)) {
+        return false;
+    }
+    if (!str_is_null(rates.topic)) {
+        live_text(call, "{\"group_id\":", rates.group_id);
+        live_text(call, ",\"topic\":", rates.topic);
+        live_number(call, ",\"partition\":", rates.partition);
+        live_rate(call, ",\"produced\":", rates.produced);
+        live_rate(call, ",\"consumed\":", rates.consumed);
+        fputc('}', call->out);
+        admin_end_row(call);
+    }
+    return true;
+}
+
+static void live_rates_end(struct admin_call *call)
+{
+    lag_walk_end(call->own);
+    admin_done(call);
+}
+
+void live_rates(struct admin_call *call)
+{
+    struct lag_walk *walk = ARENA_NEW(&call->arena, struct lag_walk);
+
+    walk->controller = call->options->controller;
+    walk->replicas = call->options->replicas;
+    lag_walk_begin(walk, admin_text(call, "group"), &call->arena);
+    call->own = walk;
+    admin_rows(call, live_rates_row, live_rates_end);
 }

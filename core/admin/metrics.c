@@ -41,6 +41,7 @@ static void metrics_end(struct http_body *body)
         mem_free((void *)m->rows[i].labels);
         mem_free(m->rows[i].values);
     }
+    lag_walk_end(&m->lag);
     image_unref(m->image);
     arena_reset(&m->arena);
     mem_free(m);
@@ -84,7 +85,7 @@ void metrics_answer(const struct admin_options *options, struct http_conn *conn,
     m->image = image_ref(controller_image(options->controller));
     m->lag.controller = options->controller;
     m->lag.replicas = options->replicas;
-    lag_walk_begin(&m->lag, &m->arena);
+    lag_walk_begin(&m->lag, STR_NULL, &m->arena);
     m->work = (struct work){.run = metrics_look,
                             .done = metrics_looked,
                             .key = (uint64_t)(uintptr_t)m};

@@ -166,7 +166,9 @@ static const struct metric problems[] = {
 
 static const struct metric groups[] = {
     {"tidemark_group_lag_records", "gauge",
-     "Records of the topic that the group has not committed yet.", NULL},
+     "Records of the topic that the group has not committed yet; all stored "
+     "records of an assigned partition without a commit.",
+     NULL},
     {"tidemark_group_partition_lag_records_max", "gauge",
      "The same for the partition that is furthest behind.", NULL},
 };

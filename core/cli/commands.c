@@ -207,7 +207,7 @@ static const struct args_command cli_table[] = {
      OPTIONS(cli_delete_options),
      .run = topic_verb_delete},
     {.name = "group list",
-     .about = "Lists the consumer groups.",
+     .about = "Lists the consumer groups with their members and lag.",
      .example = "tidemark group list",
      OPTIONS(cli_describe_options),
      .run = group_verb_list},

@@ -111,12 +111,103 @@ static void group_verb_member(const char *name, struct str text)
     print_json_text(stdout, text.len == 0 ? STR_NULL : text);
 }
 
+/* A number that may be unknown. */
+static void group_verb_number(const char *name, int64_t number)
+{
+    if (number < 0) {
+        printf(",\"%s\":null", name);
+    } else {
+        printf(",\"%s\":%" PRId64, name, number);
+    }
+}
+
+static struct str group_verb_offset(struct arena *arena, int64_t number)
+{
+    return number < 0 ? STR_LIT("-") : print_number(arena, number);
+}
+
+/* -1: unknown. */
+struct group_sums {
+    int64_t members;
+    int64_t lag;
+};
+
+/* The sums of each group. After an error of the cluster, the other groups stay
+ * unknown, because each would wait for the same error. */
+static struct group_sums *group_verb_sums(struct client *client,
+                                          const struct group_list *list,
+                                          struct arena *arena)
+{
+    struct group_sums *sums = arena_array(arena, list->count, sizeof(*sums));
+    struct group_topics topics = {0};
+    bool goes_on = true;
+
+    for (size_t i = 0; i < list->count; i++) {
+        struct group_state state = {.partitions_count = 0};
+        struct arena scratch = {0};
+        struct why why = {{0}};
+        enum err err = goes_on
+                           ? group_state_ask(client, list->groups[i].group_id,
+                                             &topics, &scratch, &state, &why)
+                           : ERR_CANCELLED;
+
+        sums[i] = err ? (struct group_sums){-1, -1}
+                      : (struct group_sums){state.group->members_count,
+                                            group_state_lag(&state)};
+        if (goes_on && err && err != ERR_GROUP_ID_NOT_FOUND &&
+            err != ERR_INVALID_GROUP_ID &&
+            err != ERR_GROUP_AUTHORIZATION_FAILED) {
+            (void)why_wrap(&why, err, "members and lag are incomplete");
+            (void)cli_failed(&why);
+            goes_on = false;
+        }
+        arena_reset(&scratch);
+    }
+    group_topics_fini(&topics);
+    return sums;
+}
+
+static void group_verb_list_json(const struct group_list *list,
+                                 const struct group_sums *sums)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        fputs("{\"group\":", stdout);
+        print_json_text(stdout, list->groups[i].group_id);
+        fputc(',', stdout);
+        group_verb_member("state", list->groups[i].group_state);
+        fputc(',', stdout);
+        group_verb_member("protocol_type", list->groups[i].protocol_type);
+        group_verb_number("members", sums[i].members);
+        group_verb_number("lag", sums[i].lag);
+        fputs("}\n", stdout);
+    }
+}
+
+static void group_verb_list_table(const struct group_list *list,
+                                  const struct group_sums *sums,
+                                  struct arena *arena)
+{
+    struct print_table table = {
+        .arena = arena,
+        .titles = {"GROUP", "STATE", "TYPE", "MEMBERS", "LAG"},
+        .columns = 5};
+
+    for (size_t i = 0; i < list->count; i++) {
+        struct str cells[] = {list->groups[i].group_id,
+                              group_verb_cell(list->groups[i].group_state),
+                              group_verb_cell(list->groups[i].protocol_type),
+                              group_verb_offset(arena, sums[i].members),
+                              group_verb_offset(arena, sums[i].lag)};
+
+        print_table_add(&table, cells);
+    }
+    print_table_out(&table, stdout);
+}
+
 int group_verb_list(const struct args *args)
 {
     struct group_list list = {.count = 0};
     struct arena arena = {0};
-    struct print_table table = {
-        .arena = &arena, .titles = {"GROUP", "STATE", "TYPE"}, .columns = 3};
     struct why why = {{0}};
     struct client *client;
     int code = ARGS_DONE;
@@ -126,26 +217,11 @@ int group_verb_list(const struct args *args)
     }
     if (group_verb_ask(client, &arena, &list, &why)) {
         code = cli_failed(&why);
-    }
-    for (size_t i = 0; code == ARGS_DONE && i < list.count; i++) {
-        struct str cells[] = {list.groups[i].group_id,
-                              group_verb_cell(list.groups[i].group_state),
-                              group_verb_cell(list.groups[i].protocol_type)};
-
-        if (args_has(args, "json")) {
-            fputs("{\"group\":", stdout);
-            print_json_text(stdout, cells[0]);
-            fputc(',', stdout);
-            group_verb_member("state", list.groups[i].group_state);
-            fputc(',', stdout);
-            group_verb_member("protocol_type", list.groups[i].protocol_type);
-            fputs("}\n", stdout);
-        } else {
-            print_table_add(&table, cells);
-        }
-    }
-    if (code == ARGS_DONE && !args_has(args, "json")) {
-        print_table_out(&table, stdout);
+    } else if (args_has(args, "json")) {
+        group_verb_list_json(&list, group_verb_sums(client, &list, &arena));
+    } else {
+        group_verb_list_table(&list, group_verb_sums(client, &list, &arena),
+                              &arena);
     }
     client_close(client);
     arena_reset(&arena);
@@ -177,16 +253,6 @@ static void group_verb_unknown(struct client *client, struct str group,
                       STR_ARG(group), STR_ARG(guess.nearest));
     }
     arena_reset(&arena);
-}
-
-/* A number that may be unknown. */
-static void group_verb_number(const char *name, int64_t number)
-{
-    if (number < 0) {
-        printf(",\"%s\":null", name);
-    } else {
-        printf(",\"%s\":%" PRId64, name, number);
-    }
 }
 
 static void group_verb_json(const struct group_state *state)
@@ -238,11 +304,6 @@ static void group_verb_json(const struct group_state *state)
         fputc('}', stdout);
     }
     fputs("]}\n", stdout);
-}
-
-static struct str group_verb_offset(struct arena *arena, int64_t number)
-{
-    return number < 0 ? STR_LIT("-") : print_number(arena, number);
 }
 
 /* "group "g": Stable, 2 members, assigned by range" and why it rebalanced. */
@@ -336,7 +397,9 @@ int group_verb_describe(const struct args *args)
         struct str name = str_of(args->operands[i]);
         struct group_state state = {.partitions_count = 0};
         struct arena arena = {0};
-        enum err err = group_state_ask(client, name, &arena, &state, &why);
+        struct group_topics topics = {0};
+        enum err err =
+            group_state_ask(client, name, &topics, &arena, &state, &why);
 
         if (err == ERR_GROUP_ID_NOT_FOUND) {
             group_verb_unknown(client, name, &why);
@@ -348,6 +411,7 @@ int group_verb_describe(const struct args *args)
         } else {
             group_verb_table(&state, &arena);
         }
+        group_topics_fini(&topics);
         arena_reset(&arena);
     }
     client_close(client);

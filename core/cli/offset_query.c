@@ -79,6 +79,14 @@ static bool query_row(void *arg, const struct sql_value *values, size_t count)
     if (query->err != ERR_NONE) {
         return false;
     }
+    if (values[query->places[QUERY_OFFSET]].kind == SQL_NULL) {
+        query->err = why_set(&query->why, ERR_INVALID,
+                             "row %" PRId64 ": the offset is NULL; to skip "
+                             "partitions without a commit, add `where offset "
+                             "is not null`",
+                             entry.number);
+        return false;
+    }
     entry.group = query_text(query, values, QUERY_GROUP);
     entry.topic = query_text(query, values, QUERY_TOPIC);
     entry.partition =

@@ -1,11 +1,12 @@
 /* doctor_local.c - questions to the broker on this machine: where it listens,
- * which batches split badly, and which groups began at the end of a topic.
+ * which batches split badly, and which groups have missed records.
  *
- * Clients do that by default (auto.offset.reset=latest), and people miss the
- * records that are there. The broker does not hear of that setting. It knows
- * which records came since it was started, and from which offset on it has sent
- * any: a group that is behind records that were never sent has not read them.
- * What somebody has set by hand is in offsets_history, and is left out. */
+ * Clients begin at the end by default (auto.offset.reset=latest), and people
+ * miss the records that are there. The broker does not hear of that setting. It
+ * knows which records came since it was started, and from which offset on it
+ * has sent any: a group that is behind records that were never sent has not
+ * read them. What somebody has set by hand is in offsets_history, and is left
+ * out. */
 #include "cli_ops/doctor.h"
 
 #include "admin/ask.h"
@@ -47,6 +48,10 @@ static const char groups_query[] =
     "    where o.group_id = m.group_id and o.topic = a.key"
     "    and o.partition = p.value))"
     "select group_id, topic, sum(records) from unread where records > 0 "
+    "group by group_id, topic order by group_id, topic";
+
+static const char lost_query[] =
+    "select group_id, topic, sum(lost) from lag where lost > 0 "
     "group by group_id, topic order by group_id, topic";
 
 struct local {
@@ -107,6 +112,34 @@ static bool groups_row(void *arg, const struct sql_value *values, size_t count)
     return true;
 }
 
+/* A row of lost_query */
+static bool lost_row(void *arg, const struct sql_value *values, size_t count)
+{
+    struct local *local = arg;
+    struct arena *arena = &local->doctor->arena;
+    struct str group = values[0].bytes;
+    struct str topic = values[1].bytes;
+    int64_t records = values[2].whole;
+
+    (void)count;
+    local->found++;
+    doctor_tell(
+        local->doctor, "groups", DOCTOR_PROBLEM,
+        arena_printf(
+            arena,
+            "group \"%.*s\" is behind the first record of topic "
+            "\"%.*s\": %s record%s deleted before the group read %s",
+            STR_ARG(group), STR_ARG(topic), print_number(arena, records).ptr,
+            records == 1 ? " was" : "s were", records == 1 ? "it" : "them"),
+        arena_printf(arena,
+                     "raise the topic's retention or speed up the consumers; "
+                     "to continue, stop them and run `tidemark group reset "
+                     "%.*s --topic %.*s --shift 0`, or delete the group if "
+                     "nobody needs it",
+                     STR_ARG(group), STR_ARG(topic)));
+    return true;
+}
+
 /* Looks at the groups, if the broker is of that cluster. */
 static enum err groups_ask(struct local *local, struct sql *sql,
                            struct str cluster, struct sql_mistake *mistake)
@@ -118,7 +151,9 @@ static enum err groups_ask(struct local *local, struct sql *sql,
         return why_set(&mistake->why, ERR_CLOSED,
                        "the broker on this machine is of another cluster");
     }
-    return err ? err : sql_run(sql, str_of(groups_query), &sink, mistake);
+    err = err ? err : sql_run(sql, str_of(groups_query), &sink, mistake);
+    sink.row = lost_row;
+    return err ? err : sql_run(sql, str_of(lost_query), &sink, mistake);
 }
 
 bool doctor_check_groups(struct doctor *doctor, char *folder,

@@ -16,10 +16,18 @@ struct group_found {
     struct group_found *next;
 };
 
+/* An entry of struct group_topics. */
+struct group_topic {
+    struct metadata_response_topic *topic; /* NULL: it is gone */
+    int64_t *ends;                         /* by partition; NULL: not asked */
+    int64_t *firsts;
+};
+
 /* Partitions as they are found. */
 struct group_finds {
     struct arena *arena; /* borrowed */
-    struct map places;   /* "INDEX TOPIC" -> struct group_found */
+    struct group_topics *topics;
+    struct map places; /* "INDEX TOPIC" -> struct group_found */
     struct group_found *newest;
     size_t count;
 };
@@ -30,6 +38,31 @@ int64_t group_partition_lag(const struct group_partition *partition)
         return -1;
     }
     return MAX(partition->end - partition->committed, 0);
+}
+
+int64_t group_state_lag(const struct group_state *state)
+{
+    int64_t lag = 0;
+
+    for (size_t i = 0; i < state->partitions_count; i++) {
+        const struct group_partition *part = &state->partitions[i];
+        int64_t next = part->committed >= 0 ? part->committed : part->first;
+
+        if (part->is_gone) {
+            continue;
+        }
+        if (next < 0 || part->end < 0) {
+            return -1;
+        }
+        lag += MAX(part->end - next, 0);
+    }
+    return state->partitions_count == 0 ? -1 : lag;
+}
+
+void group_topics_fini(struct group_topics *topics)
+{
+    map_fini(&topics->by_name);
+    arena_reset(&topics->arena);
 }
 
 /* The partition, new or found before. */
@@ -45,6 +78,7 @@ static struct group_partition *group_find(struct group_finds *finds,
         *found = (struct group_found){.partition = {.topic = topic,
                                                     .index = index,
                                                     .committed = -1,
+                                                    .first = -1,
                                                     .end = -1},
                                       .next = finds->newest};
         (void)map_put(&finds->places, key, found);
@@ -156,33 +190,71 @@ static int group_compare(const void *a, const void *b)
     return x->index < y->index ? -1 : x->index > y->index;
 }
 
-/* The ends of partitions of one topic, which follow each other. */
-static enum err group_ask_ends(struct client *client,
-                               struct group_partition *partitions, size_t count,
-                               struct arena *arena, struct why *why)
+static enum err group_find_topic(struct client *client,
+                                 struct group_topics *topics, struct str name,
+                                 struct group_topic **out, struct why *why)
 {
-    struct metadata_response_topic *topic;
-    int64_t *ends;
-    enum err err = client_topic_for(client, partitions[0].topic, false,
-                                    CLIENT_NO_LEADERS, arena, &topic, why);
+    struct metadata_response_topic *topic = NULL;
+    enum err err;
 
-    if (err) {
-        return err == ERR_UNKNOWN_TOPIC_OR_PARTITION ? ERR_NONE : err;
+    *out = map_find(&topics->by_name, name);
+    if (*out != NULL) {
+        return ERR_NONE;
     }
-    ends = arena_array(arena, (size_t)topic->partitions_count, sizeof(*ends));
-    err = place_find_known(client, topic, PLACE_END, ends, arena, why);
-    for (size_t i = 0; !err && i < count; i++) {
-        int32_t index =
-            partitions[i].index; /* also the place: client_topic() */
+    err = client_topic_for(client, name, false, CLIENT_NO_LEADERS,
+                           &topics->arena, &topic, why);
+    if (err && err != ERR_UNKNOWN_TOPIC_OR_PARTITION) {
+        return err;
+    }
+    *out = ARENA_NEW(&topics->arena, struct group_topic);
+    (*out)->topic = err ? NULL : topic;
+    (void)map_put(&topics->by_name, name, *out);
+    return ERR_NONE;
+}
 
-        if (index >= 0 && index < topic->partitions_count) {
-            partitions[i].end = ends[index];
-        }
+/* Fills *offsets, unless that is done. place: PLACE_FIRST or PLACE_END. */
+static enum err group_ask_place(struct client *client, struct arena *arena,
+                                const struct metadata_response_topic *topic,
+                                int64_t place, int64_t **offsets,
+                                struct why *why)
+{
+    int64_t *found;
+    enum err err;
+
+    if (*offsets != NULL) {
+        return ERR_NONE;
+    }
+    found = arena_array(arena, (size_t)topic->partitions_count, sizeof(*found));
+    err = place_find_known(client, topic, place, found, arena, why);
+    *offsets = err ? NULL : found;
+    return err;
+}
+
+static enum err group_ask_range(struct client *client,
+                                struct group_topics *topics,
+                                struct group_partition *part, struct why *why)
+{
+    struct group_topic *of;
+    enum err err = group_find_topic(client, topics, part->topic, &of, why);
+
+    /* The index is also the partition's place: see client_topic(). */
+    if (err || of->topic == NULL || part->index < 0 ||
+        part->index >= of->topic->partitions_count) {
+        part->is_gone = true;
+        return err;
+    }
+    err = group_ask_place(client, &topics->arena, of->topic, PLACE_END,
+                          &of->ends, why);
+    part->end = err ? -1 : of->ends[part->index];
+    if (part->end >= 0 && part->committed < 0) {
+        err = group_ask_place(client, &topics->arena, of->topic, PLACE_FIRST,
+                              &of->firsts, why);
+        part->first = err ? -1 : of->firsts[part->index];
     }
     return err;
 }
 
-/* Sorts the partitions and asks for the ends of each topic. */
+/* Sorts the partitions and asks for their ends. */
 static enum err group_complete(struct client *client,
                                const struct group_finds *finds,
                                struct group_state *out, struct why *why)
@@ -201,23 +273,17 @@ static enum err group_complete(struct client *client,
         qsort(out->partitions, finds->count, sizeof(*out->partitions),
               group_compare);
     }
-    for (size_t at = 0; !err && at < finds->count; at = end) {
-        for (end = at + 1;
-             end < finds->count &&
-             str_eq(out->partitions[at].topic, out->partitions[end].topic);
-             end++) {
-        }
-        err = group_ask_ends(client, out->partitions + at, end - at,
-                             finds->arena, why);
+    for (size_t i = 0; !err && i < finds->count; i++) {
+        err = group_ask_range(client, finds->topics, &out->partitions[i], why);
     }
     return err;
 }
 
 static enum err group_ask_once(struct client *client, struct str group,
-                               struct arena *arena, struct group_state *out,
-                               struct why *why)
+                               struct group_topics *topics, struct arena *arena,
+                               struct group_state *out, struct why *why)
 {
-    struct group_finds finds = {.arena = arena};
+    struct group_finds finds = {.arena = arena, .topics = topics};
     int32_t node;
     enum err err = client_coordinator(client, group, &node, why);
 
@@ -244,8 +310,8 @@ static enum err group_ask_once(struct client *client, struct str group,
 }
 
 enum err group_state_ask(struct client *client, struct str group,
-                         struct arena *arena, struct group_state *out,
-                         struct why *why)
+                         struct group_topics *topics, struct arena *arena,
+                         struct group_state *out, struct why *why)
 {
     static const struct client_topics none = {.count = 0};
     int64_t deadline_ms = client_now_ms() + CLIENT_FAILOVER_MS;
@@ -256,7 +322,7 @@ enum err group_state_ask(struct client *client, struct str group,
         return err;
     }
     do {
-        err = group_ask_once(client, group, arena, out, why);
+        err = group_ask_once(client, group, topics, arena, out, why);
     } while (client_retry(client, err, deadline_ms));
     return err;
 }

@@ -3,6 +3,7 @@
 #ifndef CLIENT_GROUP_STATE_H
 #define CLIENT_GROUP_STATE_H
 
+#include "base/map.h"
 #include "client/client.h"
 #include "wire/describe_groups.h"
 
@@ -12,7 +13,9 @@ struct group_partition {
     struct str topic;
     int32_t index;
     int64_t committed; /* -1: nothing */
-    int64_t end;       /* -1: the topic is gone */
+    int64_t first;     /* known only without a commit; otherwise -1 */
+    int64_t end;       /* -1: it is gone, or has no leader */
+    bool is_gone;      /* it does not exist, although a member has it */
     /* NULL: nobody has it. */
     const struct describe_groups_response_described_group_member *member;
 };
@@ -26,10 +29,24 @@ struct group_state {
 /* The end minus the committed offset; -1: one of the two is not known. */
 int64_t group_partition_lag(const struct group_partition *partition);
 
+/* The lag of all partitions. Without a commit, all stored records count. -1:
+ * there is no partition, or one has no known end. */
+int64_t group_state_lag(const struct group_state *state);
+
+/* The offsets of topics, so that many groups need one question for each topic.
+ * Zero is valid. */
+struct group_topics {
+    struct arena arena; /* private, both */
+    struct map by_name;
+};
+
+void group_topics_fini(struct group_topics *topics);
+
 /* out: in the arena.
  * Errors: ERR_GROUP_ID_NOT_FOUND, other codes of the broker, and those of
  *         exchange.h. */
 MUST_USE enum err group_state_ask(struct client *client, struct str group,
+                                  struct group_topics *topics,
                                   struct arena *arena, struct group_state *out,
                                   struct why *why);
 

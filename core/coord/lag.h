@@ -1,8 +1,13 @@
-/* lag.h - how far groups are behind the partitions that they read.
+/* lag.h - how far groups are behind the partitions that they read, and how fast
+ * both move.
  *
- * A walk over all groups and the topics in which they have committed offsets;
- * it is left and taken up again in later turns of the control loop. Groups that
- * get their first offset meanwhile may be missing. */
+ * A group reads the partitions in which it has committed an offset, and those
+ * that its last complete rebalance assigned. Every broker knows both. Only the
+ * partitions that this broker leads have numbers here, so the numbers of all
+ * brokers add up.
+ *
+ * The walk is left and taken up again in later turns of the control loop.
+ * Groups and partitions that come meanwhile may be missing. */
 #ifndef COORD_LAG_H
 #define COORD_LAG_H
 
@@ -14,28 +19,44 @@ struct lag_walk {
     const struct replicas *replicas;
     struct str *group_ids; /* private from here on; in the caller's arena */
     size_t count;
-    size_t at;
-    bool is_inside; /* the group at which it stands: topic_id was met */
-    struct uuid topic_id;
+    size_t at;                /* of the next group */
+    struct lag_place *places; /* of the group before that; owned */
+    size_t places_count;
+    size_t places_capacity;
+    size_t place; /* the next one */
 };
 
 /* A group and a topic. Lag: the records between the committed offsets and the
- * high watermarks. Only partitions that this broker leads have a lag here, so
- * the numbers of all brokers add up. */
+ * high watermarks. Without a commit, all stored records count. */
 struct lag {
     struct str group_id;
     struct str topic;     /* borrowed for this turn */
-    int32_t partitions;   /* with a committed offset; 0: all have expired */
+    int32_t partitions;   /* that the group reads; 0: it has left the topic */
     int64_t records;      /* the lag of these together */
     int64_t most_records; /* the largest of one partition */
 };
 
-/* Control loop. arena: keeps the names of the groups. */
-void lag_walk_begin(struct lag_walk *walk, struct arena *arena);
-/* Any thread, before the first lag_walk_next(): groups come sorted by name. */
+/* A group and a partition. Both rates are records a second, and cover the same
+ * time where they can; -1: unknown. */
+struct lag_rates {
+    struct str group_id;
+    struct str topic; /* borrowed for this turn; null: no numbers here */
+    int32_t partition;
+    double produced;
+    double consumed; /* by the committed offset */
+};
+
+/* Control loop. only: a group; null: all. arena: keeps the names of the groups.
+ */
+void lag_walk_begin(struct lag_walk *walk, struct str only,
+                    struct arena *arena);
+/* Any thread, before the first step: groups come sorted by name. */
 void lag_walk_sort(struct lag_walk *walk);
 /* Control loop. Looks at all partitions of the next pair; false: there are no
  * more. */
 MUST_USE bool lag_walk_next(struct lag_walk *walk, struct lag *out);
+/* The same for the next partition. */
+MUST_USE bool lag_walk_next_rates(struct lag_walk *walk, struct lag_rates *out);
+void lag_walk_end(struct lag_walk *walk);
 
 #endif

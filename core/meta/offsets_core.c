@@ -276,6 +276,7 @@ void offsets_put(struct offsets *offsets, const struct offset_place *place,
     offset->offset = value->offset;
     offset->committed_at_ms = value->committed_at_ms;
     offset->expire_at_ms = value->expire_at_ms;
+    offset->pace = value->pace;
     offsets->digest +=
         offset_fingerprint(place->group_id, place->topic_id, offset);
     if (rows != NULL) {

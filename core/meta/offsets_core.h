@@ -3,11 +3,12 @@
  * group -> topic id -> partition. A topic that is made again has another id,
  * so an offset of the old one is never taken for one of the new. Arrays that
  * are sorted, as a group reads few topics and commits all their partitions:
- * 48 bytes an offset and its text. Pure; belongs to the control loop. */
+ * 64 bytes an offset and its text. Pure; belongs to the control loop. */
 #ifndef META_OFFSETS_CORE_H
 #define META_OFFSETS_CORE_H
 
 #include "base/map.h"
+#include "base/pace.h"
 #include "base/uuid.h"
 #include "meta/rows_core.h"
 
@@ -19,6 +20,9 @@ struct offset {
     int64_t expire_at_ms; /* -1: never */
     char *metadata;       /* owned; NULL: empty */
     uint32_t metadata_bytes;
+    /* Of the commits that this node has applied since its start and the last
+     * reset. It is not stored, and no decision may depend on it. */
+    struct pace pace;
 };
 
 struct offsets_topic {

@@ -41,9 +41,29 @@ struct state_commit {
     struct state_step *step;
     const struct command_commit_offsets_commit *command;
     struct correcting correcting; /* empty: it is the commit of a reader */
-    enum err refused;             /* all of it */
-    uint32_t entry;               /* number of its next offset */
+    bool is_reset;
+    enum err refused; /* all of it */
+    uint32_t entry;   /* number of its next offset */
 };
+
+/* The pace of the offset after this commit. A reset has none. */
+static struct pace state_commit_pace(const struct state_commit *commit,
+                                     const struct offset_place *place,
+                                     int64_t offset)
+{
+    const struct offset *last =
+        offsets_find(&commit->step->state->offsets, place->group_id,
+                     place->topic_id, place->partition);
+    int64_t at_ms = commit->command->at_ms;
+    struct pace pace = {0};
+
+    if (last != NULL && !commit->is_reset && last->offset >= 0 && offset >= 0 &&
+        last->committed_at_ms >= 0 && at_ms >= 0) {
+        pace = last->pace;
+        pace_step(&pace, at_ms - last->committed_at_ms, offset - last->offset);
+    }
+    return pace;
+}
 
 static void
 state_commit_offset(struct state_commit *commit, const struct topic *topic,
@@ -61,12 +81,14 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
                         state_committed(commit->step->state, &place),
                         p->offset);
     }
-    offsets_put(offsets, &place,
-                &(struct offset){.offset = p->offset,
-                                 .leader_epoch = p->leader_epoch,
-                                 .committed_at_ms = c->at_ms,
-                                 .expire_at_ms = c->expire_at_ms},
-                p->metadata, commit->step->rows);
+    offsets_put(
+        offsets, &place,
+        &(struct offset){.offset = p->offset,
+                         .leader_epoch = p->leader_epoch,
+                         .committed_at_ms = c->at_ms,
+                         .expire_at_ms = c->expire_at_ms,
+                         .pace = state_commit_pace(commit, &place, p->offset)},
+        p->metadata, commit->step->rows);
 }
 
 static void state_commit_topic(struct state_commit *commit,
@@ -102,15 +124,15 @@ enum err state_commit_offsets(struct state_step *step,
 
     for (int32_t i = 0; i < c->commits_count; i++) {
         const struct command_commit_offsets_commit *command = &c->commits[i];
-        bool is_reset = reset != end && reset->commit == i;
 
+        commit.is_reset = reset != end && reset->commit == i;
         commit.command = command;
         commit.refused = state_is_coordinator(step->state, command->group_id,
                                               command->coordinator_epoch)
                              ? ERR_NONE
                              : ERR_NOT_COORDINATOR;
         commit.correcting = (struct correcting){0};
-        if (is_reset) {
+        if (commit.is_reset) {
             commit.correcting = state_correcting(
                 step, &(struct correcting){.kind = CORRECTION_RESET,
                                            .source = STR_LIT("client"),
@@ -120,7 +142,7 @@ enum err state_commit_offsets(struct state_step *step,
         for (int32_t j = 0; j < command->topics_count; j++) {
             state_commit_topic(&commit, &command->topics[j]);
         }
-        if (is_reset) {
+        if (commit.is_reset) {
             struct author by;
 
             AUTHOR_COPY(&by, &reset->by);

@@ -34,12 +34,12 @@ struct replica_options {
     int32_t leader_epoch;
     struct log_config config;
     int64_t retention_check_ms;
-    uint32_t producers_max; /* idempotent ones to remember; 0: any number */
-    struct wall *wall;      /* retention's clock; borrowed */
-    struct wal *wal;        /* of the owner loop; borrowed; may be NULL */
+    uint32_t producers_max;    /* idempotent ones to remember; 0: any number */
+    struct wall *wall;         /* retention's clock; borrowed */
+    struct wal *wal;           /* of the owner loop; borrowed; may be NULL */
     struct disk_names *parent; /* as in struct log_options */
-    bool clean;             /* the last stop was clean */
-    bool is_new;            /* its topic was created during this run */
+    bool clean;                /* the last stop was clean */
+    bool is_new;               /* its topic was created during this run */
     /* A disk failure: ends the process. */
     void (*failed)(void *arg, const struct why *why);
     void *failed_arg;
@@ -153,7 +153,7 @@ struct replica_append {
     /* A stored batch that is older than its producer's last five gets
      * ERR_DUPLICATE_SEQUENCE_NUMBER, once it has what acks asks for. */
     bool may_retry_late;
-    bool on_disk;     /* waits for the disk, also with flush = "async" */
+    bool on_disk; /* waits for the disk, also with flush = "async" */
     /* On the owner loop: the batch is in the log, at base_offset, and waits for
      * the disk. done follows. NULL: nobody wants to know. */
     void (*written)(struct replica_append *append);
@@ -278,6 +278,10 @@ struct replica_traffic {
 struct replica_traffic replica_traffic(const struct replica *replica);
 /* Any loop. Records a second that it has lately appended as the leader. */
 double replica_rate(const struct replica *replica, int64_t now_ms);
+/* The same within the last span_ms. -1: that is too short, or it has only just
+ * begun to lead. */
+double replica_rate_within(const struct replica *replica, int64_t now_ms,
+                           int64_t span_ms);
 /* Any loop: a client of this loop is sent this range, which it has asked for
  * from offset on. */
 void replica_note_fetch(struct replica *replica, int64_t offset,

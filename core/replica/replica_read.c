@@ -115,6 +115,12 @@ double replica_rate(const struct replica *replica, int64_t now_ms)
     return meter_rate(&replica->rate, now_ms);
 }
 
+double replica_rate_within(const struct replica *replica, int64_t now_ms,
+                           int64_t span_ms)
+{
+    return meter_rate_within(&replica->rate, now_ms, span_ms);
+}
+
 struct replica_traffic replica_traffic(const struct replica *replica)
 {
     struct replica_traffic traffic = {

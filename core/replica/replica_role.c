@@ -38,6 +38,7 @@ static void replica_publish(struct replica *replica)
         atomic_store(&replica->reconciled_epoch, reconciled_epoch);
     }
     if (core->role == REPLICA_LEADER && !replica_leads(replica)) {
+        meter_start(&replica->rate, env_now_ms(replica->env));
         atomic_store(&replica->leads, true);
     }
     if (is_news) {

@@ -30,9 +30,8 @@ static enum chain_on_error render_on_error(const struct attachment *attachment)
     }
 }
 
-static void render_enter(const struct render *render,
-                         struct render_chain *chain, struct runner *runner,
-                         enum plugin_hook hook)
+static void render_enter(struct render *render, struct render_chain *chain,
+                         struct runner *runner, enum plugin_hook hook)
 {
     const struct attachment *attachment = runner_attachment(runner);
     int32_t at = chain->count++;
@@ -49,6 +48,9 @@ static void render_enter(const struct render *render,
         .hooks = PLUGIN_BIT(hook),
         .on_error = render_on_error(attachment),
         .is_shadow = attachment->mode == ATTACHMENT_SHADOW};
+    if (chain->members[at].plugin == NULL && !chain->members[at].is_shadow) {
+        render->absent = attachment->plugin;
+    }
 }
 
 static void render_leave(struct render_chain *chain, int32_t at)
@@ -72,7 +74,7 @@ static void render_leave(struct render_chain *chain, int32_t at)
     runner_add(runner, RUNNER_MARKED, tally->fates[CHAIN_MARKED]);
 }
 
-static enum err render_one(const struct render *render, struct str stored,
+static enum err render_one(struct render *render, struct str stored,
                            const struct batch_header *header,
                            struct arena *arena, struct str *out)
 {

@@ -22,6 +22,8 @@ struct render {
     enum err err;       /* the first batch cannot be read */
     struct str batches; /* may be empty */
     int64_t end_offset; /* behind the last of them */
+    /* A plugin that was disabled or not loaded; null: none. From the set. */
+    struct str absent;
 };
 
 /* Any thread. False once only the last quarter of the budget is free: consumers

@@ -278,6 +278,7 @@ enum err partition_live_range(struct partition_live *live, struct str topic,
     out->log_start = MAX(p->cells[LIVE_LOG_START], -1);
     out->high_watermark = MAX(p->cells[LIVE_HIGH_WATERMARK], -1);
     out->remote = p->is_remote ? live_disk(live, p->leader) : NULL;
+    out->remote_id = p->is_remote ? p->leader : -1;
     return ERR_NONE;
 }
 

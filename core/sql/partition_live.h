@@ -25,6 +25,7 @@ struct partition_range {
     /* The leader's disk, valid until partition_live_close(). NULL: the local
      * copy has all these records. */
     struct disk *remote;
+    int64_t remote_id; /* of that broker, or -1 */
 };
 
 /* The broker is asked as for the functions.

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "sql/records_back.h"
+#include "sql/records_decoded.h"
 #include "sql/records_plan.h"
 #include "sql/records_scan.h"
 #include "sql/records_text.h"
@@ -17,6 +18,7 @@ static const char records_declaration[] =
     "producer_epoch integer hidden, sequence integer hidden, "
     "leader_epoch integer hidden, codec text hidden, "
     "batch_offset integer hidden, batch_bytes integer hidden, "
+    "decoded text hidden, "
     "primary key (topic, partition, \"offset\")) without rowid";
 
 struct records_table {
@@ -34,6 +36,8 @@ struct records_cursor {
     struct records_scan scan;
     struct records_back back;      /* instead of scan, if query.is_backward */
     const struct records_row *row; /* of that which is used; NULL: none is */
+    int64_t remote_id;             /* as in struct partition_range */
+    struct records_decoded decoded;
     bool is_done;
     struct why why; /* of the last error */
 };
@@ -115,6 +119,7 @@ static int records_close(sqlite3_vtab_cursor *it)
     struct records_cursor *cursor = records_of(it);
 
     records_leave(cursor);
+    records_decoded_fini(&cursor->decoded);
     mem_free(cursor->topic);
     mem_free(cursor);
     return SQLITE_OK;
@@ -148,6 +153,7 @@ static enum err records_enter(struct records_cursor *cursor,
     if (range.first > range.last || range.since > range.until) {
         return ERR_NONE;
     }
+    cursor->remote_id = log->remote_id;
     records_folder_init(
         &cursor->folder,
         log->remote != NULL ? log->remote : cursor->options->disk,
@@ -336,6 +342,23 @@ static void records_of_batch(sqlite3_context *context,
     }
 }
 
+static int records_of_consumers(struct records_cursor *cursor,
+                                sqlite3_context *context, struct str value)
+{
+    struct records_decoded_place place = {.source = cursor->options->source,
+                                          .broker_id = cursor->remote_id,
+                                          .topic = cursor->topic,
+                                          .partition = cursor->partition,
+                                          .offset = cursor->row->offset};
+
+    if (records_decoded_find(&cursor->decoded, &place, &value, &cursor->why)) {
+        sqlite3_result_error(context, cursor->why.text, -1);
+        return SQLITE_ERROR;
+    }
+    records_bytes(context, value);
+    return SQLITE_OK;
+}
+
 /* A column for which the record is read. */
 static int records_of_record(struct records_cursor *cursor,
                              sqlite3_context *context, int column)
@@ -358,6 +381,8 @@ static int records_of_record(struct records_cursor *cursor,
     case RECORDS_VALUE:
         records_bytes(context, record->value);
         break;
+    case RECORDS_DECODED:
+        return records_of_consumers(cursor, context, record->value);
     default:
         records_headers(context, record);
         break;
@@ -384,6 +409,7 @@ static int records_column(sqlite3_vtab_cursor *it, sqlite3_context *context,
     case RECORDS_KEY:
     case RECORDS_VALUE:
     case RECORDS_HEADERS:
+    case RECORDS_DECODED:
         return records_of_record(cursor, context, column);
     default:
         records_of_batch(context, cursor->row, column);

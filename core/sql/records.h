@@ -15,6 +15,7 @@
 
 struct records_options {
     struct partition_live *partitions; /* borrowed, as long as the connection */
+    const struct sql_source *source;   /* the same */
     const char *data_folder;           /* of the broker; borrowed as well */
     struct disk *disk;                 /* that has it */
     /* Borrowed; NULL: none is installed. SQLite may declare the table anew

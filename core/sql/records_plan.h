@@ -24,6 +24,7 @@ enum records_column {
     RECORDS_CODEC,
     RECORDS_BATCH_OFFSET,
     RECORDS_BATCH_BYTES,
+    RECORDS_DECODED,
 };
 
 /* What one pass over the table is to give. */

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/units.h"
+#include "sql/group_live.h"
 #include "sql/live.h"
 #include "sql/mistake.h"
 #include "sql/partition_live.h"
@@ -32,6 +33,7 @@ struct sql {
     sqlite3 *db;
     const struct sql_source *source;
     struct partition_live *partitions;
+    struct group_live *groups;
     struct permit permit;
     int64_t now_ms; /* when the query began */
 };
@@ -127,6 +129,8 @@ static enum err sql_define(struct sql *sql, struct why *why)
                  NULL) == SQLITE_OK);
     }
     sql->partitions = partition_live_open(sql->db, sql->source);
+    sql->groups = group_live_open(sql->db, sql->source);
+    records.source = sql->source;
     records.partitions = sql->partitions;
     records_time_register(sql->db, &records);
     err = records_register(sql->db, &records, why);
@@ -197,6 +201,7 @@ void sql_close(struct sql *sql)
     if (sql != NULL) {
         sqlite3_close(sql->db);
         partition_live_close(sql->partitions);
+        group_live_close(sql->groups);
         mem_free(sql);
     }
 }
@@ -307,6 +312,7 @@ static void sql_end(struct sql *sql)
     sql->permit.is_ours = true;
     (void)sqlite3_exec(sql->db, "rollback", NULL, NULL, NULL);
     partition_live_forget(sql->partitions);
+    group_live_forget(sql->groups);
 }
 
 enum err sql_run(struct sql *sql, struct str text, const struct sql_sink *sink,

@@ -79,9 +79,10 @@ def test_groups_are_listed(cli, topic, create, raw):
     create(topic)
     assert calls.commit(raw, topic, topic, 1) == 0
     listed = [json.loads(line) for line in cli.lines("group", "list", "--json")]
-    assert {"group": topic, "state": "Empty", "protocol_type": None} in listed
+    assert {"group": topic, "state": "Empty", "protocol_type": None,
+            "members": 0, "lag": 0} in listed
     assert [g["group"] for g in listed] == sorted(g["group"] for g in listed)
-    assert [topic, "Empty", "-"] in [
+    assert [topic, "Empty", "-", "0", "0"] in [
         line.split() for line in cli.lines("group", "list")]
 
 

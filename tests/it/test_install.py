@@ -100,6 +100,7 @@ def test_a_config_stays_when_the_program_is_installed_again(tmp_path):
     text = make("install", PREFIX=tmp_path)
     assert f"installed {tmp_path}/bin/tidemark" in text
     tree = Tree(tmp_path, "")
+    assert f"to start it: {tree.program} serve --config {tree.config}\n" in text
     assert f"data in {tmp_path}/var/lib" in tree.run("config", "check").stdout
     tree.config.write_text("topics = { mine = {} }\n")
     make("install", PREFIX=tmp_path)

@@ -62,6 +62,10 @@ ANSWERS = {
     "Which groups are behind, by how much, and since when?": [
         {"group_id": "billing", "topic": "orders", "records": 3,
          "since_at": Something()}],
+    "Is lag growing, and when will it be gone?": [
+        {"group_id": "billing", "records": 3, "gone_at": None}],
+    "Which groups have no consumers, or have lost records?": [
+        {"group_id": "billing", "state": "Empty", "records": 3, "lost": 0}],
     "Which topics take the most space?": [
         {"topic": "orders", "mib": 0.0, "records": 6},
         {"topic": "users", "mib": 0.0, "records": 0}],
@@ -109,6 +113,8 @@ def test_the_questions_of_the_page_have_these_answers(start_broker, tmp_path):
             "consume", "orders", "--group", "readers") as reader:
         assert [reader.stdout.readline() for _ in range(6)] == ["x\n"] * 6
         wait_rows(folder, "select 1 from members where assignment is not null")
+        wait_rows(folder, "select 1 from lag where group_id = 'readers' "
+                  "group by group_id having sum(lag) = 0")
         for question, query in QUESTIONS.items():
             text = ask(folder, query, "--json").replace(f"{tmp_path}/", "")
             found = [json.loads(line) for line in text.splitlines()]

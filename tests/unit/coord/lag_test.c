@@ -70,7 +70,7 @@ static void walk_run(struct call *call)
                             .replicas = errand->node->replicas};
     struct lag lag;
 
-    lag_walk_begin(&walk, &errand->arena);
+    lag_walk_begin(&walk, STR_NULL, &errand->arena);
     lag_walk_sort(&walk);
     while (lag_walk_next(&walk, &lag)) {
         node_say(errand->node, "%.*s reads %.*s: %lld of %d, at most %lld\n",
@@ -78,6 +78,7 @@ static void walk_run(struct call *call)
                  (long long)lag.records, (int)lag.partitions,
                  (long long)lag.most_records);
     }
+    lag_walk_end(&walk);
     call_return(call);
 }
 
@@ -132,7 +133,7 @@ static void groups_are_behind_by_what_they_have_not_committed(void **state)
 {
     node_play(behind_script, "ahead reads topic: 0 of 1, at most 0\n"
                              "even reads topic: 0 of 1, at most 0\n"
-                             "gone reads topic: 0 of 0, at most 0\n"
+                             "gone reads : 0 of 0, at most 0\n"
                              "slow reads topic: 6 of 1, at most 6\n");
 }
 

@@ -1,0 +1,162 @@
+"""The tables `lag` and `groups`, and the other places that show lag."""
+import json
+import time
+
+import pytest
+
+from calls import append, commit, create
+from consumers import assignment
+from records import batch
+from test_cli import Cli
+from test_doctor import doctor
+from test_http import LISTENER, Pages, value
+from test_members import join, sync, to_join
+from test_sql import QUESTIONS, rows, wait_rows
+from wire import Connection
+
+pytestmark = pytest.mark.ours
+
+QUICK = {"coordinator.initial_rebalance_delay": "0s"}
+PATIENT = {"SessionTimeoutMs": 300000, "RebalanceTimeoutMs": 300000}
+
+
+def select(broker, query):
+    return [tuple(row.values()) for row in rows(broker.dir(), query)]
+
+
+def enter(raw, group, assigned):
+    """The only member of a group; what its commits must name."""
+    joined = join(raw, group, version=3, **PATIENT)
+    synced = sync(raw, group, joined, [(joined["MemberId"], assigned)])
+    assert synced["ErrorCode"] == 0, synced
+    return {"MemberId": joined["MemberId"],
+            "GenerationIdOrMemberEpoch": joined["GenerationId"]}
+
+
+def leave(raw, group, member):
+    assert raw.call("LeaveGroup", 1, GroupId=group,
+                    MemberId=member["MemberId"])["ErrorCode"] == 0
+
+
+def test_assigned_partitions_without_a_commit_have_lag(start_broker):
+    broker = start_broker(**QUICK, **LISTENER)
+    cli = Cli(broker.bootstrap)
+    with Connection(broker.bootstrap) as raw:
+        create(raw, "a", 2)
+        create(raw, "b")
+        for topic in "ab":
+            append(raw, topic, batch([b"x"] * 300))
+        cli.run("topic", "trim", "b", "--before", "100", "--yes")
+        never = enter(raw, "never", assignment(
+            {"a": [0, 1, 1, 2, -1], "unknown": [0]}))
+        half = enter(raw, "half", assignment({"a": [0], "b": [0]}))
+        enter(raw, "garbled", b"\0\1\xff")
+        assert commit(raw, "half", "a", 290, **half) == 0
+        assert select(broker, "select group_id, topic, partition, offset, lag,"
+                      " lost, committed_at is null, behind_ms is null from lag"
+                      " order by 1, 2, 3") == [
+            ("half", "a", 0, 290, 10, 0, 0, 0),
+            ("half", "b", 0, None, 200, 0, 1, 0),
+            ("never", "a", 0, None, 300, 0, 1, 0),
+            ("never", "a", 1, None, 0, 0, 1, 0)]
+        assert select(broker, "select count(*) from lag where lag > '30'"
+                      " and partition = '0'") == [(2,)]
+        metrics = Pages(broker).metrics()
+        assert [value(metrics, "group_lag_records", group=group, topic=topic)
+                for group, topic in (("half", "a"), ("half", "b"),
+                                     ("never", "a"))] == [10, 200, 300]
+        assert [line.split() for line in cli.lines("group", "list")] == [
+            ["GROUP", "STATE", "TYPE", "MEMBERS", "LAG"],
+            ["garbled", "Stable", "consumer", "1", "-"],
+            ["half", "Stable", "consumer", "1", "210"],
+            ["never", "Stable", "consumer", "1", "300"]]
+        assert "add `where offset is not null`" in cli.run(
+            "group", "reset", "--from-sql", "select * from lag", "--dry-run",
+            "--data", broker.dir(), code=1)
+        leave(raw, "never", never)
+        wait_rows(broker.dir(), "select 1 where not exists "
+                  "(select 1 from lag where group_id = 'never')")
+
+
+def test_records_that_were_deleted_unread_are_lost(start_broker):
+    broker = start_broker()
+    cli = Cli(broker.bootstrap)
+    lag = "select group_id, lag, lost, catch_up_ms from lag order by 1"
+    with Connection(broker.bootstrap) as raw:
+        create(raw, "t")
+        append(raw, "t", batch([b"x"] * 120))
+        assert commit(raw, "late", "t", 20) == 0
+        assert commit(raw, "prompt", "t", 120) == 0
+    cli.run("topic", "trim", "t", "--before", "120", "--yes")
+    assert select(broker, lag) == [("late", 100, 100, 0), ("prompt", 0, 0, 0)]
+    found = doctor(broker.bootstrap, broker.dir(), code=1)
+    assert [row[2] for row in found if row[1] == "problem"] == [
+        'group "late" is behind the first record of topic "t": 100 records '
+        "were deleted before the group read them"]
+    cli.run("group", "reset", "late", "--topic", "t", "--shift", "0", "--yes",
+            "--data", broker.dir())
+    assert select(broker, lag)[0] == ("late", 0, 0, 0)
+    doctor(broker.bootstrap, broker.dir(), code=0)
+
+
+def test_every_listed_group_has_a_state(start_broker):
+    broker = start_broker(**QUICK)
+    with (Connection(broker.bootstrap) as raw,
+          Connection(broker.bootstrap) as other):
+        create(raw, "t")
+        assert commit(raw, "commits", "t", 0) == 0
+        leave(raw, "left", enter(raw, "left", b""))
+        enter(raw, "stable", b"")
+        join(raw, "new", version=3, **PATIENT)
+        enter(raw, "waits", b"")
+        other.send("JoinGroup", 3, **to_join("waits", "", **PATIENT))
+        wait_rows(broker.dir(), "select 1 from groups"
+                  " where state = 'PreparingRebalance'")
+        states = select(broker, "select group_id, state from groups order by 1")
+        assert states == [
+            ("commits", "Empty"), ("left", "Empty"),
+            ("new", "CompletingRebalance"), ("stable", "Stable"),
+            ("waits", "PreparingRebalance")]
+        assert states == [(g["group"], g["state"]) for g in map(
+            json.loads, Cli(broker.bootstrap).lines("group", "list", "--json"))]
+    assert list(rows(broker.dir(), "select * from groups")[0]) == [
+        "group_id", "generation", "protocol_type", "protocol", "leader",
+        "saved_at", "state"]
+
+
+def test_one_query_tells_whether_lag_grows_and_when_it_ends(start_broker):
+    """Each round adds 10 records; one group reads 1, and the other 100."""
+    broker = start_broker(**QUICK)
+    question = QUESTIONS["Is lag growing, and when will it be gone?"]
+    rates = ("select consumed_per_second, catch_up_ms from lag"
+             " where group_id = 'fast'")
+    with Connection(broker.bootstrap) as raw:
+        create(raw, "t")
+        append(raw, "t", *[batch([b""] * 20000, gzipped=True)] * 5)
+        fast = enter(raw, "fast", assignment({"t": [0]}))
+        for turn in range(1000):
+            append(raw, "t", batch([b"x"] * 10))
+            assert commit(raw, "slow", "t", turn) == 0
+            assert commit(raw, "fast", "t", 100 * turn, **fast) == 0
+            time.sleep(0.1)
+            found = {row["group_id"]: row for row in rows(
+                broker.dir(), question)} if turn % 5 == 4 else None
+            if (found and found["fast"]["gone_at"]
+                    and (found["slow"]["growth_per_second"] or 0) > 0):
+                break
+        else:
+            pytest.fail("the rates never showed")
+        assert found["fast"]["growth_per_second"] < 0
+        assert found["slow"]["gone_at"] is None
+        leave(raw, "fast", fast)
+    wait_rows(broker.dir(), "select 1 from main.groups where leader is null")
+    assert select(broker, rates) == [(0, None)]
+    Cli(broker.bootstrap).run("group", "reset", "slow", "--to", "50000",
+                              "--yes", "--data", broker.dir())
+    no_speed = ("select count(*) from lag where catch_up_ms is null"
+                " and ifnull(consumed_per_second, 0) = 0")
+    assert select(broker, no_speed) == [(2,)]
+    broker.kill()
+    broker.restart()
+    assert select(broker, no_speed) == [(2,)]
+    wait_rows(broker.dir(), "select 1 from lag where produced_per_second = 0")
