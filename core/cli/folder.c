@@ -104,7 +104,8 @@ char *folder_find(const struct args *args)
 
 char *folder_of_config(const struct args *args)
 {
-    struct settings_input input = {.config_path = args_value(args, "config")};
+    struct settings_input input = {.config_path = args_value(args, "config"),
+                                   .only_finds_broker = true};
     const char *data = args_value(args, "data");
     struct settings *settings;
     char *folder;

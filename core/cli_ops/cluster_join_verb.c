@@ -71,7 +71,8 @@ static void party_print(const struct cluster_job *job,
 
 static bool join_read_peers(const struct args *args, struct party *party)
 {
-    struct settings_input input = {.config_path = args_value(args, "config")};
+    struct settings_input input = {.config_path = args_value(args, "config"),
+                                   .only_finds_broker = true};
     struct settings *settings;
 
     if (settings_open(&input, "no broker has joined", &settings)) {

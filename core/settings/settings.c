@@ -18,6 +18,53 @@ static const char *settings_getenv(const char *name)
     return getenv(name);
 }
 
+static bool settings_has_missing(const struct value *value)
+{
+    for (size_t i = 0; value_is_table(value) && i < value->table.count; i++) {
+        if (settings_has_missing(&value->table.items[i])) {
+            return true;
+        }
+    }
+    return value->kind == VALUE_MISSING;
+}
+
+/* Whether a mistake hides the data folder or the peers. */
+static bool settings_hides_broker(struct str key, const struct value *value)
+{
+    if (str_eq(key, STR_LIT("cluster")) && value_is_table(value)) {
+        for (size_t i = 0; i < value->table.count; i++) {
+            if (str_eq(value->table.keys[i], STR_LIT("peers"))) {
+                return settings_has_missing(&value->table.items[i]);
+            }
+        }
+    }
+    return str_eq(key, STR_LIT("node")) && settings_has_missing(value);
+}
+
+/* For only_finds_broker: removes the tables with plugins from the root, and
+ * drops the complaints of the evaluation unless they matter. */
+static void settings_keep_broker(struct settings_work *work, struct value *root)
+{
+    bool is_hidden = false;
+    size_t count = 0;
+
+    for (size_t i = 0; i < root->table.count; i++) {
+        struct str key = root->table.keys[i];
+
+        is_hidden |= settings_hides_broker(key, &root->table.items[i]);
+        if (!str_eq(key, STR_LIT("topics")) &&
+            !str_eq(key, STR_LIT("groups")) &&
+            !str_eq(key, STR_LIT("plugins"))) {
+            root->table.keys[count] = key;
+            root->table.items[count++] = root->table.items[i];
+        }
+    }
+    root->table.count = count;
+    if (!is_hidden) {
+        work->complaints = (struct complaints){.arena = work->complaints.arena};
+    }
+}
+
 /* False: the file could not be run, and has said nothing. */
 static bool settings_read_file(struct settings_work *work)
 {
@@ -40,6 +87,9 @@ static bool settings_read_file(struct settings_work *work)
         arena_str(&work->out->arena, str_of(input.path)).ptr;
     if (evaluate_file(&input, &work->complaints, &root)) {
         return false;
+    }
+    if (work->input->only_finds_broker) {
+        settings_keep_broker(work, &root);
     }
     settings_take_file(work, &root);
     return true;
@@ -128,7 +178,9 @@ enum err settings_load(const struct settings_input *input,
         settings = NULL;
     } else {
         settings_resolve_paths(work);
-        settings_keep_origins(work);
+        if (!input->only_finds_broker) {
+            settings_keep_origins(work);
+        }
     }
     *out = settings;
     arena_reset(&scratch);

@@ -203,6 +203,9 @@ struct settings_input {
     /* Reads the files of plugins without running them. Such settings can be
      * compared, but their plugins must not be attached. */
     bool skips_plugin_checks;
+    /* For commands that only look for the broker: ignores topics, groups and
+     * plugins, and missing variables that neither `node` nor the peers need. */
+    bool only_finds_broker;
     /* Only a broker and `config check` read secrets, so other commands work
      * without access to them. */
     bool reads_secrets;
