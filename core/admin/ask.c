@@ -2,13 +2,16 @@
 #include "admin/ask.h"
 
 #include "admin/admin.h"
+#include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "net/local_address.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <poll.h>
 #include <pwd.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -24,6 +27,40 @@ struct ask {
     size_t count;
     bool is_done;
 };
+
+/* NULL: the user has no name, as in some containers. */
+static const char *ask_user_name(void)
+{
+    static const char *const callers[] = {"SUDO_USER", "DOAS_USER"};
+    const struct passwd *user;
+
+    for (size_t i = 0; i < ARRAY_COUNT(callers); i++) {
+        const char *name = getenv(callers[i]);
+
+        if (name != NULL && name[0] != '\0') {
+            return name;
+        }
+    }
+    user = getpwuid(getuid());
+    return user != NULL ? user->pw_name : getenv("USER");
+}
+
+void ask_write_author(FILE *request)
+{
+    const char *user = ask_user_name();
+    char host[HOST_NAME_MAX + 1] = "";
+
+    fputs(",\"user\":", request);
+    if (user == NULL) {
+        fprintf(request, "\"%u\"", (unsigned)getuid());
+    } else {
+        jsonwrite_text(request, str_sub(user, strnlen(user, LOGIN_NAME_MAX)));
+    }
+    fputs(",\"host\":", request);
+    jsonwrite_text(request, gethostname(host, sizeof(host) - 1) == 0
+                                ? str_of(host)
+                                : STR_NULL);
+}
 
 /* Names the user that may ask: the owner of the data folder. */
 static enum err ask_denied(const char *folder, struct why *why)

@@ -4,6 +4,8 @@
 
 #include "base/jsontree.h"
 
+#include <stdio.h>
+
 enum {
     ASK_TIMEOUT_MS = 10000, /* without a byte of the answer */
     /* That one group.reset, .undo or .delete may change: the control loop does
@@ -25,6 +27,10 @@ MUST_USE enum err ask(const char *folder, struct str request,
                       void (*row)(void *arg, const struct jsontree *row,
                                   struct str text),
                       void *arg, struct why *why);
+
+/* Adds the members "user" and "host" to a request that changes something; a
+ * comma comes first. Behind sudo or doas, the user is the one who called it. */
+void ask_write_author(FILE *request);
 
 /* Waits until meta.db has every change that any broker has answered.
  * Errors: those of ask(); ERR_NOT_CONTROLLER (the broker reaches no majority,

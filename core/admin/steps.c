@@ -4,6 +4,7 @@
 #include "admin/steps_read.h"
 #include "attach/plugin_manager.h"
 #include "base/jsonwrite.h"
+#include "plan/steps_log.h"
 #include "plan/steps_queue.h"
 
 enum {
@@ -34,6 +35,7 @@ static bool steps_tell(struct steps_queue *queue)
 
     for (; steps->told < queue->count && queue->steps[steps->told].is_over;
          steps->told++) {
+        steps_log(&queue->steps[steps->told]);
         fprintf(call->out, "{\"step\":%zu,\"error\":", steps->told);
         jsonwrite_text(call->out, queue->steps[steps->told].error);
         fputc('}', call->out);

@@ -14,9 +14,9 @@
 #include "base/jsontree.h"
 #include "plan/step.h"
 
-/* Reads request.steps. Texts are borrowed from the request, the rest is in the
- * arena. One step that is wrong refuses all: the two programs do not understand
- * each other.
+/* Reads request.steps, with request.user and request.host as their author.
+ * Texts are borrowed from the request, the rest is in the arena. One step that
+ * is wrong refuses all: the two programs do not understand each other.
  * Errors: ERR_INVALID; why names the step and the member. */
 MUST_USE enum err steps_read(const struct jsontree *request,
                              struct arena *arena, struct step **out,

@@ -83,7 +83,9 @@ static size_t apply_add(struct apply_batch *batch, const struct plan_item *item)
 
     if (batch->count == 0) {
         must(fseeko(batch->out, 0, SEEK_SET) == 0);
-        fputs("{\"verb\":\"apply\",\"steps\":[", batch->out);
+        fputs("{\"verb\":\"apply\"", batch->out);
+        ask_write_author(batch->out);
+        fputs(",\"steps\":[", batch->out);
     }
     begin = ftello(batch->out);
     fputs(batch->count == 0 ? "" : ",", batch->out);

@@ -222,16 +222,14 @@ static void group_change_write_group(const struct group_changed *group,
 static enum err group_change_send(const struct group_change *change,
                                   struct why *why)
 {
-    const char *user = getenv("SUDO_USER");
     char *request = NULL;
     size_t bytes = 0;
     FILE *out = open_memstream(&request, &bytes);
     enum err err;
 
     must(out != NULL);
-    fprintf(out,
-            "{\"verb\":\"%s\",\"user\":", group_change_verbs[change->kind]);
-    jsonwrite_text(out, str_of(user == NULL ? getenv("USER") : user));
+    fprintf(out, "{\"verb\":\"%s\"", group_change_verbs[change->kind]);
+    ask_write_author(out);
     fputs(",\"groups\":", out);
     for (const struct group_changed *g = change->groups; g; g = g->next) {
         fputc(g == change->groups ? '[' : ',', out);

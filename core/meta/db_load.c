@@ -806,13 +806,19 @@ static const struct db_table db_tables[] = {
      .each = db_load_lineup,
      .since = STATE_SCHEMA_OF_LINEUPS},
 
-    /* plugin_errors, deleted_topics, deleted_groups: for people. */
+    /* plugin_errors, created_topics and the deleted_ tables: for people. */
     {.writes = {{"insert into plugin_errors values "
                  "(null, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
                  ROW_PLUGIN_ERROR_PUT},
                 {"delete from plugin_errors where number <= "
                  "(select max(number) from plugin_errors) - ?",
                  ROW_PLUGIN_ERRORS_TRIM}}},
+    {.writes = {{"insert into created_topics "
+                 "values (null, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_CREATED_TOPIC_PUT},
+                {"delete from created_topics where number <= "
+                 "(select max(number) from created_topics) - ?",
+                 ROW_CREATED_TOPICS_TRIM}}},
     {.writes = {{"insert or replace into deleted_topics "
                  "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
                  ROW_DELETED_TOPIC_PUT},

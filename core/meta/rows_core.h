@@ -39,6 +39,8 @@
     KIND(HISTORY_DELETE, "config_history delete", 1)                           \
     KIND(TOPIC_AUTHOR, "topics author", 6)                                     \
     KIND(HISTORY_AUTHOR, "config_history author", 6)                           \
+    KIND(CREATED_TOPIC_PUT, "created_topics put", 11)                          \
+    KIND(CREATED_TOPICS_TRIM, "created_topics trim", 1)                        \
     KIND(DELETED_TOPIC_PUT, "deleted_topics put", 10)                          \
     KIND(DELETED_TOPICS_TRIM, "deleted_topics trim", 1)                        \
     KIND(DELETED_GROUP_PUT, "deleted_groups put", 6)                           \

@@ -203,6 +203,7 @@ static enum err state_create_topic(struct state_step *step,
 
     if (err == ERR_NONE) {
         step->result->topic_after = topic_ref(topic);
+        state_note_created(step, topic, c);
         state_settle_topic(step, c->replication_factor);
     }
     return err;
@@ -244,25 +245,6 @@ static enum err state_add_partitions(struct state_step *step,
         state_settle_topic(step, growth.after->replication_factor);
     }
     return err;
-}
-
-/* Who deleted a topic, as its row is gone. */
-static void state_note_deleted(struct state_step *step,
-                               const struct topic *topic,
-                               const struct command_delete_topic *c)
-{
-    struct author by;
-
-    AUTHOR_COPY(&by, &c->by);
-    rows_add(step->rows, ROW_DELETED_TOPIC_PUT);
-    rows_i64(step->rows, (int64_t)step->result->index);
-    rows_text(step->rows, topic->name);
-    rows_uuid(step->rows, topic->id);
-    rows_i64(step->rows, topic->partitions_count);
-    rows_i64(step->rows, c->at_ms);
-    author_cells(&by, step->rows);
-    rows_add(step->rows, ROW_DELETED_TOPICS_TRIM);
-    rows_i64(step->rows, STATE_DELETED_TOPICS_MAX);
 }
 
 static enum err state_delete_topic(struct state_step *step,

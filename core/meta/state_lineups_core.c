@@ -261,6 +261,7 @@ enum err state_set_lineup(struct state_step *step,
                        "keep it, detach it, or use a new topic",
                        LINEUP_CODECS_MAX);
     }
+    state_audit_lineup(step, before, &next, c);
     state_replace_lineup(step, c, &next, !attachment_is_same(&old, &codec));
     return ERR_NONE;
 }

@@ -216,6 +216,8 @@ enum err state_attach_plugin(struct state_step *step,
     AUTHOR_COPY(&by, &c->by);
     rows_add(step->rows, ROW_ATTACHMENT_PUT);
     state_attachment_cells(after->name, &attachment, &by, step->rows);
+    state_audit_partitioner(step, after->name, topic->partitioner, &attachment,
+                            &by);
     if (topic->partitioner != NULL) {
         state_prune_plugin(step, topic->partitioner->plugin);
     }

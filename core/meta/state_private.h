@@ -110,6 +110,21 @@ enum err state_check_source(struct state_step *step,
 void state_attachment_cells(struct str topic, const struct attachment *a,
                             const struct author *by, struct rows *rows);
 
+/* state_history_core.c */
+/* Add a row to created_topics, or to deleted_topics. */
+void state_note_created(struct state_step *step, const struct topic *topic,
+                        const struct command_create_topic *c);
+void state_note_deleted(struct state_step *step, const struct topic *topic,
+                        const struct command_delete_topic *c);
+/* Add rows to config_history, from feature level 8 on. before: may be NULL. */
+void state_audit_partitioner(struct state_step *step, struct str topic,
+                             const struct attachment *before,
+                             const struct attachment *after,
+                             const struct author *by);
+void state_audit_lineup(struct state_step *step, const struct lineup *before,
+                        const struct lineup *after,
+                        const struct command_set_lineup *c);
+
 /* state_lineups_core.c */
 enum err state_set_lineup(struct state_step *step,
                           const struct command_set_lineup *c);

@@ -3,6 +3,7 @@
 
 #include "base/jsonwrite.h"
 #include "plan/reconcile_core.h"
+#include "run/file.h"
 
 #include <inttypes.h>
 
@@ -29,7 +30,10 @@ static void plan_step_begin(const struct plan_item *item, const char *verb,
 
 static void plan_step_end(const char *file, int line, FILE *out)
 {
-    plan_step_text(out, "file", str_of(file));
+    struct arena arena = {0};
+
+    plan_step_text(out, "file", disk_full_path(file, &arena));
+    arena_reset(&arena);
     fprintf(out, ",\"line\":%d}", line);
 }
 

@@ -20,11 +20,11 @@
  *    "files":[...]}]}   topic "": the assignors; from: the old lineup's index
  *   {"do":"topic.delete","topic":"a","topic_id":"..."}
  *
- * Each also has "file" and "line", where the topic is declared; file null: by a
- * --set, line 0: not known. topic_id is null where a step before creates the
- * topic, from of a plugin where the topic has none, plugin (and all about it)
- * where the topic shall have none. The text of a file that is not UTF-8 is
- * "text_base64". */
+ * Each also has "file" (a full path) and "line", where the topic is declared;
+ * file null: by a --set, line 0: not known. topic_id is null where a step
+ * before creates the topic, from of a plugin where the topic has none, plugin
+ * (and all about it) where the topic shall have none. The text of a file that
+ * is not UTF-8 is "text_base64". */
 #ifndef PLAN_PLAN_STEPS_H
 #define PLAN_PLAN_STEPS_H
 

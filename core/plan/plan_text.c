@@ -4,6 +4,7 @@
 #include "base/must.h"
 #include "base/units.h"
 #include "plan/plan_private.h"
+#include "run/file.h"
 #include "script/value.h"
 
 #include <time.h>
@@ -38,15 +39,20 @@ static void plan_say(const struct plan_teller *to, char mark, struct str text)
     to->each(to->arg, &line);
 }
 
-/* "User:alice, client app-1, 10.0.0.7:51234", or "b.lua:12" */
+/* "User:alice, client app-1, 10.0.0.7:51234", or "/b.lua:12 (User:ann on b1)"
+ */
 static struct str plan_author_text(const struct author *by, struct arena *arena)
 {
     const struct str parts[] = {by->principal, by->client_id, by->address};
     struct str text = STR_LIT("");
 
     if (!str_is_null(by->file)) {
-        return arena_printf(arena, "%.*s:%d",
-                            STR_ARG(value_escape(arena, by->file)), by->line);
+        text = arena_printf(arena, "%.*s:%d", STR_ARG(by->file), by->line);
+        if (!str_is_null(by->principal) && !str_is_null(by->address)) {
+            text = arena_printf(arena, "%s (%.*s on %.*s)", text.ptr,
+                                STR_ARG(by->principal), STR_ARG(by->address));
+        }
+        return value_escape(arena, text);
     }
     for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
         if (!str_is_null(parts[i]) && parts[i].len > 0) {
@@ -78,8 +84,10 @@ struct str plan_origin_text(const struct plan_item *item,
 {
     const char *file = item->wanted == NULL ? NULL : item->wanted->file;
 
-    if (origin == NULL || (file != NULL && !str_is_null(origin->by.file) &&
-                           str_eq(origin->by.file, str_of(file)))) {
+    if (origin == NULL ||
+        (file != NULL && !str_is_null(origin->by.file) &&
+         (str_eq(origin->by.file, str_of(file)) ||
+          str_eq(origin->by.file, disk_full_path(file, arena))))) {
         return STR_LIT(""); /* somebody has edited the file */
     }
     return arena_printf(arena, " (%sset by %.*s at %s)",

@@ -1,7 +1,16 @@
 /* step_of_item.c - a function for each kind of item. */
 #include "plan/step_of_item.h"
 
+#include "run/file.h"
 #include "settings/settings_create.h"
+
+/* The metadata gets the full path; log lines keep the name that was given. */
+static struct author step_stored_author(const struct step *step,
+                                        struct arena *arena)
+{
+    return (struct author){.file = disk_full_path(step->by.file.ptr, arena),
+                           .line = step->by.line};
+}
 
 static void step_of_create(const struct plan_item *item, struct arena *arena,
                            struct step *step)
@@ -9,8 +18,10 @@ static void step_of_create(const struct plan_item *item, struct arena *arena,
     step->kind = STEP_CREATE;
     step->by = (struct author){.file = str_of(item->wanted->file),
                                .line = item->wanted->line};
-    step->to.create = (struct topic_create_spec){
-        .name = step->topic, .source = "config.lua", .by = step->by};
+    step->to.create =
+        (struct topic_create_spec){.name = step->topic,
+                                   .source = "config.lua",
+                                   .by = step_stored_author(step, arena)};
     settings_create_fill(item->wanted, arena, &step->to.create);
 }
 
@@ -21,6 +32,7 @@ static void step_of_partitioner(const struct plan_item *item,
     step->to.attach = (struct plugin_attach_spec){
         .topic = step->topic, .wanted = item->wanted->partitioner->spec};
     step->by = step->to.attach.wanted.by;
+    step->to.attach.wanted.by = step_stored_author(step, arena);
     step->from.plugin.name = STR_NULL;
     if (item->attached != NULL) {
         step->from.plugin.name = arena_str(arena, item->attached->plugin);
@@ -37,6 +49,7 @@ static void step_of_lineup(const struct plan_item *item, struct arena *arena,
 
     for (int32_t i = 0; i < lineup->count; i++) {
         items[i] = lineup->items[i].spec;
+        items[i].by.file = disk_full_path(items[i].by.file.ptr, arena);
     }
     step->kind = STEP_LINEUP;
     step->by =
@@ -48,7 +61,7 @@ static void step_of_lineup(const struct plan_item *item, struct arena *arena,
         .count = lineup->count,
         .has_dead_letters = lineup->has_dead_letters,
         .dead_letter_retention_ms = lineup->dead_letter_retention_ms,
-        .by = step->by};
+        .by = step_stored_author(step, arena)};
 }
 
 struct step step_of_item(const struct plan_item *item, struct arena *arena)

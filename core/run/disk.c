@@ -11,9 +11,12 @@
  * A failure before 4 removes what lies beside; one in 4 leaves open which of
  * both a crash would give, as every failed sync does. */
 #include "run/file.h"
+#include "base/arena.h"
 #include "base/mem.h"
 
+#include <limits.h>
 #include <stdatomic.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum err disk_rename(struct disk *disk, const char *from, const char *to,
@@ -117,6 +120,27 @@ bool disk_exists(struct disk *disk, const char *path)
     int64_t wall_ms;
 
     return disk->ops->modified_ms(disk, path, &wall_ms, NULL) == ERR_NONE;
+}
+
+struct str disk_full_path(const char *path, struct arena *arena)
+{
+    char real[PATH_MAX];
+    const char *slash;
+    char *folder;
+    bool is_found;
+
+    if (path == NULL) {
+        return STR_NULL;
+    }
+    folder = disk_parent(path);
+    is_found = realpath(folder, real) != NULL;
+    mem_free(folder);
+    if (!is_found) {
+        return arena_str(arena, str_of(path));
+    }
+    slash = strrchr(path, '/');
+    return arena_printf(arena, "%s/%s", real[1] == '\0' ? "" : real,
+                        slash == NULL ? path : slash + 1);
 }
 
 char *disk_parent(const char *path)

@@ -11,6 +11,7 @@
 #ifndef RUN_FILE_H
 #define RUN_FILE_H
 
+#include "base/arena.h"
 #include "base/err.h"
 #include <errno.h>
 #include <sys/uio.h>
@@ -150,6 +151,9 @@ MUST_USE enum err disk_sync_folder(struct disk *disk, const char *path,
                                    struct why *why);
 /* The folder that holds path; from mem_*(). */
 char *disk_parent(const char *path);
+/* The path from the root, in the arena. Links among its folders are resolved.
+ * It stays as it is if its folder does not exist. path: NULL gives null. */
+struct str disk_full_path(const char *path, struct arena *arena);
 /* The name of path is safe from here on. */
 MUST_USE enum err disk_sync_parent(struct disk *disk, const char *path,
                                    struct why *why);

@@ -31,3 +31,34 @@ create table broker_configs (
 alter table partitions add column awaits text;
 alter table partitions add column awaited_broker integer;
 alter table partitions add column awaited_disk integer;
+
+-- Who created each topic. Unlike the row in topics, it outlives a deletion.
+create table created_topics (
+    number integer primary key,
+    log_index integer not null,
+    name text not null,
+    topic_id text not null,
+    partitions integer not null,
+    created_at integer not null,
+    by_principal text,
+    by_client_id text,
+    by_address text,
+    by_file text,
+    by_line integer,
+    source text not null
+);
+
+-- All changes that people made to topics and plugins.
+create view topic_history as
+select created_at as at, log_index, name as topic, 'topic' as name,
+    null as old_value, 'created' as new_value,
+    by_principal, by_client_id, by_address, by_file, by_line
+from created_topics
+union all
+select at, log_index, topic, name, old_value, new_value,
+    by_principal, by_client_id, by_address, by_file, by_line
+from config_history where topic not glob '__lanes.*' and source != 'delete'
+union all
+select deleted_at, log_index, name, 'topic', null, 'deleted',
+    by_principal, by_client_id, by_address, by_file, by_line
+from deleted_topics;

@@ -139,7 +139,7 @@ def test_a_plugin_works_as_soon_as_it_is_applied(site):
     assert read.partition == 2
     out, _ = site.run("sql", "--csv", "select by_file, by_line, source from "
                       "config_history where topic = 'b'")
-    assert "config.lua,3,config.lua" in out.splitlines()
+    assert f"{site.path}/config.lua,3,config.lua" in out.splitlines()
 
 
 def test_a_secret_reaches_its_plugin_and_is_not_stored_or_shown(site):
