@@ -139,7 +139,7 @@ void metrics_gather_plugins(struct metrics *m, const struct topic *topic)
 
     while ((runner = plugin_set_next(set, &at)) != NULL) {
         metrics_gather_runner(m, runner, place);
-        place += runner != set->partitioner;
+        place += !attachment_is_partitioner(runner_attachment(runner)->stage);
     }
     plugin_set_unref(set);
 }

@@ -208,6 +208,13 @@ static const struct metric plugins[] = {
      "Records of the split batches.", NULL},
     {"tidemark_plugin_parts_total", "counter",
      "Parts of the split batches: one for each batch and partition.", NULL},
+    {"tidemark_plugin_disagreed_records_total", "counter",
+     "Records that a shadow_partitioner would treat differently from the live "
+     "partitioner.",
+     NULL},
+    {"tidemark_plugin_skipped_records_total", "counter",
+     "Records that a shadow_partitioner did not see, because it was too slow.",
+     NULL},
     {"tidemark_plugin_loaded", "gauge",
      "1 if this broker could load the plugin, else 0.", NULL},
 };

@@ -12,7 +12,7 @@
 struct plugins_use {
     struct str topic; /* null: it is an assignor */
     const struct attachment *attachment;
-    int32_t place; /* as for lineup_at(); -1: it is a partitioner */
+    int32_t place; /* as for lineup_at(); -1: a partitioner or a shadow */
 };
 
 struct plugins_uses {
@@ -43,6 +43,7 @@ static void plugins_collect(const struct topics *topics,
     while (topics_next(topics, &at, &topic)) {
         plugins_add(uses,
                     (struct plugins_use){topic->name, topic->partitioner, -1});
+        plugins_add(uses, (struct plugins_use){topic->name, topic->shadow, -1});
     }
     at = 0;
     while ((lineup = topics_next_lineup(topics, &at)) != NULL) {
@@ -84,7 +85,9 @@ static struct runner *plugins_find_runner(const struct plugin_set *set,
     struct runner *runner = NULL;
 
     if (set != NULL && use->place < 0) {
-        runner = set->partitioner;
+        runner = use->attachment->stage == ATTACHMENT_PARTITIONER
+                     ? set->partitioner
+                     : set->shadow;
     } else if (set != NULL && lineup_at(set->lineup, use->place) != NULL) {
         runner = set->items[use->place];
     }
@@ -231,9 +234,10 @@ static void plugins_stats_one(struct admin_call *call,
                               struct runner *runner)
 {
     static const char *const names[RUNNER_COUNTERS] = {
-        "batches",      "records",       "moved",         "failed",  "timeouts",
-        "left_alone",   "changed",       "marked",        "dropped", "rejected",
-        "dead_letters", "split_batches", "split_records", "parts"};
+        "batches",       "records",    "moved",        "failed",
+        "timeouts",      "left_alone", "changed",      "marked",
+        "dropped",       "rejected",   "dead_letters", "split_batches",
+        "split_records", "parts",      "disagreed",    "skipped"};
     const struct attachment *a = use->attachment;
 
     plugins_text(call, "{\"topic\":", use->topic);

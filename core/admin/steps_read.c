@@ -138,11 +138,10 @@ static void read_plugin_before(struct members *members, struct step *step)
     }
 }
 
+/* spec: has its stage. */
 static void read_plugin(struct members *members, const struct step *step,
                         struct attachment_spec *spec)
 {
-    spec->stage = step->kind == STEP_ATTACH ? ATTACHMENT_PARTITIONER
-                                            : lineup_stage(step->topic);
     spec->plugin = members_text_or_null(members, "plugin");
     spec->by = step->by;
     if (str_is_null(spec->plugin)) {
@@ -176,6 +175,12 @@ static void read_attach(struct members *members, struct step *step)
     read_plugin(members, step, &step->to.attach.wanted);
 }
 
+static void read_shadow(struct members *members, struct step *step)
+{
+    step->to.attach.wanted.stage = ATTACHMENT_SHADOW_PARTITIONER;
+    read_attach(members, step);
+}
+
 static void read_lineup(struct members *members, struct step *step)
 {
     struct plugin_attach_lineup *lineup = &step->to.lineup;
@@ -200,6 +205,7 @@ static void read_lineup(struct members *members, struct step *step)
          at != NULL && members->err == ERR_NONE; at = at->next) {
         struct members one = members_enter(members, at, "plugins");
 
+        items[lineup->count].stage = lineup_stage(step->topic);
         items[lineup->count].pattern = members_text_or_null(&one, "pattern");
         read_plugin(&one, step, &items[lineup->count++]);
         members_leave(members, &one);
@@ -221,6 +227,7 @@ static const struct read_verb {
     {"topic.partitions", STEP_PARTITIONS, read_partitions},
     {"topic.copies", STEP_COPIES, read_copies},
     {"plugin.attach", STEP_ATTACH, read_attach},
+    {"plugin.shadow", STEP_ATTACH, read_shadow},
     {"plugin.lineup", STEP_LINEUP, read_lineup},
     {"topic.delete", STEP_DELETE, read_delete},
 };
@@ -240,11 +247,12 @@ static enum err read_step(struct members *members, struct step *step)
     const struct read_verb *verb = read_find_verb(members_text(members, "do"));
 
     if (verb == NULL) {
-        members_refuse(members, "do",
-                       "\"topic.create\", \"topic.configs\", "
-                       "\"topic.partitions\", \"topic.copies\", "
-                       "\"plugin.attach\", \"plugin.lineup\" or "
-                       "\"topic.delete\"");
+        members_refuse(
+            members, "do",
+            "\"topic.create\", \"topic.configs\", "
+            "\"topic.partitions\", \"topic.copies\", "
+            "\"plugin.attach\", \"plugin.shadow\", \"plugin.lineup\" or "
+            "\"topic.delete\"");
         return members->err;
     }
     step->kind = verb->kind;

@@ -40,3 +40,16 @@ bool breaker_saw(struct breaker *breaker, int64_t now_ms, bool ran_away)
     *breaker = (struct breaker){.tripped_ms = now_ms};
     return true;
 }
+
+bool breaker_has_time(const struct breaker *breaker, int64_t now_ms)
+{
+    return breaker->repaid_at_ns / 1000000 - now_ms <
+           (int64_t)BREAKER_BURST_MS * BREAKER_SHARE;
+}
+
+void breaker_spend_time(struct breaker *breaker, int64_t now_ms,
+                        int64_t spent_ns)
+{
+    breaker->repaid_at_ns =
+        MAX(breaker->repaid_at_ns, now_ms * 1000000) + spent_ns * BREAKER_SHARE;
+}

@@ -89,6 +89,9 @@ static enum err plugin_attach_check_level(const struct attachment_spec *spec,
     if (state->schema_version >= STATE_SCHEMA_OF_FEATURES) {
         return ERR_NONE;
     }
+    if (spec->stage == ATTACHMENT_SHADOW_PARTITIONER) {
+        reason = "its use as a shadow_partitioner";
+    }
     for (int32_t i = 0; i < spec->files_count && reason == NULL; i++) {
         if (plugin_attach_uses_formats(spec->files[i].text)) {
             reason = "Protobuf, Avro or MessagePack's extensions";
@@ -184,7 +187,7 @@ static void plugin_attach_fill_source(struct plugin_attach *attach,
     plugin_attach_digest(spec->files, spec->files_count, sha256);
     change->command.type = COMMAND_PUT_PLUGIN;
     command->name = spec->plugin;
-    command->kind = str_of(attachment_stage_name(spec->stage));
+    command->kind = str_of(attachment_kind_name(spec->stage));
     command->plugin_version = spec->version;
     command->generation = newest == NULL ? 1 : newest->generation + 1;
     command->files = arena_array(&change->arena, (size_t)spec->files_count,
@@ -239,6 +242,7 @@ static enum err plugin_attach_internal_topics(struct plugin_attach *attach,
     if (attach->spec != NULL) {
         wanted.has_lanes = !str_is_null(attach->spec->wanted.plugin);
         wanted.has_dead_letters =
+            attach->spec->wanted.stage == ATTACHMENT_PARTITIONER &&
             str_eq(attach->spec->wanted.words.on_error, STR_LIT("dead_letter"));
         wanted.by = attach->spec->wanted.by;
     } else if (!plugin_attach_keeps(attach, state)) {
@@ -263,24 +267,24 @@ static enum err plugin_attach_partitioner(struct plugin_attach *attach,
     const struct attachment_spec *spec = &attach->spec->wanted;
     const struct topic *topic =
         topics_find(&state->topics, attach->spec->topic);
-    static const struct attachment none;
+    const struct attachment *now = topic_partitioner_at(topic, spec->stage);
+    const struct attachment none = {.stage = spec->stage};
     struct attachment wanted;
     enum err err = plugin_attach_read(spec, state, &wanted, why);
 
-    change->check_only = attachment_is_same(
-        &wanted, topic->partitioner == NULL ? &none : topic->partitioner);
+    change->check_only = attachment_is_same(&wanted, now == NULL ? &none : now);
     change->command.type = COMMAND_ATTACH_PLUGIN;
-    change->command.attach_plugin =
-        (struct command_attach_plugin){.topic_id = topic->id,
-                                       .stage = STR_LIT("partitioner"),
-                                       .plugin = spec->plugin,
-                                       .generation = wanted.generation,
-                                       .options = spec->options,
-                                       .mode = spec->words.mode,
-                                       .on_error = spec->words.on_error,
-                                       .apply_to = spec->words.apply_to,
-                                       .keep = spec->keep,
-                                       .at_ms = attach->at_ms};
+    change->command.attach_plugin = (struct command_attach_plugin){
+        .topic_id = topic->id,
+        .stage = str_of(attachment_stage_name(spec->stage)),
+        .plugin = spec->plugin,
+        .generation = wanted.generation,
+        .options = spec->options,
+        .mode = spec->words.mode,
+        .on_error = spec->words.on_error,
+        .apply_to = spec->words.apply_to,
+        .keep = spec->keep,
+        .at_ms = attach->at_ms};
     AUTHOR_COPY(&change->command.attach_plugin.by, &spec->by);
     return err;
 }

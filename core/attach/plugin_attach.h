@@ -13,7 +13,7 @@
 #include "cluster/plugin_attach_core.h"
 #include "meta/attachment_spec_core.h"
 
-/* The wanted partitioner of a topic. */
+/* The wanted partitioner of a topic, or its shadow. */
 struct plugin_attach_spec {
     struct str topic;
     struct attachment_spec wanted;

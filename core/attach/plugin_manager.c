@@ -235,6 +235,9 @@ static void manager_look_at(struct plugin_manager *manager, struct topic *topic,
     if (topic != NULL && topic->partitioner != NULL) {
         index = MAX(index, topic->partitioner->index);
     }
+    if (topic != NULL && topic->shadow != NULL) {
+        index = MAX(index, topic->shadow->index);
+    }
     if (entry == NULL) {
         entry = MEM_NEW(struct manager_entry);
         entry->id = id;

@@ -53,11 +53,21 @@ struct runner *plugin_set_next(const struct plugin_set *set, int32_t *at)
     struct runner *runner = NULL;
 
     while (set != NULL && runner == NULL &&
-           *at <= plugin_set_places(set->lineup)) {
-        runner = *at == 0 ? set->partitioner : set->items[*at - 1];
+           *at < 2 + plugin_set_places(set->lineup)) {
+        runner = *at == 0   ? set->partitioner
+                 : *at == 1 ? set->shadow
+                            : set->items[*at - 2];
         ++*at;
     }
     return runner;
+}
+
+/* Whether the runner is that of the attachment. Both may be NULL. */
+static bool plugin_set_is_current(const struct runner *runner,
+                                  const struct attachment *a)
+{
+    return (runner == NULL ? 0 : runner_attachment(runner)->index) ==
+           (a == NULL || str_is_null(a->plugin) ? 0 : a->index);
 }
 
 bool plugin_set_fits(const struct plugin_set *set, const struct topic *topic)
@@ -66,10 +76,8 @@ bool plugin_set_fits(const struct plugin_set *set, const struct topic *topic)
         return !topic_has_plugins(topic);
     }
     return lineup_index(set->lineup) == lineup_index(topic->serializers) &&
-           (set->partitioner == NULL
-                ? 0
-                : runner_attachment(set->partitioner)->index) ==
-               (topic_has_partitioner(topic) ? topic->partitioner->index : 0);
+           plugin_set_is_current(set->partitioner, topic->partitioner) &&
+           plugin_set_is_current(set->shadow, topic->shadow);
 }
 
 static bool plugin_set_has(const struct plugin_set *set,
@@ -105,7 +113,7 @@ static struct runner *plugin_set_find_before(const struct plugin_set_load *load,
 
         if (runner_program(runner) == NULL || old->stage != a->stage ||
             !str_eq(old->pattern, a->pattern) ||
-            (a->stage != ATTACHMENT_PARTITIONER &&
+            (!attachment_is_partitioner(a->stage) &&
              !str_eq(old->plugin, a->plugin)) ||
             plugin_set_has(set, runner)) {
             continue;
@@ -159,7 +167,8 @@ static struct runner *plugin_set_load_runner(const struct plugin_set_load *load,
         [ATTACHMENT_PARTITIONER] = "records go where its on_error says",
         [ATTACHMENT_SERIALIZER] = "no record passes its check",
         [ATTACHMENT_ASSIGNOR] = "the members assign partitions themselves",
-        [ATTACHMENT_CODEC] = "its records cannot be decoded"};
+        [ATTACHMENT_CODEC] = "its records cannot be decoded",
+        [ATTACHMENT_SHADOW_PARTITIONER] = "it fails for every record"};
     struct runner *before = plugin_set_find_before(load, set, a);
     struct why why = {""};
     struct runner_spec spec = {
@@ -168,8 +177,12 @@ static struct runner *plugin_set_load_runner(const struct plugin_set_load *load,
         .problem = why.text,
         .errors = load->errors};
 
+    /* A shadow's counts start again when it is compared with a new partitioner.
+     */
     if (before != NULL && plugin_set_runs(before, a) &&
-        load->before->partitions == set->partitions) {
+        load->before->partitions == set->partitions &&
+        (a->stage != ATTACHMENT_SHADOW_PARTITIONER ||
+         load->before->partitioner == set->partitioner)) {
         return runner_ref(before);
     }
     spec.program = plugin_set_load_program(load, a, before, &why);
@@ -193,6 +206,9 @@ struct plugin_set *plugin_set_load(const struct plugin_set_load *load)
     if (topic != NULL && topic_has_partitioner(topic)) {
         set->partitioner =
             plugin_set_load_runner(load, set, topic->partitioner);
+    }
+    if (topic != NULL && topic_has_shadow(topic)) {
+        set->shadow = plugin_set_load_runner(load, set, topic->shadow);
     }
     for (int32_t i = 0; (a = lineup_at(load->lineup, i)) != NULL; i++) {
         if (!str_is_null(a->plugin)) {

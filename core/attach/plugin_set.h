@@ -13,6 +13,7 @@ struct plugin_set {
     struct uuid topic_id;       /* PLUGIN_SET_OF_GROUPS: it has the assignors */
     int32_t partitions;         /* that its plugins were told */
     struct runner *partitioner; /* NULL: none */
+    struct runner *shadow;      /* beside the partitioner; NULL: none */
     struct lineup *lineup;      /* NULL: none */
     /* A runner for each of lineup->items and of lineup->codecs; NULL where the
      * attachment has no plugin. Items encode, codecs decode. */

@@ -30,6 +30,7 @@ struct runner {
     struct breaker breaker;
     struct splits splits;
     struct why last_failure;
+    bool is_failing; /* for all records of its last call */
     struct trace_gate gate;
     struct trace_gate note_gate; /* of the table plugin_errors */
     int32_t unnoted;             /* failures since the last note */
@@ -42,7 +43,8 @@ void runner_specify(enum attachment_stage stage, size_t memory_bytes,
         [ATTACHMENT_PARTITIONER] = PLUGIN_PARTITIONER,
         [ATTACHMENT_SERIALIZER] = PLUGIN_SERIALIZER,
         [ATTACHMENT_ASSIGNOR] = PLUGIN_ASSIGNOR,
-        [ATTACHMENT_CODEC] = PLUGIN_SERIALIZER};
+        [ATTACHMENT_CODEC] = PLUGIN_SERIALIZER,
+        [ATTACHMENT_SHADOW_PARTITIONER] = PLUGIN_PARTITIONER};
     size_t unit = plugin_kind_limits(PLUGIN_PARTITIONER).memory_bytes;
 
     spec->kind = kinds[stage];
@@ -245,6 +247,7 @@ void runner_leave(struct runner *runner, const struct runner_call *call)
     runner_add(runner, RUNNER_FAILED, call->failures);
     runner_add(runner, RUNNER_TIMEOUTS, call->timed_out);
     must(pthread_mutex_lock(&runner->lock) == 0);
+    runner->is_failing = call->failures > 0 && call->failures >= call->records;
     if (call->failures > 0) {
         (void)why_set(&runner->last_failure, ERR_INVALID, "%s", call->message);
         runner_tell(runner, call);
@@ -270,6 +273,34 @@ void runner_report(struct runner *runner, const struct runner_call *call)
     runner_tell(runner, call);
     runner_note(runner, call);
     must(pthread_mutex_unlock(&runner->lock) == 0);
+}
+
+bool runner_has_time(struct runner *runner, int64_t now_ms)
+{
+    bool has_time;
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    has_time = breaker_has_time(&runner->breaker, now_ms);
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    return has_time;
+}
+
+void runner_spend_time(struct runner *runner, int64_t now_ms, int64_t spent_ns)
+{
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    breaker_spend_time(&runner->breaker, now_ms, spent_ns);
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+}
+
+bool runner_is_failing(struct runner *runner, struct why *why)
+{
+    bool is_failing;
+
+    must(pthread_mutex_lock(&runner->lock) == 0);
+    is_failing = runner->is_failing;
+    *why = runner->last_failure;
+    must(pthread_mutex_unlock(&runner->lock) == 0);
+    return is_failing;
 }
 
 void runner_note_split(struct runner *runner, const struct splits_batch *batch)

@@ -75,6 +75,13 @@ void runner_report(struct runner *runner, const struct runner_call *call);
 bool runner_may_log(struct runner *runner, int64_t now_ms);
 /* Any thread. When a tripped plugin is tried again; 0: it is not tripped. */
 int64_t runner_tries_at_ms(struct runner *runner);
+/* Any thread. Whether a shadow may take another batch; see breaker_core.h. */
+bool runner_has_time(struct runner *runner, int64_t now_ms);
+/* Any thread. Notes the processor time that a shadow took for a batch. */
+void runner_spend_time(struct runner *runner, int64_t now_ms, int64_t spent_ns);
+/* Any thread. Whether its last call failed for all records; then why has the
+ * reason. */
+bool runner_is_failing(struct runner *runner, struct why *why);
 /* Any thread. Notes a batch that the partitioner has split badly. */
 void runner_note_split(struct runner *runner, const struct splits_batch *batch);
 /* Any thread. The recent ones of these batches. */
@@ -95,6 +102,8 @@ enum runner_counter {
     RUNNER_SPLIT_BATCHES, /* whose records went to several partitions */
     RUNNER_SPLIT_RECORDS, /* of these batches */
     RUNNER_PARTS,         /* of these batches */
+    RUNNER_DISAGREED,     /* records that a shadow would treat differently */
+    RUNNER_SKIPPED,       /* records that a shadow had no time for */
     RUNNER_COUNTERS,
 };
 

@@ -433,7 +433,7 @@ static void reload_on_applied(struct controller_watch *watch,
         return;
     }
     wanted = settings_find_topic(reload_applied(reload), topic->name);
-    if (wanted != NULL && wanted->partitioner != NULL) {
+    if (wanted != NULL && settings_has_partitioners(wanted)) {
         map_put(&reload->created, topic->name, reload);
         reload_next(reload);
     }
@@ -450,7 +450,8 @@ void reload_await_auto_create(struct reload *reload, struct str topic,
     const struct settings_topic *wanted =
         settings_find_topic(reload_applied(reload), topic);
 
-    if (wanted == NULL || wanted->partitioner == NULL || !reload->is_running) {
+    if (wanted == NULL || !settings_has_partitioners(wanted) ||
+        !reload->is_running) {
         call_return(call);
     } else {
         reload_add_waiter(&reload->creators, reload_return_call, call);

@@ -42,6 +42,11 @@ static const struct stage {
                           .mode = {"mode", {"live"}},
                           .on_error = {"on_error",
                                        {[ATTACHMENT_MARK] = "mark"}}},
+    [ATTACHMENT_SHADOW_PARTITIONER] =
+        {.name = "shadow_partitioner",
+         .mode = {"mode", {[ATTACHMENT_SHADOW] = "shadow"}},
+         .on_error = {"on_error", {"keep", "murmur2", "reject", "dead_letter"}},
+         .apply_to = {"apply_to", {"all", "keyed", "unkeyed"}}},
 };
 
 /* The number of the word. Sets *err unless an earlier word has done so. */
@@ -110,6 +115,12 @@ struct attachment_words attachment_words_of(const struct attachment *attachment)
 const char *attachment_stage_name(enum attachment_stage stage)
 {
     return stages[stage].name;
+}
+
+const char *attachment_kind_name(enum attachment_stage stage)
+{
+    return attachment_stage_name(
+        attachment_is_partitioner(stage) ? ATTACHMENT_PARTITIONER : stage);
 }
 
 bool attachment_stage_find(struct str name, enum attachment_stage *out)

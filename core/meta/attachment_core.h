@@ -1,7 +1,7 @@
 /* attachment_core.h - a plugin that works for a topic or for groups, and how.
  *
- * An attachment is part of a topic (its partitioner) or of a lineup
- * (lineup_core.h), and is as immutable as those. Pure; any thread. */
+ * An attachment is part of a topic (its partitioner or its shadow) or of a
+ * lineup (lineup_core.h), and is as immutable as those. Pure; any thread. */
 #ifndef META_ATTACHMENT_CORE_H
 #define META_ATTACHMENT_CORE_H
 
@@ -15,7 +15,16 @@ enum attachment_stage {
     ATTACHMENT_SERIALIZER,
     ATTACHMENT_ASSIGNOR,
     ATTACHMENT_CODEC, /* a serializer that decodes stored batches */
+    /* Runs beside the partitioner, and is only compared with it. */
+    ATTACHMENT_SHADOW_PARTITIONER,
 };
+
+/* Whether it is a topic's partitioner, or the shadow beside it. */
+static inline bool attachment_is_partitioner(enum attachment_stage stage)
+{
+    return stage == ATTACHMENT_PARTITIONER ||
+           stage == ATTACHMENT_SHADOW_PARTITIONER;
+}
 
 enum attachment_mode {
     ATTACHMENT_LIVE,
@@ -87,6 +96,8 @@ attachment_words_of(const struct attachment *attachment);
 
 /* "serializer" */
 const char *attachment_stage_name(enum attachment_stage stage);
+/* The kind of the plugins that work at the stage: "partitioner". */
+const char *attachment_kind_name(enum attachment_stage stage);
 MUST_USE bool attachment_stage_find(struct str name,
                                     enum attachment_stage *out);
 

@@ -20,8 +20,8 @@ const struct attachment_setting attachment_settings[] = {
 bool attachment_setting_is_sent(const struct attachment_setting *setting,
                                 enum attachment_stage stage)
 {
-    return stage == ATTACHMENT_PARTITIONER ? setting->of_partitioner
-                                           : setting->of_lineup;
+    return attachment_is_partitioner(stage) ? setting->of_partitioner
+                                            : setting->of_lineup;
 }
 
 struct str attachment_spec_get(const struct attachment_spec *spec,

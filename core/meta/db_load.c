@@ -789,7 +789,8 @@ static const struct db_table db_tables[] = {
                  ROW_PLACE_PUT},
                 {"delete from plugin_attachments where topic = ? and stage = ?",
                  ROW_PLACES_DELETE}},
-     .read = "select * from plugin_attachments where stage = 'partitioner'",
+     .read = "select * from plugin_attachments where stage in "
+             "('partitioner', 'shadow_partitioner')",
      .each = db_load_partitioner,
      .since = STATE_SCHEMA_OF_PLUGINS},
 
@@ -801,8 +802,9 @@ static const struct db_table db_tables[] = {
      .read = "select topic, log_index, dead_letters, dead_letter_retention_ms, "
              "(select count(*) from plugin_attachments a where a.topic = "
              "l.topic) from plugin_lineups l",
-     .children = "select * from plugin_attachments where topic = ? and stage "
-                 "!= 'partitioner' order by stage, place",
+     .children =
+         "select * from plugin_attachments where topic = ? and stage "
+         "not in ('partitioner', 'shadow_partitioner') order by stage, place",
      .each = db_load_lineup,
      .since = STATE_SCHEMA_OF_LINEUPS},
 

@@ -40,7 +40,7 @@ static bool db_read_attachment(const struct db_loader *loader,
     if (!attachment_stage_find(db_text(row, COLUMN_STAGE), &out->stage)) {
         return false;
     }
-    if (out->stage != ATTACHMENT_PARTITIONER) {
+    if (!attachment_is_partitioner(out->stage)) {
         out->pattern = db_text(row, COLUMN_PATTERN);
         out->flags = sqlite3_column_int(row, COLUMN_FLAGS);
         words.on_fetch_error = db_text(row, COLUMN_ON_FETCH_ERROR);

@@ -21,8 +21,8 @@ static void state_place_row(struct rows *rows, struct str topic, int32_t place,
     }
 }
 
-static void state_delete_places(struct rows *rows, struct str topic,
-                                enum attachment_stage stage)
+void state_delete_places(struct rows *rows, struct str topic,
+                         enum attachment_stage stage)
 {
     rows_add(rows, ROW_PLACES_DELETE);
     rows_text(rows, topic);

@@ -2,6 +2,14 @@
  * and what went wrong in them. A part of state_core.c. */
 #include "meta/state_private.h"
 
+/* a: may be NULL. */
+static bool state_uses_source(const struct attachment *a,
+                              const struct plugin_source *source)
+{
+    return a != NULL && a->generation == source->generation &&
+           str_eq(a->plugin, source->name);
+}
+
 static bool state_plugin_is_attached(const struct topics *topics,
                                      const struct plugin_source *source)
 {
@@ -16,9 +24,8 @@ static bool state_plugin_is_attached(const struct topics *topics,
     }
     at = 0;
     while (topics_next(topics, &at, &topic)) {
-        if (topic->partitioner != NULL &&
-            topic->partitioner->generation == source->generation &&
-            str_eq(topic->partitioner->plugin, source->name)) {
+        if (state_uses_source(topic->partitioner, source) ||
+            state_uses_source(topic->shadow, source)) {
             return true;
         }
     }
@@ -175,7 +182,10 @@ static enum err state_read_attachment(struct state_step *step,
 
     *out = (struct attachment){.index = step->result->index,
                                .attached_at_ms = c->at_ms};
-    if (!str_eq(c->stage, STR_LIT("partitioner"))) {
+    if (!attachment_stage_find(c->stage, &out->stage) ||
+        !attachment_is_partitioner(out->stage) ||
+        (out->stage == ATTACHMENT_SHADOW_PARTITIONER &&
+         step->state->schema_version < STATE_SCHEMA_OF_FEATURES)) {
         return why_set(why, ERR_INVALID_REQUEST, "there is no stage \"%.*s\"",
                        STR_ARG(c->stage));
     }
@@ -194,6 +204,7 @@ enum err state_attach_plugin(struct state_step *step,
                              const struct command_attach_plugin *c)
 {
     struct topic *topic = topics_find_id(&step->state->topics, c->topic_id);
+    const struct attachment *before;
     struct attachment attachment;
     struct topic *after;
     struct author by;
@@ -216,10 +227,10 @@ enum err state_attach_plugin(struct state_step *step,
     AUTHOR_COPY(&by, &c->by);
     rows_add(step->rows, ROW_ATTACHMENT_PUT);
     state_attachment_cells(after->name, &attachment, &by, step->rows);
-    state_audit_partitioner(step, after->name, topic->partitioner, &attachment,
-                            &by);
-    if (topic->partitioner != NULL) {
-        state_prune_plugin(step, topic->partitioner->plugin);
+    before = topic_partitioner_at(topic, attachment.stage);
+    state_audit_partitioner(step, after->name, before, &attachment, &by);
+    if (before != NULL) {
+        state_prune_plugin(step, before->plugin);
     }
     return ERR_NONE;
 }
@@ -230,6 +241,10 @@ void state_detach_deleted(struct state_step *step, const struct topic *topic)
         rows_add(step->rows, ROW_ATTACHMENTS_DELETE);
         rows_text(step->rows, topic->name);
         state_prune_plugin(step, topic->partitioner->plugin);
+    }
+    if (topic->shadow != NULL) {
+        state_delete_places(step->rows, topic->name, topic->shadow->stage);
+        state_prune_plugin(step, topic->shadow->plugin);
     }
 }
 

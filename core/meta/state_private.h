@@ -131,6 +131,9 @@ enum err state_set_lineup(struct state_step *step,
 /* The topic is deleted: its name keeps the serializers, without their past. */
 void state_forget_codecs(struct state_step *step, const struct topic *topic,
                          int64_t at_ms);
+/* Deletes the rows of plugin_attachments that the topic has at this stage. */
+void state_delete_places(struct rows *rows, struct str topic,
+                         enum attachment_stage stage);
 /* If the command has created lanes that a topic waits for, hands them over. */
 void state_link_lanes(struct state_step *step);
 

@@ -11,7 +11,7 @@
 struct topic_room {
     struct topic_partition *partitions;
     struct topic_override *overrides;
-    struct attachment *partitioner;
+    struct attachment *attachments;
     int32_t *numbers;
     char *texts;
 };
@@ -32,6 +32,12 @@ static size_t topic_numbers_count(const struct topic_parts *parts)
     return count;
 }
 
+static size_t topic_attachment_texts_bytes(const struct attachment *a)
+{
+    return a == NULL ? 0
+                     : a->plugin.len + 1 + a->options.len + 1 + a->keep.len + 1;
+}
+
 static size_t topic_texts_bytes(const struct topic_parts *parts)
 {
     size_t bytes = parts->name.len + 1 + parts->source.len + 1;
@@ -40,12 +46,8 @@ static size_t topic_texts_bytes(const struct topic_parts *parts)
         bytes += parts->overrides[i].name.len + 1;
         bytes += parts->overrides[i].value.len + 1;
     }
-    if (parts->partitioner != NULL) {
-        bytes += parts->partitioner->plugin.len + 1;
-        bytes += parts->partitioner->options.len + 1;
-        bytes += parts->partitioner->keep.len + 1;
-    }
-    return bytes;
+    return bytes + topic_attachment_texts_bytes(parts->partitioner) +
+           topic_attachment_texts_bytes(parts->shadow);
 }
 
 static struct topic *topic_alloc(const struct topic_parts *parts,
@@ -55,20 +57,21 @@ static struct topic *topic_alloc(const struct topic_parts *parts,
         (size_t)parts->partitions_count * sizeof(struct topic_partition);
     size_t overrides =
         (size_t)parts->overrides_count * sizeof(struct topic_override);
-    size_t partitioner =
-        parts->partitioner == NULL ? 0 : sizeof(struct attachment);
+    size_t attachments =
+        (parts->partitioner == NULL ? 0 : sizeof(struct attachment)) +
+        (parts->shadow == NULL ? 0 : sizeof(struct attachment));
     size_t numbers = topic_numbers_count(parts) * sizeof(int32_t);
     struct topic *topic =
-        mem_zalloc(sizeof(*topic) + partitions + overrides + partitioner +
+        mem_zalloc(sizeof(*topic) + partitions + overrides + attachments +
                    numbers + topic_texts_bytes(parts));
     char *at = (char *)(topic + 1);
 
     room->partitions = (void *)at;
     room->overrides = (void *)(at + partitions);
     at += partitions + overrides;
-    room->partitioner = (void *)at;
-    room->numbers = (void *)(at + partitioner);
-    room->texts = at + partitioner + numbers;
+    room->attachments = (void *)at;
+    room->numbers = (void *)(at + attachments);
+    room->texts = at + attachments + numbers;
     return topic;
 }
 
@@ -122,11 +125,12 @@ static void topic_keep_overrides(struct topic_room *room,
 static const struct attachment *
 topic_keep_partitioner(struct topic_room *room, const struct attachment *from)
 {
-    struct attachment *partitioner = room->partitioner;
+    struct attachment *partitioner = room->attachments;
 
     if (from == NULL) {
         return NULL;
     }
+    room->attachments++;
     *partitioner = *from;
     partitioner->plugin = topic_keep_text(room, from->plugin);
     partitioner->options = topic_keep_text(room, from->options);
@@ -165,6 +169,7 @@ struct topic *topic_new(const struct topic_parts *parts)
     topic->overrides = room.overrides;
     topic->overrides_count = parts->overrides_count;
     topic->partitioner = topic_keep_partitioner(&room, parts->partitioner);
+    topic->shadow = topic_keep_partitioner(&room, parts->shadow);
     topic->serializers = lineup_ref(parts->serializers);
     topic->lanes_id = parts->lanes_id;
     topic->is_lanes = topic_name_is_lanes(parts->name);
@@ -191,6 +196,7 @@ struct topic_parts topic_parts_of(const struct topic *topic,
                                 .overrides = topic->overrides,
                                 .overrides_count = topic->overrides_count,
                                 .partitioner = topic->partitioner,
+                                .shadow = topic->shadow,
                                 .serializers = topic->serializers,
                                 .lanes_id = topic->lanes_id,
                                 .defaults = defaults,
@@ -308,6 +314,9 @@ uint64_t topic_fingerprint(const struct topic *topic)
     for (int32_t i = 0; i < topic->overrides_count; i++) {
         fingerprint_text(&h, topic->overrides[i].name);
         fingerprint_text(&h, topic->overrides[i].value);
+    }
+    if (topic->shadow != NULL) {
+        h = fingerprint_attachment(h, topic->shadow);
     }
     return topic->partitioner == NULL
                ? h

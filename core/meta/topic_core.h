@@ -100,7 +100,8 @@ struct topic {
     int32_t overrides_count;
     /* The plugin that places its records; NULL: it never had one. */
     const struct attachment *partitioner;
-    struct lineup *serializers; /* NULL: it never had any */
+    const struct attachment *shadow; /* beside the partitioner; likewise */
+    struct lineup *serializers;      /* NULL: it never had any */
     struct uuid lanes_id; /* of __lanes.NAME; zero until a plugin needs it */
     bool is_lanes;        /* of another topic: no client may know of it */
     int16_t replication_factor; /* as asked for, or a TOPIC_FACTOR_ value */
@@ -134,6 +135,18 @@ static inline bool topic_has_partitioner(const struct topic *topic)
            !str_is_null(topic->partitioner->plugin);
 }
 
+static inline bool topic_has_shadow(const struct topic *topic)
+{
+    return topic->shadow != NULL && !str_is_null(topic->shadow->plugin);
+}
+
+/* Its partitioner or its shadow, as the stage says; NULL: it never had one. */
+static inline const struct attachment *
+topic_partitioner_at(const struct topic *topic, enum attachment_stage stage)
+{
+    return stage == ATTACHMENT_PARTITIONER ? topic->partitioner : topic->shadow;
+}
+
 /* Whether the controller keeps NAME.dlq complete for it. */
 static inline bool topic_has_dead_letters(const struct topic *topic)
 {
@@ -146,7 +159,7 @@ static inline bool topic_has_dead_letters(const struct topic *topic)
 /* Codecs of stored batches count too. */
 static inline bool topic_has_plugins(const struct topic *topic)
 {
-    return topic_has_partitioner(topic) ||
+    return topic_has_partitioner(topic) || topic_has_shadow(topic) ||
            lineup_at(topic->serializers, 0) != NULL;
 }
 
@@ -162,6 +175,7 @@ struct topic_parts {
     const struct topic_override *overrides; /* in any order */
     int32_t overrides_count;
     const struct attachment *partitioner; /* NULL: none */
+    const struct attachment *shadow;      /* NULL: none */
     struct lineup *serializers;           /* NULL: none */
     struct uuid lanes_id;
     const struct topic_settings *defaults;

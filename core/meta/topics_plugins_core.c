@@ -13,7 +13,11 @@ struct topic *topics_attach(struct topics *topics, const struct topic *topic,
         return NULL;
     }
     parts.lanes_id = lanes->id;
-    parts.partitioner = partitioner;
+    if (partitioner->stage == ATTACHMENT_PARTITIONER) {
+        parts.partitioner = partitioner;
+    } else {
+        parts.shadow = partitioner;
+    }
     *after = topic_new(&parts);
     return topics_replace(topics, *after);
 }

@@ -93,7 +93,8 @@ static void declared_add(struct declared_builder *builder, struct str topic,
     const struct declared_entry *old =
         declared_find(builder->before, entry.key);
     bool is_source =
-        part == DECLARED_PARTITIONER_SOURCE || part >= DECLARED_LINEUP_SOURCE;
+        part == DECLARED_PARTITIONER_SOURCE ||
+        (part >= DECLARED_LINEUP_SOURCE && part != DECLARED_SHADOW);
 
     if (old != NULL && (fingerprint == 0 || fingerprint == old->fingerprint)) {
         entry = *old;
@@ -156,10 +157,7 @@ static void declared_add_plugins(struct declared_builder *builder,
         return;
     }
     declared_add(builder, topic, part, settings);
-    declared_add(builder, topic,
-                 part == DECLARED_LINEUP ? DECLARED_LINEUP_SOURCE
-                                         : DECLARED_PARTITIONER_SOURCE,
-                 source);
+    declared_add(builder, topic, declared_source_of(part), source);
 }
 
 static void declared_add_topic(struct declared_builder *builder,
@@ -167,6 +165,7 @@ static void declared_add_topic(struct declared_builder *builder,
 {
     struct settings_lineup partitioner = {.items = topic->partitioner,
                                           .count = 1};
+    struct settings_lineup shadow = {.items = topic->shadow, .count = 1};
     struct str name = str_of(topic->name);
     uint64_t hash = 0;
 
@@ -186,6 +185,8 @@ static void declared_add_topic(struct declared_builder *builder,
     declared_add(builder, name, DECLARED_TOPIC, hash);
     declared_add_plugins(builder, name, DECLARED_PARTITIONER,
                          topic->partitioner == NULL ? NULL : &partitioner);
+    declared_add_plugins(builder, name, DECLARED_SHADOW,
+                         topic->shadow == NULL ? NULL : &shadow);
     declared_add_plugins(builder, name, DECLARED_LINEUP, topic->serializers);
 }
 

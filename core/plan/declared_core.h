@@ -2,10 +2,10 @@
  * config.
  *
  * A declaration is a topic (partitions, replication factor and configs), its
- * partitioner, its serializers, or the assignors of all groups. Each has a
- * fingerprint, and the index of the metadata at which the broker first read it
- * with that fingerprint. A change with a higher index is newer than the file.
- * Pure; any thread. */
+ * partitioner, its shadow, its serializers, or the assignors of all groups.
+ * Each has a fingerprint, and the index of the metadata at which the broker
+ * first read it with that fingerprint. A change with a higher index is newer
+ * than the file. Pure; any thread. */
 #ifndef PLAN_DECLARED_CORE_H
 #define PLAN_DECLARED_CORE_H
 
@@ -18,9 +18,17 @@ enum declared_part {
     DECLARED_PARTITIONER, /* name, options and settings */
     DECLARED_PARTITIONER_SOURCE,
     DECLARED_LINEUP,
-    DECLARED_LINEUP_SOURCE, /* of all its plugins */
-    DECLARED_ITEM_SOURCE,   /* of its first plugin; the others follow */
+    DECLARED_LINEUP_SOURCE,    /* of all its plugins */
+    DECLARED_ITEM_SOURCE,      /* of its first plugin; the others follow */
+    DECLARED_SHADOW = 1 << 16, /* behind all items */
+    DECLARED_SHADOW_SOURCE,
 };
+
+/* The source of DECLARED_PARTITIONER, DECLARED_LINEUP or DECLARED_SHADOW. */
+static inline enum declared_part declared_source_of(enum declared_part part)
+{
+    return part + 1;
+}
 
 /* The source of the plugin at this place of a lineup. */
 static inline enum declared_part declared_item_source(int32_t place)

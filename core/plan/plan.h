@@ -19,6 +19,7 @@ enum plan_kind {
     PLAN_COPIES,     /* another replication factor */
     PLAN_PLUGIN,     /* attach, change or detach */
     PLAN_LINEUP, /* serializers or assignors; of a new topic: first of all */
+    PLAN_SHADOW, /* as PLAN_PLUGIN, for the shadow_partitioner */
     PLAN_DELETE,
     /* Apply does nothing about these. */
     PLAN_ERROR,     /* the file asks for something that is not possible */
@@ -97,6 +98,20 @@ struct plan_item {
     const char *needs;
     struct str why; /* the cause of an error and its remedy; may be empty */
 };
+
+/* Whether the item changes a partitioner or a shadow. */
+static inline bool plan_item_is_partitioner(const struct plan_item *item)
+{
+    return item->kind == PLAN_PLUGIN || item->kind == PLAN_SHADOW;
+}
+
+/* The plugin that such an item asks for. */
+static inline const struct settings_plugin *
+plan_item_partitioner(const struct plan_item *item)
+{
+    return item->kind == PLAN_SHADOW ? item->wanted->shadow
+                                     : item->wanted->partitioner;
+}
 
 /* All borrowed, until plan_free(). */
 struct plan_input {

@@ -96,9 +96,11 @@ static int32_t plan_count_companions(const struct plan_work *work,
 {
     const struct topics *topics = &work->input->state->topics;
     const struct settings_lineup *lineup = wanted->serializers;
-    bool needs_lanes = (wanted->partitioner != NULL &&
-                        !str_is_null(wanted->partitioner->spec.plugin)) ||
-                       (lineup != NULL && lineup->count > 0);
+    bool needs_lanes =
+        (wanted->partitioner != NULL &&
+         !str_is_null(wanted->partitioner->spec.plugin)) ||
+        (wanted->shadow != NULL && !str_is_null(wanted->shadow->spec.plugin)) ||
+        (lineup != NULL && lineup->count > 0);
     int32_t count = 0;
 
     if (needs_lanes &&

@@ -114,7 +114,7 @@ void plan_look_at_history(struct plan_look *look, struct plan_item *items,
         if (topic == NULL || item->kind == PLAN_UNMANAGED) {
             continue;
         }
-        if (item->attached != NULL) {
+        if (item->attached != NULL && item->attached == topic->partitioner) {
             history_find_attacher(look, item, arena);
         }
         for (size_t j = 0; j < item->configs_count; j++) {

@@ -97,7 +97,7 @@ void plan_json_write(const struct plan_item *item, FILE *out)
         [PLAN_PARTITIONS] = "partitions", [PLAN_PLUGIN] = "plugin",
         [PLAN_DELETE] = "delete",         [PLAN_ERROR] = "error",
         [PLAN_COPIES] = "copies",         [PLAN_UNMANAGED] = "unmanaged",
-        [PLAN_LINEUP] = "plugin"};
+        [PLAN_LINEUP] = "plugin",         [PLAN_SHADOW] = "plugin"};
     struct arena arena = {0};
 
     fprintf(out, "{\"kind\":\"%s\"", kinds[item->kind]);
@@ -109,7 +109,7 @@ void plan_json_write(const struct plan_item *item, FILE *out)
         json_configs(out, item);
     }
     json_numbers(out, item);
-    if (item->kind == PLAN_PLUGIN || item->kind == PLAN_LINEUP) {
+    if (plan_item_is_partitioner(item) || item->kind == PLAN_LINEUP) {
         json_text(out, "plugin", plan_plugin_text(item, &arena));
         plan_details_write(item, out);
     } else if (item->attached != NULL) {

@@ -46,7 +46,7 @@ static void look_try_plugin(const struct plan_look *look,
     if (topic != NULL &&
         settings_try_plugins(
             look->settings, item->wanted,
-            lineup == NULL ? item->wanted->partitioner : lineup->items,
+            lineup == NULL ? plan_item_partitioner(item) : lineup->items,
             lineup == NULL ? 1 : lineup->count,
             MAX(topic->partitions_count, item->wanted->partitions),
             &why) != ERR_NONE) {
@@ -61,7 +61,8 @@ void plan_look_at(void *arg, struct plan_item *items, size_t count,
     struct plan_look *look = arg;
 
     for (size_t i = 0; i < count; i++) {
-        if (items[i].kind == PLAN_PLUGIN || items[i].kind == PLAN_LINEUP) {
+        if (plan_item_is_partitioner(&items[i]) ||
+            items[i].kind == PLAN_LINEUP) {
             look_try_plugin(look, &items[i], arena);
         }
     }

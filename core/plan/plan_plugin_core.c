@@ -46,34 +46,40 @@ bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin)
                0;
 }
 
-void plan_compare_plugin(struct plan_work *work,
-                         const struct settings_topic *wanted,
-                         const struct topic *topic,
-                         const struct topic_settings *after)
+static void plan_compare_stage(struct plan_work *work,
+                               const struct settings_topic *wanted,
+                               const struct topic *topic,
+                               const struct topic_settings *after,
+                               enum attachment_stage stage)
 {
-    const struct settings_plugin *plugin = wanted->partitioner;
-    const struct attachment *now = topic != NULL && topic_has_partitioner(topic)
-                                       ? topic->partitioner
-                                       : NULL;
+    bool is_live = stage == ATTACHMENT_PARTITIONER;
+    const char *part = attachment_stage_name(stage);
+    const struct settings_plugin *plugin =
+        is_live ? wanted->partitioner : wanted->shadow;
+    const struct attachment *stored =
+        topic == NULL ? NULL : topic_partitioner_at(topic, stage);
+    const struct attachment *now =
+        stored == NULL || str_is_null(stored->plugin) ? NULL : stored;
     struct plan_plugin pair = {.attached = now, .wanted = plugin};
     bool is_same = plan_plugin_is_same(work, &pair);
     struct plan_item *item;
     struct why why = {{0}};
 
     if (plugin == NULL && now != NULL) {
-        item = plan_add(work, PLAN_UNMANAGED, wanted, topic, "partitioner");
+        item = plan_add(work, PLAN_UNMANAGED, wanted, topic, part);
     } else if (plugin == NULL || is_same) {
         return;
     } else if (!work->input->is_for_broker &&
                !str_is_null(plugin->spec.plugin) &&
                plugin_attach_allows(str_of(wanted->name), after,
                                     plugin->spec.is_by_key, &why) != ERR_NONE) {
-        item = plan_add(work, PLAN_ERROR, wanted, topic, "partitioner");
+        item = plan_add(work, PLAN_ERROR, wanted, topic, part);
         item->why = arena_printf(work->arena, "%s", why.text);
     } else {
-        item = plan_add(work, PLAN_PLUGIN, wanted, topic, "partitioner");
+        item = plan_add(work, is_live ? PLAN_PLUGIN : PLAN_SHADOW, wanted,
+                        topic, part);
         item->is_early =
-            topic != NULL &&
+            is_live && topic != NULL &&
             (after->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0 &&
             (topic->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) == 0;
         item->digest = pair.digest;
@@ -83,4 +89,14 @@ void plan_compare_plugin(struct plan_work *work,
     }
     item->attached = now;
     item->source = pair.source;
+}
+
+void plan_compare_plugin(struct plan_work *work,
+                         const struct settings_topic *wanted,
+                         const struct topic *topic,
+                         const struct topic_settings *after)
+{
+    plan_compare_stage(work, wanted, topic, after, ATTACHMENT_PARTITIONER);
+    plan_compare_stage(work, wanted, topic, after,
+                       ATTACHMENT_SHADOW_PARTITIONER);
 }

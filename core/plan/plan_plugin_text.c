@@ -164,7 +164,8 @@ static struct str plan_pair_text(const struct plan_plugin *pair, bool is_new,
         if (str_eq(source->name, wanted->spec.plugin)) {
             plan_options_text(arena, pair, &text);
         }
-    } else if (wanted->spec.stage != ATTACHMENT_ASSIGNOR) {
+    } else if (wanted->spec.stage != ATTACHMENT_ASSIGNOR &&
+               wanted->spec.stage != ATTACHMENT_SHADOW_PARTITIONER) {
         text = arena_printf(arena, "%.*s, mode %s", STR_ARG(text),
                             wanted->spec.words.mode.ptr);
     }
@@ -296,7 +297,7 @@ struct str plan_plugin_text(const struct plan_item *item, struct arena *arena)
     if (item->kind == PLAN_LINEUP) {
         return plan_lineup_text(item, arena);
     }
-    pair.wanted = item->wanted->partitioner;
+    pair.wanted = plan_item_partitioner(item);
     return arena_printf(
         arena, "%s%s",
         plan_pair_text(&pair, plan_adds_to_new_topic(item), arena).ptr,

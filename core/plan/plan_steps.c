@@ -74,9 +74,9 @@ static void plan_step_wanted(const struct attachment_spec *wanted, FILE *out)
     if (str_is_null(wanted->plugin)) {
         return;
     }
-    plan_step_text(out, "kind", str_of(attachment_stage_name(wanted->stage)));
+    plan_step_text(out, "kind", str_of(attachment_kind_name(wanted->stage)));
     plan_step_text(out, "version", wanted->version);
-    if (wanted->stage == ATTACHMENT_PARTITIONER) {
+    if (attachment_is_partitioner(wanted->stage)) {
         fprintf(out, ",\"is_by_key\":%s", wanted->is_by_key ? "true" : "false");
     }
     plan_step_text(out, "options", wanted->options);
@@ -86,7 +86,7 @@ static void plan_step_wanted(const struct attachment_spec *wanted, FILE *out)
             plan_step_text(out, at->name, attachment_spec_get(wanted, at));
         }
     }
-    if (wanted->stage != ATTACHMENT_PARTITIONER) {
+    if (!attachment_is_partitioner(wanted->stage)) {
         fprintf(out, ",\"flags\":%d", (int)wanted->flags);
     }
     fputs(",\"files\":[", out);
@@ -123,7 +123,7 @@ static void plan_step_plugin(const struct plan_item *item, FILE *out)
 {
     const struct attachment *now = item->attached;
 
-    plan_step_wanted(&item->wanted->partitioner->spec, out);
+    plan_step_wanted(&plan_item_partitioner(item)->spec, out);
     fputs(",\"from\":", out);
     if (now == NULL || str_is_null(now->plugin)) {
         fputs("null", out);
@@ -160,11 +160,14 @@ bool plan_step_write(const struct plan_item *item, FILE *out)
         plan_step_lineup(item, out);
         plan_step_end(item->lineup->file, item->lineup->line, out);
         return true;
-    } else if (item->kind == PLAN_PLUGIN) {
-        plan_step_begin(item, "plugin.attach", out);
+    } else if (plan_item_is_partitioner(item)) {
+        const struct author *by = &plan_item_partitioner(item)->spec.by;
+
+        plan_step_begin(
+            item, item->kind == PLAN_SHADOW ? "plugin.shadow" : "plugin.attach",
+            out);
         plan_step_plugin(item, out);
-        plan_step_end(wanted->partitioner->spec.by.file.ptr,
-                      wanted->partitioner->spec.by.line, out);
+        plan_step_end(by->file.ptr, by->line, out);
         return true;
     } else {
         plan_step_begin(item, "topic.delete", out);

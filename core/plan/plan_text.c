@@ -234,6 +234,7 @@ void plan_tell(const struct plan_item *item, struct arena *arena,
         return;
     case PLAN_PLUGIN:
     case PLAN_LINEUP:
+    case PLAN_SHADOW:
         plan_say(&to, plan_adds_to_new_topic(item) ? '+' : '~',
                  plan_plugin_text(item, arena));
         return;
@@ -288,7 +289,7 @@ struct str plan_summary(const struct plan *plan, struct arena *arena)
     } parts[] = {
         {kinds[PLAN_CREATE], "to create"},
         {kinds[PLAN_CONFIGS] + kinds[PLAN_PARTITIONS] + kinds[PLAN_COPIES] +
-             kinds[PLAN_PLUGIN] + kinds[PLAN_LINEUP],
+             kinds[PLAN_PLUGIN] + kinds[PLAN_LINEUP] + kinds[PLAN_SHADOW],
          "to change"},
         {kinds[PLAN_DELETE], "to delete"},
         {kinds[PLAN_ERROR], "refused"},

@@ -57,7 +57,7 @@ static enum reconcile_action reconcile_judge(const struct reconcile *reconcile,
         (stays_deleted && item->kind != PLAN_CREATE)) {
         return RECONCILE_IGNORE;
     }
-    if (item->kind == PLAN_PLUGIN || item->kind == PLAN_LINEUP) {
+    if (plan_item_is_partitioner(item) || item->kind == PLAN_LINEUP) {
         age = reconcile_plugin_age(item, reconcile_state(reconcile),
                                    reconcile->options.declared);
     }
@@ -104,8 +104,8 @@ static void reconcile_add(struct reconcile *reconcile,
         change->plugins_count = item->lineup->count;
         change->before_count = lineup_count(item->lineup_now);
         before = lineup_at(item->lineup_now, 0);
-    } else if (item->kind == PLAN_PLUGIN) {
-        change->plugins = item->wanted->partitioner;
+    } else if (plan_item_is_partitioner(item)) {
+        change->plugins = plan_item_partitioner(item);
         change->plugins_count = 1;
         change->before_count = before != NULL;
     } else if (missing->lacks_serializers) {
@@ -260,7 +260,9 @@ static void reconcile_finish(struct reconcile *reconcile,
     const struct step *step = change->step;
     struct reconcile_result *result = &reconcile->result;
 
-    map_put(&reconcile->finished[kinds[step->kind]], step->topic, reconcile);
+    map_put(&reconcile->finished[step_is_shadow(step) ? PLAN_SHADOW
+                                                      : kinds[step->kind]],
+            step->topic, reconcile);
     if (step->kind == STEP_CREATE) {
         /* The step also fails if only the topic's dead letters are missing. */
         if (step->err != ERR_NONE &&

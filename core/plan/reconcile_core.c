@@ -41,6 +41,7 @@ enum reconcile_action reconcile_select(enum reconcile_occasion occasion,
     const enum reconcile_age highest[PLAN_KINDS] = {
         [PLAN_CREATE] = rule->create,
         [PLAN_PLUGIN] = is_new ? rule->new_partitioner : rule->partitioner,
+        [PLAN_SHADOW] = is_new ? rule->new_partitioner : rule->partitioner,
         [PLAN_LINEUP] = is_new ? rule->new_lineup : rule->lineup};
 
     if (kind == PLAN_UNMANAGED) {
@@ -104,19 +105,22 @@ static bool reconcile_lineup_is_edited(const struct plan_item *item,
             now->has_dead_letters == item->lineup->has_dead_letters);
 }
 
-/* index: of the command that last attached or detached the partitioner. */
+/* now: the last attachment or detachment of the partitioner or the shadow. */
 static bool reconcile_partitioner_is_edited(const struct plan_item *item,
                                             const struct declared *declared,
-                                            uint64_t index)
+                                            const struct attachment *now)
 {
+    bool is_shadow = item->kind == PLAN_SHADOW;
+    enum declared_part part =
+        is_shadow ? DECLARED_SHADOW : DECLARED_PARTITIONER;
     struct plan_plugin pair = {.attached = item->attached,
                                .source = item->source,
-                               .wanted = item->wanted->partitioner};
-    bool has_new_source = declared_since(declared, item->topic,
-                                         DECLARED_PARTITIONER_SOURCE) >= index;
+                               .wanted = plan_item_partitioner(item)};
+    bool has_new_source =
+        declared_since(declared, item->topic, declared_source_of(part)) >=
+        now->index;
 
-    return declared_since(declared, item->topic, DECLARED_PARTITIONER) >=
-               index ||
+    return declared_since(declared, item->topic, part) >= now->index ||
            reconcile_updates_source(&pair, has_new_source);
 }
 
@@ -125,14 +129,17 @@ enum reconcile_age reconcile_plugin_age(const struct plan_item *item,
                                         const struct declared *declared)
 {
     const struct topic *topic = topics_find(&state->topics, item->topic);
+    const struct attachment *now =
+        topic == NULL || !plan_item_is_partitioner(item)
+            ? NULL
+            : topic_partitioner_at(topic,
+                                   plan_item_partitioner(item)->spec.stage);
     bool is_edited;
 
     if (item->kind == PLAN_LINEUP && item->lineup_now != NULL) {
         is_edited = reconcile_lineup_is_edited(item, declared);
-    } else if (item->kind == PLAN_PLUGIN && topic != NULL &&
-               topic->partitioner != NULL) {
-        is_edited = reconcile_partitioner_is_edited(item, declared,
-                                                    topic->partitioner->index);
+    } else if (now != NULL) {
+        is_edited = reconcile_partitioner_is_edited(item, declared, now);
     } else {
         return RECONCILE_UNSET;
     }

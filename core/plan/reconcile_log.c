@@ -62,7 +62,8 @@ void reconcile_log_change(const struct reconcile_change *change)
                   spec->pattern.ptr,
                   plugin == NULL ? "of their members" : plugin);
         } else if (plugin == NULL) {
-            trace(TRACE_INFO, "topic \"%s\" has no partitioner any more", name);
+            trace(TRACE_INFO, "topic \"%s\" has no %s any more", name,
+                  attachment_stage_name(spec->stage));
         } else {
             trace(TRACE_INFO, "topic \"%s\" has the %s %s, mode %s", name,
                   attachment_stage_name(spec->stage), plugin,
@@ -82,7 +83,9 @@ void reconcile_log_error(const struct reconcile_change *change)
     } else {
         trace(TRACE_ERROR, "%s:%d: topics.%s.%s: %s", file, step->by.line,
               change->wanted->name,
-              step->kind == STEP_ATTACH ? "partitioner" : "serializers",
+              step->kind == STEP_ATTACH
+                  ? attachment_stage_name(step->to.attach.wanted.stage)
+                  : "serializers",
               step->error.ptr);
     }
 }

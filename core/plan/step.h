@@ -53,4 +53,11 @@ struct step {
     struct str error; /* null: it succeeded */
 };
 
+/* Whether the step attaches or detaches a shadow_partitioner. */
+static inline bool step_is_shadow(const struct step *step)
+{
+    return step->kind == STEP_ATTACH &&
+           step->to.attach.wanted.stage == ATTACHMENT_SHADOW_PARTITIONER;
+}
+
 #endif

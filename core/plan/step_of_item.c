@@ -30,7 +30,7 @@ static void step_of_partitioner(const struct plan_item *item,
 {
     step->kind = STEP_ATTACH;
     step->to.attach = (struct plugin_attach_spec){
-        .topic = step->topic, .wanted = item->wanted->partitioner->spec};
+        .topic = step->topic, .wanted = plan_item_partitioner(item)->spec};
     step->by = step->to.attach.wanted.by;
     step->to.attach.wanted.by = step_stored_author(step, arena);
     step->from.plugin.name = STR_NULL;
@@ -71,7 +71,7 @@ struct step step_of_item(const struct plan_item *item, struct arena *arena)
 
     if (item->kind == PLAN_CREATE) {
         step_of_create(item, arena, &step);
-    } else if (item->kind == PLAN_PLUGIN) {
+    } else if (plan_item_is_partitioner(item)) {
         step_of_partitioner(item, arena, &step);
     } else {
         step_of_lineup(item, arena, &step);

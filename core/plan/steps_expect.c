@@ -39,7 +39,8 @@ static struct str expect_configs(const struct step *step,
 static struct str expect_plugin(const struct step *step,
                                 const struct topic *topic, struct arena *arena)
 {
-    const struct attachment *now = topic->partitioner;
+    enum attachment_stage stage = step->to.attach.wanted.stage;
+    const struct attachment *now = topic_partitioner_at(topic, stage);
     struct str name = now == NULL ? STR_NULL : now->plugin;
 
     if (str_eq(name, step->from.plugin.name) &&
@@ -48,10 +49,11 @@ static struct str expect_plugin(const struct step *step,
         return STR_NULL;
     }
     return str_is_null(name)
-               ? STR_LIT("it has no partitioner any more")
-               : arena_printf(arena,
-                              "its partitioner is %s, generation %d, %s now",
-                              name.ptr, (int)now->generation,
+               ? arena_printf(arena, "it has no %s any more",
+                              attachment_stage_name(stage))
+               : arena_printf(arena, "its %s is %s, generation %d, %s now",
+                              attachment_stage_name(stage), name.ptr,
+                              (int)now->generation,
                               attachment_words_of(now).mode.ptr);
 }
 

@@ -121,9 +121,10 @@ static void steps_order_one(struct steps_item *item, struct map *topics,
     struct steps_item *first = steps_find_first(item, plugins);
 
     if (before != NULL) {
-        item->step->attached = before->step->kind == STEP_ATTACH
-                                   ? before->step
-                                   : before->step->attached;
+        item->step->attached =
+            before->step->kind == STEP_ATTACH && !step_is_shadow(before->step)
+                ? before->step
+                : before->step->attached;
         before->next = item;
         item->waits++;
     }

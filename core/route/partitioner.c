@@ -20,6 +20,9 @@ static int32_t partitioner_fallback(const struct attachment *partitioner,
     if (partitioner->on_error == ATTACHMENT_DEAD_LETTER) {
         return PLUGIN_DEAD_LETTER;
     }
+    if (partitioner->on_error == ATTACHMENT_REJECT) {
+        return PLUGIN_REJECTED; /* only a shadow gets here */
+    }
     return partitioner->on_error == ATTACHMENT_MURMUR2 && !str_is_null(key)
                ? murmur2_partition(key, ask->partitions)
                : ask->lane;

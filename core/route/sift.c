@@ -7,6 +7,7 @@
 #include "route/sift.h"
 
 #include "route/partitioner.h"
+#include "route/shadow.h"
 
 enum { SIFT_HOOKS = ATTACHMENT_HAS_ON_PRODUCE | ATTACHMENT_HAS_CODEC };
 
@@ -17,9 +18,14 @@ static bool sift_has_serializers(const struct job *job)
     return lineup != NULL && (lineup->flags & SIFT_HOOKS) != 0;
 }
 
+bool sift_has_partitioners(const struct job *job)
+{
+    return topic_has_partitioner(job->topic) || topic_has_shadow(job->topic);
+}
+
 bool sift_is_needed(const struct job *job)
 {
-    return sift_has_serializers(job) || topic_has_partitioner(job->topic) ||
+    return sift_has_serializers(job) || sift_has_partitioners(job) ||
            job->asker->needs_check;
 }
 
@@ -164,7 +170,7 @@ static enum err sift_partition(struct sift *sift)
 {
     struct job *job = sift->job;
     struct partitioner_ask ask;
-    enum partitioner_verdict verdict;
+    enum partitioner_verdict verdict = PARTITIONER_STAYS;
 
     if (!sift_all_stay(sift)) {
         sift_select(sift);
@@ -188,7 +194,12 @@ static enum err sift_partition(struct sift *sift)
         .homes = arena_array(&sift->arena, (size_t)sift->plan.count,
                              sizeof(int32_t)),
     };
-    verdict = partitioner_decide(job->plugins->partitioner, &ask);
+    if (topic_has_partitioner(job->topic)) {
+        verdict = partitioner_decide(job->plugins->partitioner, &ask);
+    }
+    if (topic_has_shadow(job->topic)) {
+        shadow_compare(job->plugins->shadow, &ask, verdict);
+    }
     if (verdict == PARTITIONER_FAILS) {
         return why_set(&job->refusal.why, ERR_POLICY_VIOLATION,
                        "partitioner %s failed for record %d: %s",
@@ -346,7 +357,7 @@ void sift_decide(struct job *job)
     }
     err = sift_run_serializers(&sift, SIFT_HOOKS);
     err = err ? err : sift_check(&sift);
-    if (!err && topic_has_partitioner(job->topic)) {
+    if (!err && sift_has_partitioners(job)) {
         err = sift_partition(&sift);
     }
     if (!err) {

@@ -32,6 +32,8 @@ struct sift {
     bool timed_out; /* a serializer did */
 };
 
+/* Whether the topic has a partitioner, a shadow, or both. */
+bool sift_has_partitioners(const struct job *job);
 /* Runs the hooks that `flags` name: ATTACHMENT_HAS_ON_PRODUCE and
  * ATTACHMENT_HAS_CODEC. Errors: for the client; see job->refusal. */
 MUST_USE enum err sift_run_serializers(struct sift *sift, int32_t flags);

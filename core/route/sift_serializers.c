@@ -186,7 +186,7 @@ enum err sift_run_serializers(struct sift *sift, int32_t flags)
             .partition = asker->partition,
             .record_bytes_max = (size_t)asker->rules.batch_bytes_max,
             .bytes_max = asker->rules.payload_bytes_max,
-            .wants_plain_values = topic_has_partitioner(sift->job->topic)},
+            .wants_plain_values = sift_has_partitioners(sift->job)},
         &sift->arena, &chain.result, &sift->job->refusal.why);
     for (int32_t i = 0; i < chain.count; i++) {
         sift_leave(sift, &chain, i);

@@ -81,9 +81,18 @@ struct settings_topic {
     struct settings_configs configs;
     struct settings_configs resets; /* configs that are set to "default" */
     const struct settings_plugin *partitioner; /* NULL: it stays as it is */
+    /* shadow_partitioner; NULL: likewise. Beside a declared partitioner it is
+     * never NULL, but may lack a plugin. */
+    const struct settings_plugin *shadow;
     const struct settings_lineup *serializers; /* NULL: likewise */
     bool absent; /* state = "absent": not created at start */
 };
+
+/* Whether it declares a partitioner or a shadow, also as false. */
+static inline bool settings_has_partitioners(const struct settings_topic *topic)
+{
+    return topic->partitioner != NULL || topic->shadow != NULL;
+}
 
 /* Whether its declared plugins need the topic NAME.dlq. */
 static inline bool settings_has_dead_letters(const struct settings_topic *topic)

@@ -32,6 +32,9 @@ static const struct plugin_stage {
         {settings_of_assignor, ASSIGNOR_FIELDS,
          "\"lag-aware\", or a table of a plugin and its options such as { "
          "\"canary\", partitions = { 0 } }, or false"},
+    [ATTACHMENT_SHADOW_PARTITIONER] =
+        {settings_of_partitioner, PARTITIONER_FIELDS,
+         "\"by-country-v2\", or a table of a plugin and its options, or false"},
 };
 
 void settings_refuse_plugin(struct plugin_taken *p, const char *text)
@@ -122,7 +125,15 @@ static void plugin_store_words(struct plugin_taken *p,
     for (size_t i = 0; i < plugin_stages[out->spec.stage].count; i++) {
         p->is_wrong |= !settings_store(p->work, &fields[i], &slots[i], &words);
     }
-    if (out->spec.stage == ATTACHMENT_PARTITIONER) {
+    if (out->spec.stage == ATTACHMENT_SHADOW_PARTITIONER) {
+        if (slots[PARTITIONER_MODE].source != SETTING_NOT_GIVEN &&
+            words.mode != ATTACHMENT_SHADOW) {
+            settings_refuse_plugin(p, "a shadow has no mode: remove mode, or "
+                                      "declare the plugin as the partitioner");
+        }
+        words.mode = ATTACHMENT_SHADOW;
+    }
+    if (attachment_is_partitioner(out->spec.stage)) {
         out->spec.words.mode =
             str_of(fields[PARTITIONER_MODE].words[words.mode]);
         out->spec.words.on_error =
@@ -229,7 +240,7 @@ void settings_take_plugin(struct plugin_taken *p)
         arena_str(&p->work->out->arena, str_of(value->place.file));
     out->spec.by.line = value->place.line;
     out->spec.keep =
-        str_of(out->spec.stage == ATTACHMENT_PARTITIONER ? "{}" : NULL);
+        str_of(attachment_is_partitioner(out->spec.stage) ? "{}" : NULL);
     out->spec.version = str_of("");
     out->spec.is_by_key = true; /* unless the plugin says something else */
     p->is_wrong = value->kind == VALUE_MISSING;
@@ -267,25 +278,57 @@ void settings_skip_plugin(struct settings_work *work, const char *topic,
     }
 }
 
-void settings_check_partitioner(struct settings_work *work,
-                                const struct setting_given *given,
-                                struct settings_topic *out)
+/* NULL: it is wrong, which has been reported. */
+static const struct settings_plugin *
+partitioner_take(struct settings_work *work, const struct setting_given *given,
+                 const struct settings_topic *topic,
+                 enum attachment_stage stage)
 {
     struct plugin_taken p = {
         .work = work,
         .given = given,
-        .topic = out,
-        .inline_name = out->name,
+        .topic = topic,
+        .inline_name =
+            stage == ATTACHMENT_PARTITIONER
+                ? topic->name
+                : arena_printf(work->complaints.arena, "%s:shadow", topic->name)
+                      .ptr,
         .out = ARENA_NEW(&work->out->arena, struct settings_plugin)};
 
-    p.out->spec.stage = ATTACHMENT_PARTITIONER;
+    p.out->spec.stage = stage;
     settings_take_plugin(&p);
     if (!str_is_null(p.out->spec.plugin)) {
         partitioner_check_topic(&p);
     }
     if (p.is_wrong) {
-        settings_skip_plugin(work, out->name, p.out->spec.plugin.ptr);
-    } else {
-        out->partitioner = p.out;
+        settings_skip_plugin(work, topic->name, p.out->spec.plugin.ptr);
+        return NULL;
+    }
+    return p.out;
+}
+
+void settings_check_partitioners(struct settings_work *work,
+                                 const struct topic_given *given,
+                                 struct settings_topic *out)
+{
+    const struct setting_given *live = &given->fields[TOPIC_PARTITIONER];
+    const struct setting_given *shadow =
+        &given->fields[TOPIC_SHADOW_PARTITIONER];
+
+    if (live->source != SETTING_NOT_GIVEN) {
+        out->partitioner =
+            partitioner_take(work, live, out, ATTACHMENT_PARTITIONER);
+    }
+    if (shadow->source != SETTING_NOT_GIVEN) {
+        out->shadow =
+            partitioner_take(work, shadow, out, ATTACHMENT_SHADOW_PARTITIONER);
+    } else if (out->partitioner != NULL) {
+        /* So the edit that promotes a shadow also detaches it. */
+        struct settings_plugin *none =
+            ARENA_NEW(&work->out->arena, struct settings_plugin);
+
+        none->spec.stage = ATTACHMENT_SHADOW_PARTITIONER;
+        none->spec.by = out->partitioner->spec.by;
+        out->shadow = none;
     }
 }

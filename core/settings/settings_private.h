@@ -88,6 +88,7 @@ enum {
     TOPIC_REPLICATION_FACTOR,
     TOPIC_STATE,
     TOPIC_PARTITIONER,
+    TOPIC_SHADOW_PARTITIONER,
     TOPIC_SERIALIZERS,
     TOPIC_DEAD_LETTER,
     TOPIC_FIELDS,
@@ -261,9 +262,9 @@ bool settings_is_off(const struct setting_given *given);
 void settings_skip_plugin(struct settings_work *work, const char *topic,
                           const char *plugin);
 /* The other settings of the topic are in out. */
-void settings_check_partitioner(struct settings_work *work,
-                                const struct setting_given *given,
-                                struct settings_topic *out);
+void settings_check_partitioners(struct settings_work *work,
+                                 const struct topic_given *given,
+                                 struct settings_topic *out);
 
 /* settings_plugin_load.c: reads its files, and loads it as a broker would. */
 void settings_load_plugin(struct plugin_taken *p);

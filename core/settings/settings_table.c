@@ -295,6 +295,14 @@ const struct setting settings_of_topic[TOPIC_FIELDS] = {
                   "its name, or a table of its name, its options and the "
                   "settings below. false: none; without this line the topic "
                   "keeps the one that it has."},
+    [TOPIC_SHADOW_PARTITIONER] =
+        {.path = "shadow_partitioner",
+         .type = SETTING_PLUGIN,
+         .example = "by-country-v2",
+         .about = "A second partitioner, written like the first. It sees the "
+                  "same records and moves none; `tidemark plugin stats` shows "
+                  "how often it disagrees. Without this line, a topic that "
+                  "declares a partitioner has no shadow."},
     [TOPIC_SERIALIZERS] =
         {.path = "serializers",
          .type = SETTING_PLUGINS,

@@ -51,10 +51,7 @@ static void topic_check(struct settings_work *work, struct topic_given *given,
     topic_check_partitions(work, given, out);
     settings_store_configs(work, given->configs, &out->configs);
     settings_store_resets(work, given->configs, &out->resets);
-    if (given->fields[TOPIC_PARTITIONER].source != SETTING_NOT_GIVEN) {
-        settings_check_partitioner(work, &given->fields[TOPIC_PARTITIONER],
-                                   out);
-    }
+    settings_check_partitioners(work, given, out);
     settings_check_serializers(work, given, out);
 }
 

@@ -1,0 +1,44 @@
+/* shadow.c - see shadow.h. */
+#include "route/shadow.h"
+
+#include "script/watchdog.h"
+
+/* What the live partitioner did with a record: a partition, PLUGIN_DEAD_LETTER
+ * or PLUGIN_REJECTED. The homes of a refused batch were never settled. */
+static int32_t shadow_live_home(const struct partitioner_ask *live,
+                                enum partitioner_verdict verdict, int32_t index)
+{
+    if (verdict == PARTITIONER_STAYS || live->homes[index] == PLUGIN_KEEP) {
+        return live->lane;
+    }
+    return live->homes[index] == PLUGIN_FAILED ? PLUGIN_REJECTED
+                                               : live->homes[index];
+}
+
+void shadow_compare(struct runner *shadow, const struct partitioner_ask *live,
+                    enum partitioner_verdict verdict)
+{
+    int32_t count = live->header->record_count;
+    struct partitioner_ask ask = *live;
+    struct arena arena = {0}; /* not from the budget that admits clients */
+    int32_t disagreed = 0;
+    int64_t begun_ns;
+
+    if (!runner_has_time(shadow, ask.now_ms)) {
+        runner_add(shadow, RUNNER_SKIPPED, count);
+        return;
+    }
+    ask.arena = &arena;
+    ask.homes = arena_array(&arena, (size_t)count, sizeof(*ask.homes));
+    for (int32_t i = 0; i < count; i++) {
+        ask.homes[i] = ask.lane; /* stays so if `keep` names the client */
+    }
+    begun_ns = watchdog_cpu_ns();
+    (void)partitioner_decide(shadow, &ask);
+    runner_spend_time(shadow, ask.now_ms, watchdog_cpu_ns() - begun_ns);
+    for (int32_t i = 0; i < count; i++) {
+        disagreed += ask.homes[i] != shadow_live_home(live, verdict, i);
+    }
+    runner_add(shadow, RUNNER_DISAGREED, disagreed);
+    arena_reset(&arena);
+}
