@@ -101,6 +101,24 @@ MUST_USE enum err db_find_attacher(struct db *db, struct str topic,
                                    struct arena *arena, struct author *by,
                                    int64_t *at_ms, struct why *why);
 
+/* A row of plugin_history. */
+struct db_plugin_change {
+    const struct db_plugin_change *older; /* NULL: it is the oldest */
+    int64_t number;
+    struct str topic; /* empty: an assignor changed */
+    /* Both have the stage and the pattern; one may lack a plugin. */
+    struct attachment before;
+    struct attachment after; /* also has the index and the time of the change */
+    struct author by;
+};
+
+/* For a reader at feature level 8: the changes to or from a plugin, newest
+ * first, in the arena. *out: NULL if there is none. Errors: as above. */
+MUST_USE enum err db_read_plugin_changes(struct db *db, struct str plugin,
+                                         struct arena *arena,
+                                         const struct db_plugin_change **out,
+                                         struct why *why);
+
 /* A row of deleted_topics. Borrowed for the call. */
 struct db_deletion {
     uint64_t index;

@@ -753,13 +753,19 @@ static const struct db_table db_tables[] = {
      .since = STATE_SCHEMA_OF_CORRECTIONS},
 
     /* plugins */
-    {.writes = {{"insert or replace into plugins "
+    {.writes = {{"insert or replace into plugins (name, generation, latest, "
+                 "kind, version, sha256, put_at, by_principal, by_client_id, "
+                 "by_address, by_file, by_line) "
                  "values (?, ?, 1, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
                  ROW_PLUGIN_PUT},
                 {"update plugins set latest = 0 where name = ?",
                  ROW_PLUGIN_AGE},
                 {"delete from plugins where name = ? and generation = ?",
-                 ROW_PLUGIN_DELETE}},
+                 ROW_PLUGIN_DELETE},
+                {"update plugins set running = exists (select 1 from "
+                 "plugin_attachments a where a.plugin = name and a.generation "
+                 "= plugins.generation and a.stage != 'codec') where name = ?",
+                 ROW_PLUGIN_RUNNING}},
      .read = "select name, generation, kind, version, sha256, put_at, "
              "(select count(*) from plugin_files f where f.plugin = p.name "
              "and f.generation = p.generation) from plugins p",
@@ -793,6 +799,18 @@ static const struct db_table db_tables[] = {
              "('partitioner', 'shadow_partitioner')",
      .each = db_load_partitioner,
      .since = STATE_SCHEMA_OF_PLUGINS},
+
+    /* plugin_history: for people, and for `plugin rollback`. */
+    {.writes =
+         {{"insert into plugin_history values (null, ?, ?, ?, ?, ?, ?, ?, ?, "
+           "?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+           ROW_PLUGIN_CHANGE_PUT},
+          {"delete from plugin_history where change in (select change from "
+           "plugin_history where topic = ? and stage = ? and group_pattern is "
+           "? order by change desc limit -1 offset ?)",
+           ROW_PLUGIN_CHANGES_TRIM},
+          {"delete from plugin_history where topic = ?",
+           ROW_PLUGIN_CHANGES_DELETE}}},
 
     /* plugin_lineups */
     {.writes = {{"insert or replace into plugin_lineups values (?, ?, ?, ?)",

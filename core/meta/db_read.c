@@ -206,3 +206,96 @@ enum err db_each_deletion(struct db *db,
     sqlite3_finalize(row);
     return err;
 }
+
+/* The nine columns of one side of a change, from column on. */
+static bool db_change_side(sqlite3_stmt *row, int column, struct arena *arena,
+                           struct attachment *out)
+{
+    struct attachment_words words = {.mode = db_text(row, column + 2),
+                                     .on_error = db_text(row, column + 3),
+                                     .apply_to = db_text(row, column + 4),
+                                     .on_fetch_error =
+                                         db_text(row, column + 7)};
+
+    out->plugin = db_text(row, column);
+    out->generation = sqlite3_column_int(row, column + 1);
+    out->options = db_text(row, column + 5);
+    out->keep = db_text(row, column + 6);
+    out->flags = sqlite3_column_int(row, column + 8);
+    *out = attachment_copy(out, arena);
+    return str_is_null(out->plugin) ||
+           attachment_read_words(&words, out, NULL) == ERR_NONE;
+}
+
+/* False: the row is damaged. */
+static bool db_plugin_change(sqlite3_stmt *row, struct arena *arena,
+                             struct db_plugin_change *out)
+{
+    enum {
+        NUMBER,
+        INDEX,
+        AT,
+        TOPIC,
+        STAGE,
+        PATTERN,
+        AFTER,
+        BEFORE = 15,
+        BY = 24
+    };
+    struct author by = db_author(row, BY);
+
+    out->number = sqlite3_column_int64(row, NUMBER);
+    out->topic = arena_str(arena, db_text(row, TOPIC));
+    out->by = (struct author){.principal = arena_str(arena, by.principal),
+                              .client_id = arena_str(arena, by.client_id),
+                              .address = arena_str(arena, by.address),
+                              .file = arena_str(arena, by.file),
+                              .line = by.line};
+    out->after.pattern = db_text(row, PATTERN);
+    if (!attachment_stage_find(db_text(row, STAGE), &out->after.stage)) {
+        return false;
+    }
+    out->before = out->after;
+    out->after.index = (uint64_t)sqlite3_column_int64(row, INDEX);
+    out->after.attached_at_ms = sqlite3_column_int64(row, AT);
+    return db_change_side(row, AFTER, arena, &out->after) &&
+           db_change_side(row, BEFORE, arena, &out->before);
+}
+
+enum err db_read_plugin_changes(struct db *db, struct str plugin,
+                                struct arena *arena,
+                                const struct db_plugin_change **out,
+                                struct why *why)
+{
+    sqlite3_stmt *row;
+    enum err err = db_prepare(db,
+                              "select * from plugin_history where ? in "
+                              "(plugin, old_plugin) order by change",
+                              false, &row, why);
+    int rc = SQLITE_DONE;
+
+    *out = NULL;
+    if (err != ERR_NONE) {
+        return err;
+    }
+    sqlite3_bind_text64(row, 1, plugin.ptr, plugin.len, SQLITE_STATIC,
+                        SQLITE_UTF8);
+    while (err == ERR_NONE && (rc = sqlite3_step(row)) == SQLITE_ROW) {
+        struct db_plugin_change *change =
+            ARENA_NEW(arena, struct db_plugin_change);
+
+        if (!db_plugin_change(row, arena, change)) {
+            err = why_set(
+                why, ERR_DAMAGED,
+                "\"%s\" is damaged: table plugin_history has an invalid row",
+                db->path);
+        }
+        change->older = *out;
+        *out = change;
+    }
+    if (err == ERR_NONE && rc != SQLITE_DONE) {
+        err = db_error(db, rc, "could not read", why);
+    }
+    sqlite3_finalize(row);
+    return err;
+}

@@ -58,6 +58,10 @@
     KIND(ATTACHMENTS_DELETE, "plugin_attachments delete", 1)                   \
     KIND(PLACE_PUT, "plugin_attachments place", 21)                            \
     KIND(PLACES_DELETE, "plugin_attachments clear", 2)                         \
+    KIND(PLUGIN_RUNNING, "plugins running", 1)                                 \
+    KIND(PLUGIN_CHANGE_PUT, "plugin_history put", 28)                          \
+    KIND(PLUGIN_CHANGES_TRIM, "plugin_history trim", 4)                        \
+    KIND(PLUGIN_CHANGES_DELETE, "plugin_history delete", 1)                    \
     KIND(INCARNATION_PUT, "topic_incarnations put", 2)                         \
     KIND(INCARNATION_DELETE, "topic_incarnations delete", 1)                   \
     KIND(LINEUP_PUT, "plugin_lineups put", 4)                                  \
@@ -82,7 +86,7 @@ enum row_kind {
         ROW_KIND_COUNT
 };
 
-enum { ROW_CELLS_MAX = 21 };
+enum { ROW_CELLS_MAX = 28 };
 
 struct rows {
     uint8_t *bytes; /* private from here on */

@@ -186,6 +186,8 @@ static void state_store_lineup(struct state_step *step,
         rows_i64(step->rows, (int64_t)next->index);
         rows_i64(step->rows, next->has_dead_letters);
         rows_i64(step->rows, next->dead_letter_retention_ms);
+    } else {
+        state_forget_plugin_history(step, next->topic, NULL);
     }
     for (int32_t i = 0; (a = lineup_at(before, i)) != NULL; i++) {
         state_prune_plugin(step, a->plugin);
@@ -193,9 +195,10 @@ static void state_store_lineup(struct state_step *step,
     lineup_unref(before);
 }
 
-static void state_item_rows(struct rows *rows, const struct lineup *next,
+static void state_item_rows(struct state_step *step, const struct lineup *next,
                             const struct command_set_lineup *c)
 {
+    struct rows *rows = step->rows;
     struct author by;
 
     AUTHOR_COPY(&by, &c->by);
@@ -203,6 +206,7 @@ static void state_item_rows(struct rows *rows, const struct lineup *next,
     for (int32_t i = 0; i < next->count; i++) {
         state_place_row(rows, c->topic, i, &next->items[i], NULL, &by);
     }
+    state_note_lineup(step, next, c->at_ms, &by);
 }
 
 static void state_replace_lineup(struct state_step *step,
@@ -220,7 +224,7 @@ static void state_replace_lineup(struct state_step *step,
     if (has_new_codec) {
         state_add_codec(step, topic, next, c->at_ms);
     }
-    state_item_rows(step->rows, next, c);
+    state_item_rows(step, next, c);
     state_store_lineup(step, next);
     if (topic != NULL) {
         topic_unref(topics_link(topics, result->topic_after));

@@ -229,6 +229,7 @@ enum err state_attach_plugin(struct state_step *step,
     state_attachment_cells(after->name, &attachment, &by, step->rows);
     before = topic_partitioner_at(topic, attachment.stage);
     state_audit_partitioner(step, after->name, before, &attachment, &by);
+    state_note_partitioner(step, after->name, before, &attachment, &by);
     if (before != NULL) {
         state_prune_plugin(step, before->plugin);
     }
@@ -245,6 +246,9 @@ void state_detach_deleted(struct state_step *step, const struct topic *topic)
     if (topic->shadow != NULL) {
         state_delete_places(step->rows, topic->name, topic->shadow->stage);
         state_prune_plugin(step, topic->shadow->plugin);
+    }
+    if (topic_has_lanes(topic)) {
+        state_forget_plugin_history(step, topic->name, topic);
     }
 }
 

@@ -256,6 +256,12 @@ MUST_USE enum err settings_allow_cluster(const struct settings *settings,
                                          const char *cluster_id,
                                          struct why *why);
 
+/* Completes a plugin with what it says about itself: its version, its functions
+ * and its secret options. */
+void settings_describe_plugin(struct settings_plugin *plugin,
+                              const struct plugin_manifest *manifest,
+                              struct arena *arena);
+
 /* NULL: the settings do not mention the topic. */
 const struct settings_topic *
 settings_find_topic(const struct settings *settings, struct str name);

@@ -206,10 +206,10 @@ static void load_complain(struct plugin_taken *p,
 }
 
 /* Remembers which options the plugin calls a secret, or a table of secrets. */
-static void load_keep_secrets(struct plugin_taken *p,
+static void load_keep_secrets(struct settings_plugin *plugin,
+                              struct arena *arena,
                               const struct plugin_manifest *manifest)
 {
-    struct arena *arena = &p->work->out->arena;
     struct str *secrets =
         arena_array(arena, manifest->options_count, sizeof(*secrets));
 
@@ -217,10 +217,10 @@ static void load_keep_secrets(struct plugin_taken *p,
         const struct plugin_option *option = &manifest->options[i];
 
         if (memmem(option->type.ptr, option->type.len, "secret", 6) != NULL) {
-            secrets[p->out->secrets_count++] = arena_str(arena, option->name);
+            secrets[plugin->secrets_count++] = arena_str(arena, option->name);
         }
     }
-    p->out->secrets = secrets;
+    plugin->secrets = secrets;
 }
 
 static int32_t load_flags(const struct plugin_manifest *manifest)
@@ -237,6 +237,16 @@ static int32_t load_flags(const struct plugin_manifest *manifest)
     return flags;
 }
 
+void settings_describe_plugin(struct settings_plugin *plugin,
+                              const struct plugin_manifest *manifest,
+                              struct arena *arena)
+{
+    plugin->spec.version = arena_str(arena, manifest->version);
+    plugin->spec.is_by_key = manifest->steadiness == PLUGIN_BY_KEY;
+    plugin->spec.flags |= load_flags(manifest);
+    load_keep_secrets(plugin, arena, manifest);
+}
+
 /* Loads it with the partitions that the topic will have. */
 static void load_try(struct plugin_taken *p)
 {
@@ -250,13 +260,8 @@ static void load_try(struct plugin_taken *p)
 
     spec.complaints = &complaints;
     if (plugin_program_new(&spec, &program, NULL) == ERR_NONE) {
-        const struct plugin_manifest *manifest =
-            plugin_program_manifest(program);
-
-        p->out->spec.version = arena_str(&out->arena, manifest->version);
-        p->out->spec.is_by_key = manifest->steadiness == PLUGIN_BY_KEY;
-        p->out->spec.flags |= load_flags(manifest);
-        load_keep_secrets(p, manifest);
+        settings_describe_plugin(p->out, plugin_program_manifest(program),
+                                 &out->arena);
         plugin_program_unref(program);
         return;
     }

@@ -62,3 +62,59 @@ union all
 select deleted_at, log_index, name, 'topic', null, 'deleted',
     by_principal, by_client_id, by_address, by_file, by_line
 from deleted_topics;
+
+-- Which generations of plugins run: after a rollback, the latest does not.
+create index plugin_attachments_by_plugin
+on plugin_attachments (plugin, generation);
+alter table plugins add column running integer not null default 0;
+update plugins set running = exists (
+    select 1 from plugin_attachments a
+    where a.plugin = name and a.generation = plugins.generation
+        and a.stage != 'codec');
+
+drop view readable_plugins;
+create view readable_plugins as
+select name, generation, kind, version,
+    strftime('%Y-%m-%dT%H:%M:%fZ', put_at / 1000.0, 'unixepoch') as put_at,
+    (select group_concat(a.topic, ', ') from plugin_attachments a
+     where a.plugin = p.name and a.generation = p.generation
+        and a.stage in ('partitioner', 'shadow_partitioner', 'serializer'))
+        as topics
+from plugins p
+where running or (latest and not exists (
+    select 1 from plugins other where other.name = p.name and other.running));
+
+-- Each change of an attachment, with the attachment that it replaced.
+create table plugin_history (
+    change integer primary key,
+    log_index integer not null,
+    at integer not null,
+    topic text not null,
+    stage text not null,
+    group_pattern text,
+    plugin text,
+    generation integer,
+    mode text,
+    on_error text,
+    apply_to text,
+    options text,
+    keep text,
+    on_fetch_error text,
+    flags integer,
+    old_plugin text,
+    old_generation integer,
+    old_mode text,
+    old_on_error text,
+    old_apply_to text,
+    old_options text,
+    old_keep text,
+    old_on_fetch_error text,
+    old_flags integer,
+    by_principal text,
+    by_client_id text,
+    by_address text,
+    by_file text,
+    by_line integer
+);
+create index plugin_history_by_place
+on plugin_history (topic, stage, group_pattern);
