@@ -59,9 +59,9 @@ create temp table rebalances (
     duration_ms integer
 );
 
--- The rows that several brokers have for a topic are added up.
+-- The rows that several brokers have for a plugin are added up.
 create temp table plugin_stats (
-    topic text unique,
+    topic text,
     plugin text,
     generation integer,
     mode text,
@@ -73,8 +73,16 @@ create temp table plugin_stats (
     left_alone integer,
     split_batches integer,
     split_records integer,
-    parts integer
+    parts integer,
+    disagreed integer,
+    skipped integer,
+    stage text,
+    groups text,
+    place integer
 );
+
+create unique index temp.plugin_stats_key on plugin_stats (
+    ifnull(topic, ''), ifnull(groups, ''), stage, plugin, ifnull(place, 0));
 
 -- The join puts the columns of newer feature levels behind the live ones, so
 -- that `select *` keeps its order.

@@ -141,14 +141,21 @@ static void plugins_end_row(struct admin_call *call, const struct attachment *a)
     admin_end_row(call);
 }
 
-/* Writes "state", and when a plugin that is left alone is tried again. */
+/* Writes "state", the failures, and when a plugin that is left alone is tried
+ * again. */
 static void plugins_state(struct admin_call *call,
                           const struct plugins_use *use, struct runner *runner)
 {
     struct env *env = loop_env(controller_loop(call->options->controller));
     int64_t tries_at_ms = runner == NULL ? 0 : runner_tries_at_ms(runner);
-    const char *state = "works";
+    struct why last = {""};
+    bool is_failing = runner != NULL && runner_is_failing(runner, &last);
+    const char *state = is_failing ? "failing" : "works";
 
+    fprintf(call->out, ",\"failed\":%" PRIu64,
+            runner == NULL ? 0 : runner_count(runner, RUNNER_FAILED));
+    plugins_text(call, ",\"last_error\":",
+                 last.text[0] == '\0' ? STR_NULL : str_of(last.text));
     if (!str_is_null(use->topic) && plugins_topic(call, use) == NULL) {
         state = "no such topic";
     } else if (runner == NULL) {
@@ -161,6 +168,13 @@ static void plugins_state(struct admin_call *call,
         return;
     }
     fprintf(call->out, ",\"state\":\"%s\",\"until\":null", state);
+}
+
+/* A topic can have the same serializer twice. */
+static void plugins_place(struct admin_call *call,
+                          const struct plugins_use *use)
+{
+    fprintf(call->out, ",\"place\":%" PRId32, MAX(use->place, 0));
 }
 
 static void plugins_begin_source(struct admin_call *call,
@@ -182,6 +196,7 @@ static void plugins_list_one(struct admin_call *call,
                                              a->plugin, a->generation));
     plugins_text(call, ",\"topic\":", use->topic);
     plugins_text(call, ",\"mode\":", attachment_words_of(a).mode);
+    plugins_place(call, use);
     plugins_state(call, use, runner);
     plugins_text(call, ",\"problem\":",
                  runner == NULL ? STR_NULL : str_of(runner_problem(runner)));
@@ -248,6 +263,7 @@ static void plugins_stats_one(struct admin_call *call,
         fprintf(call->out, ",\"%s\":%" PRIu64, names[i],
                 runner == NULL ? 0 : runner_count(runner, i));
     }
+    plugins_place(call, use);
     plugins_advise(call, runner);
     plugins_end_row(call, a);
 }

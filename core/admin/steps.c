@@ -122,7 +122,21 @@ static void steps_start(struct admin_call *call)
     }
 }
 
+static void steps_noted(void *call)
+{
+    admin_done(call);
+}
+
+static void steps_note_config(struct admin_call *call)
+{
+    call->options->note_config(call->options->arg, steps_noted, call);
+}
+
 const struct admin_verb admin_steps_verbs[] = {
+    {"config.note",
+     "Makes each broker note the present edits of its config, so that a SIGHUP "
+     "does not carry them out over a later change.",
+     steps_note_config, ADMIN_REACHABLE},
     {"apply",
      "Does the steps of a plan: steps, an array. Answers with a row for each: "
      "its error, or null.",

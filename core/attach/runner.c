@@ -239,6 +239,18 @@ static void runner_tell(struct runner *runner, const struct runner_call *call)
     }
 }
 
+/* Under the lock. */
+static void runner_remember(struct runner *runner,
+                            const struct runner_call *call)
+{
+    runner->is_failing = call->failures > 0 && call->failures >= call->records;
+    if (call->failures > 0) {
+        (void)why_set(&runner->last_failure, ERR_INVALID, "%s", call->message);
+        runner_tell(runner, call);
+        runner_note(runner, call);
+    }
+}
+
 void runner_leave(struct runner *runner, const struct runner_call *call)
 {
     if (!call->is_admitted) {
@@ -247,12 +259,7 @@ void runner_leave(struct runner *runner, const struct runner_call *call)
     runner_add(runner, RUNNER_FAILED, call->failures);
     runner_add(runner, RUNNER_TIMEOUTS, call->timed_out);
     must(pthread_mutex_lock(&runner->lock) == 0);
-    runner->is_failing = call->failures > 0 && call->failures >= call->records;
-    if (call->failures > 0) {
-        (void)why_set(&runner->last_failure, ERR_INVALID, "%s", call->message);
-        runner_tell(runner, call);
-        runner_note(runner, call);
-    }
+    runner_remember(runner, call);
     if (breaker_saw(&runner->breaker, call->now_ms,
                     call->ran_away || call->is_load_over_limit)) {
         runner_add(runner, RUNNER_TRIPS, 1);
@@ -270,8 +277,7 @@ void runner_report(struct runner *runner, const struct runner_call *call)
 {
     runner_add(runner, RUNNER_FAILED, call->failures);
     must(pthread_mutex_lock(&runner->lock) == 0);
-    runner_tell(runner, call);
-    runner_note(runner, call);
+    runner_remember(runner, call);
     must(pthread_mutex_unlock(&runner->lock) == 0);
 }
 

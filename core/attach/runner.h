@@ -79,8 +79,8 @@ int64_t runner_tries_at_ms(struct runner *runner);
 bool runner_has_time(struct runner *runner, int64_t now_ms);
 /* Any thread. Notes the processor time that a shadow took for a batch. */
 void runner_spend_time(struct runner *runner, int64_t now_ms, int64_t spent_ns);
-/* Any thread. Whether its last call failed for all records; then why has the
- * reason. */
+/* Any thread. Whether its last call failed for all records. why: gets the
+ * reason of its last failure, or an empty text. */
 bool runner_is_failing(struct runner *runner, struct why *why);
 /* Any thread. Notes a batch that the partitioner has split badly. */
 void runner_note_split(struct runner *runner, const struct splits_batch *batch);

@@ -18,4 +18,7 @@ struct apply_send {
  * Errors: those of ask(). Of the steps that were not told some may be done. */
 MUST_USE enum err apply_send(const struct apply_send *send, struct why *why);
 
+/* Prints {"kind":"result","topic":"orders","part":"config","error":null}. */
+void apply_print_result(const struct plan_item *item, struct str error);
+
 #endif

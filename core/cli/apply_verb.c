@@ -52,8 +52,7 @@ static void apply_clear_progress(const struct apply *apply)
     }
 }
 
-/* {"kind":"result","topic":"orders","part":"config","error":null} */
-static void apply_print_result(const struct plan_item *item, struct str error)
+void apply_print_result(const struct plan_item *item, struct str error)
 {
     fputs("{\"kind\":\"result\",\"topic\":", stdout);
     print_json_text(stdout, item->topic);

@@ -149,9 +149,8 @@ const char *planned_title(const struct planned *planned, struct arena *arena)
     return title;
 }
 
-void planned_print(const struct planned *planned, bool is_json)
+void planned_print_items(const struct plan *plan, bool is_json)
 {
-    const struct plan *plan = planned->plan;
     struct arena arena = {0};
 
     for (size_t i = 0; is_json && i < plan->count; i++) {
@@ -159,11 +158,21 @@ void planned_print(const struct planned *planned, bool is_json)
         fputc('\n', stdout);
     }
     if (!is_json) {
-        printf("%s\n", planned_title(planned, &arena));
         plan_print(plan, isatty(STDOUT_FILENO) && getenv("NO_COLOR") == NULL,
                    stdout);
         printf("%s\n", plan_summary(plan, &arena).ptr);
     }
+    arena_reset(&arena);
+}
+
+void planned_print(const struct planned *planned, bool is_json)
+{
+    struct arena arena = {0};
+
+    if (!is_json) {
+        printf("%s\n", planned_title(planned, &arena));
+    }
+    planned_print_items(planned->plan, is_json);
     fflush(stdout);
     settings_warn(planned->settings, &planned->look.state, stderr);
     arena_reset(&arena);

@@ -24,5 +24,7 @@ void planned_close(struct planned *planned);
 const char *planned_title(const struct planned *planned, struct arena *arena);
 /* Prints the plan to stdout: aligned lines, or JSON, one object a line. */
 void planned_print(const struct planned *planned, bool is_json);
+/* The same for any plan, without the title and the warnings of a config. */
+void planned_print_items(const struct plan *plan, bool is_json);
 
 #endif

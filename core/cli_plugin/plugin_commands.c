@@ -72,6 +72,38 @@ static const struct args_option plugin_state_options[] = {
     PLUGIN_JSON,
 };
 
+static const struct args_option plugin_sum_options[] = {
+    {"by-broker", NULL, "print a row for each broker, as --json does"},
+    CLI_DATA,
+    PLUGIN_JSON,
+};
+
+static const struct args_option plugin_history_options[] = {
+    {"topic", "TOPIC", "only the changes of this topic"},
+    {"group", "PATTERN", "only those of these groups, as in config.lua"},
+    CLI_DATA,
+    PLUGIN_JSON,
+};
+
+static const struct args_option plugin_show_options[] = {
+    {"generation", "N", "which one (default: the newest that runs)"},
+    {"file", "NAME", "a file that the plugin requires, e.g. lib/geo.lua"},
+    CLI_DATA,
+    PLUGIN_JSON,
+};
+
+static const struct args_option plugin_rollback_options[] = {
+    {"generation", "N",
+     "go to this generation, with the options that it last had"},
+    {"change", "N", "go to the result of this change in `plugin history`"},
+    {"topic", "TOPIC", "only for this topic"},
+    {"group", "PATTERN", "only for these groups, as in config.lua"},
+    {"dry-run", NULL, "only show what would change"},
+    {"yes", NULL, "do not ask"},
+    CLI_DATA,
+    PLUGIN_JSON,
+};
+
 static const struct args_command plugin_table[] = {
     {.name = "plugin new",
      .operands = "NAME",
@@ -144,16 +176,17 @@ static const struct args_command plugin_table[] = {
     {.name = "plugin list",
      .about =
          "Lists the plugins of a broker on this machine. Prints the topics "
-         "that have\nthem, and whether they work or are disabled after "
-         "too many failures.",
+         "that have\nthem, and whether they work, fail or are disabled. In a "
+         "cluster, the worst\nstate counts.",
      .example = "tidemark plugin list --data /srv/tidemark",
-     OPTIONS(plugin_state_options),
+     OPTIONS(plugin_sum_options),
      .run = plugin_verb_list},
     {.name = "plugin stats",
      .about = "Counts what plugins do. Starts at 0 with the broker, and with "
-              "each new version\nof a plugin or its options.",
+              "each new version\nof a plugin or its options. In a cluster, the "
+              "brokers' counts are added up.",
      .example = "tidemark plugin stats --json",
-     OPTIONS(plugin_state_options),
+     OPTIONS(plugin_sum_options),
      .run = plugin_verb_stats},
     {.name = "plugin metrics",
      .about =
@@ -168,6 +201,35 @@ static const struct args_command plugin_table[] = {
      .example = "tidemark plugin errors",
      OPTIONS(plugin_state_options),
      .run = plugin_verb_errors},
+    {.name = "plugin history",
+     .operands = "NAME",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Lists the generations of a plugin, and its changes. Shows which "
+              "generation\nruns where, and who attached it with which options.",
+     .example = "tidemark plugin history by-country",
+     OPTIONS(plugin_history_options),
+     .run = plugin_verb_history},
+    {.name = "plugin show",
+     .operands = "NAME",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Prints the source of a plugin, as the cluster has stored it.",
+     .example = "tidemark plugin show by-country --generation 2 > "
+                "plugins/by-country.lua",
+     OPTIONS(plugin_show_options),
+     .run = plugin_verb_show},
+    {.name = "plugin rollback",
+     .operands = "NAME",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Undoes the last change of a plugin. Its topics and groups get "
+              "back the source\nand the options that they had before. Shows "
+              "the change and asks first.\nconfig.lua is not edited, so the "
+              "next `tidemark apply` undoes the rollback.",
+     .example = "tidemark plugin rollback by-country --topic orders",
+     OPTIONS(plugin_rollback_options),
+     .run = plugin_verb_rollback},
 };
 
 const struct args_group plugin_commands = {plugin_table,

@@ -6,7 +6,9 @@
 #include "cli/folder.h"
 #include "cli/print.h"
 #include "cli/split_advice.h"
+#include "cli_plugin/plugin_rows.h"
 #include "cli_plugin/plugin_verb.h"
+#include "meta/attachment_core.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
@@ -15,10 +17,11 @@
 struct state_job {
     struct arena arena;
     struct print_table table;
-    bool json;
+    struct plugin_rows rows;
+    bool has_sums;               /* its rows are about attached plugins */
     struct split_advice *advice; /* follows the table */
     /* Fills the cells of a row. */
-    void (*cells)(struct arena *arena, const struct jsontree *row,
+    void (*cells)(struct arena *arena, const struct plugin_row *row,
                   struct str *cells);
 };
 
@@ -55,10 +58,43 @@ static struct str state_subject(struct arena *arena, const struct jsontree *row)
                : state_cell(arena, row, "topic");
 }
 
-static void state_list_cells(struct arena *arena, const struct jsontree *row,
+/* "failing on broker 2: 3 failures, the last: ..." */
+static struct str state_of_plugin(struct arena *arena,
+                                  const struct plugin_row *from)
+{
+    const struct jsontree *row = from->tree;
+    const struct jsontree *until = jsontree_member(row, "until");
+    int64_t failed = jsontree_number(row, "failed");
+    struct str text = state_cell(arena, row, "state");
+
+    /* In JSON, the state of a disabled plugin is named "left alone". */
+    if (until->kind == JSONTREE_WHOLE) {
+        text = until->whole > (int64_t)time(NULL) * 1000
+                   ? arena_printf(arena, "disabled until %s",
+                                  state_time(arena, row, "until").ptr)
+                   : STR_LIT("disabled until the next batch");
+    }
+    if (!str_is_null(from->brokers)) {
+        text = arena_printf(arena, "%s on broker%s %s", text.ptr,
+                            strchr(from->brokers.ptr, ',') == NULL ? "" : "s",
+                            from->brokers.ptr);
+    }
+    if (jsontree_member(row, "problem")->kind == JSONTREE_TEXT) {
+        return arena_printf(arena, "%s: %s", text.ptr,
+                            state_cell(arena, row, "problem").ptr);
+    }
+    return failed <= 0 || until->kind == JSONTREE_WHOLE
+               ? text
+               : arena_printf(arena, "%s (%s failure%s, the last: %s)",
+                              text.ptr, state_cell(arena, row, "failed").ptr,
+                              failed == 1 ? "" : "s",
+                              state_cell(arena, row, "last_error").ptr);
+}
+
+static void state_list_cells(struct arena *arena, const struct plugin_row *from,
                              struct str *cells)
 {
-    const struct jsontree *until = jsontree_member(row, "until");
+    const struct jsontree *row = from->tree;
 
     cells[0] = state_cell(arena, row, "plugin");
     cells[1] = state_cell(arena, row, "version");
@@ -66,30 +102,35 @@ static void state_list_cells(struct arena *arena, const struct jsontree *row,
     cells[3] = state_subject(arena, row);
     cells[4] = state_cell(arena, row, "stage");
     cells[5] = state_cell(arena, row, "mode");
-    /* In JSON, the state of a disabled plugin is named "left alone". */
-    cells[6] = until->kind == JSONTREE_WHOLE ? STR_LIT("disabled")
-                                             : state_cell(arena, row, "state");
-    if (jsontree_member(row, "problem")->kind == JSONTREE_TEXT) {
-        cells[6] = arena_printf(arena, "%s: %s", cells[6].ptr,
-                                state_cell(arena, row, "problem").ptr);
-    }
-    if (until->kind == JSONTREE_WHOLE) {
-        cells[6] =
-            until->whole > (int64_t)time(NULL) * 1000
-                ? arena_printf(arena, "%s until %s", cells[6].ptr,
-                               state_time(arena, row, "until").ptr)
-                : arena_printf(arena, "%s until the next batch", cells[6].ptr);
-    }
+    cells[6] = state_of_plugin(arena, from);
+}
+
+/* The counter's share of the records: "12.5 %" */
+static struct str state_share(struct arena *arena, const struct jsontree *row,
+                              const char *name)
+{
+    int64_t records = jsontree_member(row, "records")->whole;
+    int64_t part = jsontree_member(row, name)->whole;
+
+    return arena_printf(arena, "%.1f %%",
+                        records == 0 ? 0.0
+                                     : 100.0 * (double)part / (double)records);
 }
 
 /* "3 changed, 10 dead_letters": the verdicts that have occurred. */
 static struct str state_verdicts(struct arena *arena,
                                  const struct jsontree *row)
 {
-    static const char *const names[] = {"changed", "marked", "dropped",
-                                        "rejected", "dead_letters"};
+    static const char *const names[] = {"changed",  "marked",       "dropped",
+                                        "rejected", "dead_letters", "skipped"};
     struct str text = STR_LIT("");
 
+    if (str_eq(jsontree_member(row, "stage")->text,
+               str_of(attachment_stage_name(ATTACHMENT_SHADOW_PARTITIONER)))) {
+        text = arena_printf(arena, "%s disagreed (%s)",
+                            state_cell(arena, row, "disagreed").ptr,
+                            state_share(arena, row, "disagreed").ptr);
+    }
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         if (jsontree_number(row, names[i]) > 0) {
             text = arena_printf(arena, "%s%s%s %s", text.ptr,
@@ -100,22 +141,17 @@ static struct str state_verdicts(struct arena *arena,
     return text.len > 0 ? text : STR_LIT("-");
 }
 
-static void state_stats_cells(struct arena *arena, const struct jsontree *row,
-                              struct str *cells)
+static void state_stats_cells(struct arena *arena,
+                              const struct plugin_row *from, struct str *cells)
 {
+    const struct jsontree *row = from->tree;
     static const char *const names[] = {"topic",   "plugin",  "mode",
                                         "batches", "records", "moved",
                                         NULL,      "failed",  "timeouts"};
-    int64_t records = jsontree_member(row, "records")->whole;
-    int64_t moved = jsontree_member(row, "moved")->whole;
 
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        cells[i] = names[i] != NULL
-                       ? state_cell(arena, row, names[i])
-                       : arena_printf(arena, "%.1f %%",
-                                      records == 0 ? 0.0
-                                                   : 100.0 * (double)moved /
-                                                         (double)records);
+        cells[i] = names[i] != NULL ? state_cell(arena, row, names[i])
+                                    : state_share(arena, row, "moved");
     }
     cells[0] = state_subject(arena, row);
     if (str_eq(state_cell(arena, row, "stage"), STR_LIT("codec"))) {
@@ -124,9 +160,12 @@ static void state_stats_cells(struct arena *arena, const struct jsontree *row,
     cells[ARRAY_COUNT(names)] = state_verdicts(arena, row);
 }
 
-static void state_metrics_cells(struct arena *arena, const struct jsontree *row,
+static void state_metrics_cells(struct arena *arena,
+                                const struct plugin_row *from,
                                 struct str *cells)
 {
+    const struct jsontree *row = from->tree;
+
     cells[0] = state_subject(arena, row);
     cells[1] = state_cell(arena, row, "plugin");
     cells[2] = arena_printf(arena, "%.*s%.*s",
@@ -136,9 +175,10 @@ static void state_metrics_cells(struct arena *arena, const struct jsontree *row,
     cells[4] = state_cell(arena, row, "count");
 }
 
-static void state_errors_cells(struct arena *arena, const struct jsontree *row,
-                               struct str *cells)
+static void state_errors_cells(struct arena *arena,
+                               const struct plugin_row *from, struct str *cells)
 {
+    const struct jsontree *row = from->tree;
     const struct jsontree *file = jsontree_member(row, "file");
     struct str message = state_cell(arena, row, "message");
 
@@ -165,25 +205,45 @@ static void state_print_advice(struct state_job *job)
 }
 
 /* ask()'s row */
-static void state_row(void *arg, const struct jsontree *row, struct str text)
+static void state_take(void *arg, const struct jsontree *row, struct str text)
 {
     struct state_job *job = arg;
-    struct str cells[PRINT_COLUMNS_MAX];
 
-    if (job->json) {
-        fwrite(text.ptr, 1, text.len, stdout);
-        fputc('\n', stdout);
+    (void)row;
+    plugin_rows_add(&job->rows, text);
+}
+
+static void state_print_table(struct state_job *job, bool sums,
+                              const char *nothing)
+{
+    struct plugin_rows *rows = &job->rows;
+    bool names_broker;
+
+    if (rows->count == 0) {
+        printf("%s\n", nothing);
         return;
     }
-    job->cells(&job->arena, row, cells);
-    if (jsontree_number(row, "broker") >= 0) {
-        if (job->table.first == NULL) {
-            job->table.titles[job->table.columns++] = "broker";
-        }
-        cells[job->table.columns - 1] = state_cell(&job->arena, row, "broker");
+    for (size_t i = 0; i < rows->count; i++) {
+        split_advice_add(&job->advice, rows->items[i].tree, &job->arena);
     }
-    print_table_add(&job->table, cells);
-    split_advice_add(&job->advice, row, &job->arena);
+    names_broker = !sums && jsontree_number(rows->items[0].tree, "broker") >= 0;
+    if (sums) {
+        plugin_rows_sum(rows);
+    } else if (names_broker) {
+        job->table.titles[job->table.columns++] = "broker";
+    }
+    for (size_t i = 0; i < rows->count; i++) {
+        struct str cells[PRINT_COLUMNS_MAX];
+
+        job->cells(&job->arena, &rows->items[i], cells);
+        if (names_broker) {
+            cells[job->table.columns - 1] =
+                state_cell(&job->arena, rows->items[i].tree, "broker");
+        }
+        print_table_add(&job->table, cells);
+    }
+    print_table_out(&job->table, stdout);
+    state_print_advice(job);
 }
 
 /* Asks, and prints. nothing: what an empty table means. */
@@ -197,16 +257,19 @@ static int state_run(const struct args *args, struct state_job *job,
     if (folder == NULL) {
         return ARGS_FAILED;
     }
-    job->json = args_has(args, "json");
+    job->rows.arena = &job->arena;
     job->table.arena = &job->arena;
-    err = ask(folder, str_of(request), state_row, job, &why);
-    if (!err && !job->json) {
-        if (job->table.first == NULL) {
-            printf("%s\n", nothing);
-        } else {
-            print_table_out(&job->table, stdout);
+    err = ask(folder, str_of(request), state_take, job, &why);
+    if (job->has_sums) {
+        plugin_rows_sort(&job->rows);
+    }
+    if (args_has(args, "json")) {
+        for (size_t i = 0; i < job->rows.count; i++) {
+            printf("%s\n", job->rows.items[i].text.ptr);
         }
-        state_print_advice(job);
+    } else if (!err) {
+        state_print_table(job, job->has_sums && !args_has(args, "by-broker"),
+                          nothing);
     }
     arena_reset(&job->arena);
     mem_free(folder);
@@ -219,6 +282,7 @@ int plugin_verb_list(const struct args *args)
         .table = {.titles = {"plugin", "version", "generation", "topic",
                              "stage", "mode", "state"},
                   .columns = 7},
+        .has_sums = true,
         .cells = state_list_cells};
 
     return state_run(args, &job, "{\"verb\":\"plugin.list\"}",
@@ -232,6 +296,7 @@ int plugin_verb_stats(const struct args *args)
                              "moved", "share", "failed", "timeouts",
                              "verdicts"},
                   .columns = 10},
+        .has_sums = true,
         .cells = state_stats_cells};
 
     return state_run(args, &job, "{\"verb\":\"plugin.stats\"}",

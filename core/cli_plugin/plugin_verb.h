@@ -18,5 +18,8 @@ int plugin_verb_list(const struct args *args);
 int plugin_verb_stats(const struct args *args);
 int plugin_verb_metrics(const struct args *args);
 int plugin_verb_errors(const struct args *args);
+int plugin_verb_history(const struct args *args);
+int plugin_verb_show(const struct args *args);
+int plugin_verb_rollback(const struct args *args);
 
 #endif

@@ -112,13 +112,13 @@ void state_audit_partitioner(struct state_step *step, struct str topic,
     struct arena *arena = &step->state->arena;
 
     history_note_plugins(
-        step,
-        (struct topics_history){.at_ms = after->attached_at_ms,
-                                .topic = topic,
-                                .name = STR_LIT("partitioner"),
-                                .old_value = history_plugin_text(before, arena),
-                                .new_value = history_plugin_text(after, arena),
-                                .by = *by});
+        step, (struct topics_history){
+                  .at_ms = after->attached_at_ms,
+                  .topic = topic,
+                  .name = str_of(attachment_stage_name(after->stage)),
+                  .old_value = history_plugin_text(before, arena),
+                  .new_value = history_plugin_text(after, arena),
+                  .by = *by});
 }
 
 static struct str history_serializers_text(const struct lineup *lineup,

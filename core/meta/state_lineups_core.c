@@ -206,7 +206,7 @@ static void state_item_rows(struct state_step *step, const struct lineup *next,
     for (int32_t i = 0; i < next->count; i++) {
         state_place_row(rows, c->topic, i, &next->items[i], NULL, &by);
     }
-    state_note_lineup(step, next, c->at_ms, &by);
+    state_keep_lineup_changes(step, next, c->at_ms, &by);
 }
 
 static void state_replace_lineup(struct state_step *step,

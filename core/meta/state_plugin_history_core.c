@@ -91,10 +91,10 @@ static void history_note(const struct history *history,
     history_update_running(rows, after);
 }
 
-void state_note_partitioner(struct state_step *step, struct str topic,
-                            const struct attachment *before,
-                            const struct attachment *after,
-                            const struct author *by)
+void state_keep_plugin_change(struct state_step *step, struct str topic,
+                              const struct attachment *before,
+                              const struct attachment *after,
+                              const struct author *by)
 {
     history_note(&(struct history){step, topic, after->attached_at_ms, by},
                  before, after);
@@ -142,8 +142,9 @@ static void history_pair(const struct lineup *before,
     }
 }
 
-void state_note_lineup(struct state_step *step, const struct lineup *after,
-                       int64_t at_ms, const struct author *by)
+void state_keep_lineup_changes(struct state_step *step,
+                               const struct lineup *after, int64_t at_ms,
+                               const struct author *by)
 {
     const struct history history = {step, after->topic, at_ms, by};
     const struct lineup *before =

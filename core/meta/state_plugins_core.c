@@ -229,7 +229,7 @@ enum err state_attach_plugin(struct state_step *step,
     state_attachment_cells(after->name, &attachment, &by, step->rows);
     before = topic_partitioner_at(topic, attachment.stage);
     state_audit_partitioner(step, after->name, before, &attachment, &by);
-    state_note_partitioner(step, after->name, before, &attachment, &by);
+    state_keep_plugin_change(step, after->name, before, &attachment, &by);
     if (before != NULL) {
         state_prune_plugin(step, before->plugin);
     }

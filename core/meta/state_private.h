@@ -133,13 +133,14 @@ void state_forget_codecs(struct state_step *step, const struct topic *topic,
                          int64_t at_ms);
 /* state_plugin_history_core.c. Call these behind the rows of
  * plugin_attachments. before: may be NULL. */
-void state_note_partitioner(struct state_step *step, struct str topic,
-                            const struct attachment *before,
-                            const struct attachment *after,
-                            const struct author *by);
+void state_keep_plugin_change(struct state_step *step, struct str topic,
+                              const struct attachment *before,
+                              const struct attachment *after,
+                              const struct author *by);
 /* The state still has the lineup that `after` replaces. */
-void state_note_lineup(struct state_step *step, const struct lineup *after,
-                       int64_t at_ms, const struct author *by);
+void state_keep_lineup_changes(struct state_step *step,
+                               const struct lineup *after, int64_t at_ms,
+                               const struct author *by);
 /* For a name that has no plugins any more. topic: the deleted one, or NULL. */
 void state_forget_plugin_history(struct state_step *step, struct str name,
                                  const struct topic *topic);

@@ -34,10 +34,8 @@ bool plan_option_is_secret(const struct plan_plugin *pair, struct str name)
     size_t before = 0;
     size_t after = 0;
 
-    for (int32_t i = 0; i < wanted->secrets_count; i++) {
-        if (str_eq(wanted->secrets[i], name)) {
-            return true;
-        }
+    if (settings_option_is_secret(wanted, name)) {
+        return true;
     }
     /* The types of the stored version are not known. If an edit has removed
      * the type, any stored option may be the former secret. */

@@ -46,6 +46,23 @@ bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin)
                0;
 }
 
+/* Empty, unless a plugin that moves no records replaces a live partitioner. */
+static struct str plan_warn_of_mode(const struct plan_plugin *pair,
+                                    struct arena *arena)
+{
+    struct str mode = pair->wanted->spec.words.mode;
+
+    if (pair->attached == NULL || pair->attached->mode != ATTACHMENT_LIVE ||
+        pair->digest == NULL || str_eq(mode, STR_LIT("live"))) {
+        return STR_LIT("");
+    }
+    return arena_printf(arena,
+                        "routing stops, because mode = \"%.*s\" replaces the "
+                        "live partitioner: to compare a plugin with it, "
+                        "declare that plugin as shadow_partitioner",
+                        STR_ARG(mode));
+}
+
 static void plan_compare_stage(struct plan_work *work,
                                const struct settings_topic *wanted,
                                const struct topic *topic,
@@ -86,6 +103,7 @@ static void plan_compare_stage(struct plan_work *work,
         item->chain = memcpy(ARENA_NEW(work->arena, struct plan_plugin), &pair,
                              sizeof(pair));
         item->chain_count = 1;
+        item->why = plan_warn_of_mode(&pair, work->arena);
     }
     item->attached = now;
     item->source = pair.source;

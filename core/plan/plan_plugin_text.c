@@ -299,7 +299,8 @@ struct str plan_plugin_text(const struct plan_item *item, struct arena *arena)
     }
     pair.wanted = plan_item_partitioner(item);
     return arena_printf(
-        arena, "%s%s",
+        arena, "%s%s%s%.*s",
         plan_pair_text(&pair, plan_adds_to_new_topic(item), arena).ptr,
-        plan_origin_text(item, item->origin, arena).ptr);
+        plan_origin_text(item, item->origin, arena).ptr,
+        item->why.len > 0 ? "; warning: " : "", STR_ARG(item->why));
 }

@@ -80,19 +80,31 @@ strict_empty_lineup(struct settings *settings, const char *file, int line)
     return none;
 }
 
+static const struct settings_plugin *
+strict_no_plugin(struct settings *settings, const struct settings_topic *wanted,
+                 enum attachment_stage stage)
+{
+    struct settings_plugin *none =
+        ARENA_NEW(&settings->arena, struct settings_plugin);
+
+    none->spec = (struct attachment_spec){
+        .stage = stage,
+        .is_by_key = true,
+        .by = {.file = str_of(wanted->file), .line = wanted->line}};
+    return none;
+}
+
 static void strict_detach_plugins(struct settings *settings,
                                   struct settings_topic *wanted,
                                   const struct topic *topic)
 {
     if (wanted->partitioner == NULL && topic_has_partitioner(topic)) {
-        struct settings_plugin *none =
-            ARENA_NEW(&settings->arena, struct settings_plugin);
-
-        none->spec = (struct attachment_spec){
-            .stage = ATTACHMENT_PARTITIONER,
-            .is_by_key = true,
-            .by = {.file = str_of(wanted->file), .line = wanted->line}};
-        wanted->partitioner = none;
+        wanted->partitioner =
+            strict_no_plugin(settings, wanted, ATTACHMENT_PARTITIONER);
+    }
+    if (wanted->shadow == NULL && topic_has_shadow(topic)) {
+        wanted->shadow =
+            strict_no_plugin(settings, wanted, ATTACHMENT_SHADOW_PARTITIONER);
     }
     if (wanted->serializers == NULL && lineup_count(topic->serializers) > 0) {
         wanted->serializers =

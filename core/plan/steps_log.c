@@ -46,8 +46,9 @@ static struct str log_partitioner(const struct step *step, struct arena *arena)
     struct str from = log_or(step->from.plugin.name, "none");
     struct str to = log_plugin(&step->to.attach.wanted, arena);
 
-    return arena_printf(arena, "partitioner %.*s -> %.*s", STR_ARG(from),
-                        STR_ARG(to));
+    return arena_printf(arena, "%s %.*s -> %.*s",
+                        attachment_stage_name(step->to.attach.wanted.stage),
+                        STR_ARG(from), STR_ARG(to));
 }
 
 static struct str log_lineup(const struct step *step, struct arena *arena)

@@ -55,6 +55,17 @@ struct settings_plugin {
     int32_t secrets_count;
 };
 
+static inline bool
+settings_option_is_secret(const struct settings_plugin *plugin, struct str name)
+{
+    for (int32_t i = 0; i < plugin->secrets_count; i++) {
+        if (str_eq(plugin->secrets[i], name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The serializers of a topic, or the assignors of all groups. */
 struct settings_lineup {
     const struct settings_plugin *items;
@@ -256,6 +267,8 @@ MUST_USE enum err settings_allow_cluster(const struct settings *settings,
                                          const char *cluster_id,
                                          struct why *why);
 
+/* Whether a serializer can make dead letters: by on_error, or by a verdict. */
+bool settings_may_divert(const struct settings_plugin *plugin);
 /* Completes a plugin with what it says about itself: its version, its functions
  * and its secret options. */
 void settings_describe_plugin(struct settings_plugin *plugin,

@@ -72,8 +72,7 @@ lineups_only_field(struct settings_work *work,
     return found;
 }
 
-/* Whether a record can become a dead letter: by on_error, or by a verdict. */
-static bool lineups_may_divert(const struct settings_plugin *plugin)
+bool settings_may_divert(const struct settings_plugin *plugin)
 {
     struct str verdict = STR_LIT("tm.dead_letter");
     bool may = strcmp(plugin->spec.words.on_error.ptr, "dead_letter") == 0;
@@ -140,7 +139,7 @@ static void lineups_add_serializer(struct lineups_taken *l,
         lineups_check_codec(l, &p);
     }
     l->is_wrong |= p.is_wrong;
-    l->out->has_dead_letters |= !p.is_wrong && lineups_may_divert(p.out);
+    l->out->has_dead_letters |= !p.is_wrong && settings_may_divert(p.out);
 }
 
 /* Whether options stand between the plugins: { "a", "b", on_error = "drop" } */

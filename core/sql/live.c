@@ -25,7 +25,7 @@ static const struct {
     {"settings", "{\"verb\":\"live.settings\"}", ""},
     {"rebalances", "{\"verb\":\"live.rebalances\"}", ""},
     {"plugin_stats", "{\"verb\":\"plugin.stats\"}",
-     " on conflict (topic) do update set batches = batches + excluded.batches, "
+     " on conflict do update set batches = batches + excluded.batches, "
      "records = records + excluded.records, moved = moved + excluded.moved, "
      "failed = failed + excluded.failed, timeouts = timeouts + "
      "excluded.timeouts, left_alone = left_alone + excluded.left_alone, "
@@ -34,7 +34,9 @@ static const struct {
      "ifnull(excluded.split_batches, 0), "
      "split_records = ifnull(split_records, 0) + "
      "ifnull(excluded.split_records, 0), "
-     "parts = ifnull(parts, 0) + ifnull(excluded.parts, 0)"},
+     "parts = ifnull(parts, 0) + ifnull(excluded.parts, 0), "
+     "disagreed = ifnull(disagreed, 0) + ifnull(excluded.disagreed, 0), "
+     "skipped = ifnull(skipped, 0) + ifnull(excluded.skipped, 0)"},
 };
 
 enum {

@@ -65,7 +65,7 @@ from deleted_topics;
 
 -- Which generations of plugins run: after a rollback, the latest does not.
 create index plugin_attachments_by_plugin
-on plugin_attachments (plugin, generation);
+on plugin_attachments (plugin, generation) where stage != 'codec';
 alter table plugins add column running integer not null default 0;
 update plugins set running = exists (
     select 1 from plugin_attachments a

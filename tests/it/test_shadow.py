@@ -1,0 +1,145 @@
+"""A shadow_partitioner is compared with the live one, and changes nothing."""
+import json
+
+import pytest
+
+import records
+from calls import append, delete
+from test_config import refused, run
+from test_plugins import Folder, goes_to
+from wire import Connection
+
+pytestmark = pytest.mark.ours
+
+BY_VALUE = "return function(k, all, up, r) return tonumber(r.value) % N end"
+LIVE = "partitioner = 'three'"
+
+
+class Served(Folder):
+    """A folder whose commands ask its broker."""
+
+    def cli(self, *args, status=0):
+        done = run(self.path, *args, "--data", self.broker.dir())
+        assert done.returncode == status, done
+        return done
+
+    def rows(self, *args):
+        return [json.loads(line)
+                for line in self.cli(*args, "--json").stdout.splitlines()]
+
+    def sql(self, query):
+        return [tuple(row.values()) for row in self.rows("sql", query)]
+
+    def topics(self, **declared):
+        self.config("topics = {\n" + "".join(
+            f"{name} = {{ partitions = 3, {text} }},\n"
+            for name, text in declared.items()) + "}\n")
+
+    def spread(self, topic, count=6):
+        """Sends 0, 1, ... to partition 0; gives the size of each partition."""
+        with Connection(self.broker.bootstrap) as raw:
+            append(raw, topic,
+                   records.batch([b"%d" % n for n in range(count)]))
+            return [self.count(raw, topic, p) for p in range(3)]
+
+    def shadow(self, topic, columns="records, disagreed, failed"):
+        row, = self.sql(f"select {columns} from plugin_stats where topic = "
+                        f"'{topic}' and stage = 'shadow_partitioner'")
+        return row
+
+
+@pytest.fixture
+def served(tmp_path, start_broker):
+    served = Served(tmp_path, start_broker)
+    served.plugin("three", BY_VALUE.replace("N", "3"))
+    served.plugin("two", BY_VALUE.replace("N", "2"))
+    return served
+
+
+def test_a_shadow_is_counted_survives_a_restart_and_is_promoted(served):
+    served.topics(t=LIVE)
+    served.start()
+    served.topics(t=LIVE + ", shadow_partitioner = 'two'")
+    planned = served.cli("plan", status=2).stdout
+    assert "topic t shadow_partitioner  none -> two" in planned
+    served.cli("apply", "--yes")
+    assert served.spread("t") == [2, 2, 2]
+    assert served.shadow("t") == (6, 4, 0)
+    assert "4 disagreed (66.7 %)" in served.cli("plugin", "stats").stdout
+    assert served.sql("select records from plugin_stats where plugin = "
+                      "'three'") == [(6,)]
+
+    served.broker.stop()
+    served.broker.restart()
+    assert served.spread("t") == [4, 4, 4]
+    assert served.shadow("t") == (6, 4, 0)
+
+    served.topics(t="partitioner = 'two'")
+    served.hang_up("2 partitioners changed")
+    assert served.spread("t") == [7, 7, 4]
+    assert served.sql("select stage, plugin from plugin_attachments") == [
+        ("partitioner", "two"), ("shadow_partitioner", None)]
+    served.cli("plan")
+
+
+def test_a_bad_shadow_changes_no_record_and_refuses_none(served, tmp_path):
+    served.plugin("fails", "return function() error('no luck') end")
+    served.plugin("hangs", "return function() while true do end end")
+    served.plugin("refuses", "return function() return tm.reject('no') end")
+    served.plugin("diverts", "return function() return tm.dead_letter('') end")
+    served.plugin("locked", "return { api = 1, options = { key = { type = "
+                  "'secret' } }, partition = function() end }")
+    secret = tmp_path / "secret"
+    secret.write_text("a secret")
+    names = ("fails", "hangs", "refuses", "diverts")
+    served.topics(
+        **{name: f"{LIVE}, shadow_partitioner = {{ '{name}', on_error = "
+                 "'reject' }" for name in names},
+        locked=f"{LIVE}, shadow_partitioner = {{ 'locked', on_error = "
+               f"'dead_letter', key = secret 'file:{secret}' }}",
+        alone="shadow_partitioner = 'two'")
+    served.start()
+    served.broker.stop()
+    secret.unlink()
+    served.broker.restart()
+    for name in (*names, "locked"):
+        assert served.spread(name) == [2, 2, 2]
+        assert served.shadow(name, "records, disagreed") == (6, 6)
+    assert served.spread("alone") == [6, 0, 0]
+    assert served.shadow("alone") == (6, 3, 0)
+    states = {row["plugin"]: row["state"]
+              for row in served.rows("plugin", "list")}
+    assert (states["fails"], states["locked"], states["three"]) == (
+        "failing", "cannot load", "works")
+    assert served.sql("select name from topics where name like '%dlq'") == []
+
+    with Connection(served.broker.bootstrap) as raw:
+        delete(raw, "alone")
+    assert served.sql("select * from plugin_attachments "
+                      "where topic = 'alone'") == []
+
+
+def test_counts_start_again_beside_a_new_partitioner(served):
+    served.plugin("zero", goes_to(0))
+    served.topics(t=LIVE + ", shadow_partitioner = 'two'")
+    served.start()
+    served.spread("t")
+    served.topics(t="partitioner = 'zero', shadow_partitioner = 'two'")
+    served.cli("apply", "--yes")
+    served.spread("t")
+    assert served.shadow("t") == (6, 3, 0)
+
+
+def test_the_plan_warns_when_shadow_mode_replaces_the_live_plugin(served):
+    served.topics(t=LIVE)
+    served.start()
+    served.topics(t="partitioner = { 'two', mode = 'shadow' }")
+    told = served.cli("apply", "--yes").stdout
+    assert "warning: routing stops" in told and "shadow_partitioner" in told
+    assert served.spread("t") == [6, 0, 0]
+
+
+def test_a_shadow_cannot_be_live(served):
+    line, = refused(served.path, "topics = { t = { shadow_partitioner = "
+                    "{ 'two', mode = 'live' } } }")
+    assert "topics.t.shadow_partitioner: a shadow has no mode" in line
