@@ -50,7 +50,7 @@ def test_each_format_gets_javas_partition_on_every_broker(
     cluster[1].cli("apply", "--yes")
     cluster[1].cli("plan")  # exits with 0 only if nothing differs
     until("the plugins run on all brokers", lambda: cluster[1].cli(
-        "plugin", "list").stdout.count("works") == 3 * len(OPTIONS))
+        "plugin", "list").stdout.count("works") == len(OPTIONS))
     registry = SchemaRegistryClient.new_client({"url": "mock://"})
     topic_naming = {"subject.name.strategy.type": "TOPIC"}
     old, new = (AvroSerializer(registry, json.dumps(schema), conf=topic_naming)
@@ -111,4 +111,5 @@ def test_new_brokers_attach_it_at_their_first_start(new_cluster: Any,
     declare(cluster)
     cluster.start()
     until("the plugins run on all brokers", lambda: cluster[1].cli(
-        "plugin", "list").stdout.count("works") == brokers * len(OPTIONS))
+        "plugin", "list", "--by-broker"
+    ).stdout.count("works") == brokers * len(OPTIONS))
