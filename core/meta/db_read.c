@@ -181,10 +181,11 @@ enum err db_each_deletion(struct db *db,
                           void *arg, uint64_t *forgotten, struct why *why)
 {
     sqlite3_stmt *row;
-    enum err err = db_prepare(db,
-                              "select log_index, name, by_address is not null "
-                              "from deleted_topics order by log_index desc",
-                              false, &row, why);
+    enum err err = db_prepare(
+        db,
+        "select log_index, name, by_address is not null and by_file is null "
+        "from deleted_topics order by log_index desc",
+        false, &row, why);
     int rc = SQLITE_DONE;
     int count = 0;
 
