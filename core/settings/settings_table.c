@@ -298,7 +298,7 @@ const struct setting settings_of_topic[TOPIC_FIELDS] = {
     [TOPIC_SHADOW_PARTITIONER] =
         {.path = "shadow_partitioner",
          .type = SETTING_PLUGIN,
-         .example = "by-country-v2",
+         .example = "murmur2",
          .about = "A second partitioner, written like the first. It sees the "
                   "same records and moves none; `tidemark plugin stats` shows "
                   "how often it disagrees. Without this line, a topic that "
