@@ -1,6 +1,7 @@
 /* main.c - tidemark: one binary, nouns then verbs. */
 #include "base/map.h"
 #include "base/must.h"
+#include "base/streams.h"
 #include "broker/broker.h"
 #include "broker/serve.h"
 #include "cli/cli.h"
@@ -46,6 +47,7 @@ int main(int argc, char **argv)
                               .version = "tidemark " BROKER_VERSION};
 
     main_hold_streams();
+    streams_open();
     main_seed_maps();
     if (argc == 3 && strcmp(argv[1], "help") == 0 &&
         help_print(&help, argv[2])) {

@@ -37,7 +37,7 @@ static void text_put(struct text *text, struct str in, char **out)
                 *(*out)++ = '\r';
             }
         }
-        cr = memchr(at, '\r', (size_t)(end - at));
+        cr = text->keeps_cr ? NULL : memchr(at, '\r', (size_t)(end - at));
         bytes = (size_t)((cr == NULL ? end : cr) - at);
         memcpy(*out, at, bytes);
         *out += bytes;

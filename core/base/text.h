@@ -26,6 +26,7 @@ struct text {
      * lines; where a line is data, "\r" may be part of it. Set it before the
      * first byte. */
     bool cr_ends_line;
+    bool keeps_cr; /* line ends stay as they are */
     /* TEXT_UTF8, set before the first byte: nothing is a mark. */
     enum text_form form;
     bool cr;         /* private from here on: the last was "\r" */

@@ -1,10 +1,10 @@
 /* trace.c - one line, one write().
  *
- * What clients send may stand in a line: control characters become '?', those
- * of two bytes too (U+0080 to U+009F), so that nobody writes lines of ours or
- * moves the cursor. A line that is too long is cut. */
+ * What clients send may stand in a line, so the text is escaped
+ * (base/escape.h). A line that is too long is cut. */
 #include "base/trace.h"
 
+#include "base/escape.h"
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -73,24 +73,30 @@ static size_t trace_head(char *line, size_t capacity, enum trace_level level)
         trace_is_journal(STDERR_FILENO) ? priorities[level] : "", names[level]);
 }
 
-static void trace_tame(char *text, size_t len)
+/* Escapes as much of the text as fits. Returns the number of bytes written. */
+static size_t trace_escape(struct str text, char *into, size_t capacity)
 {
-    for (size_t i = 0; i < len; i++) {
-        unsigned char c = (unsigned char)text[i];
+    char room[ESCAPE_BYTES];
+    size_t len = 0;
 
-        if (c < ' ' || c == 0x7f) {
-            text[i] = '?';
-        } else if (c == 0xc2 && i + 1 < len &&
-                   ((unsigned char)text[i + 1] & 0xe0) == 0x80) {
-            text[i] = text[i + 1] = '?';
+    while (text.len > 0 && len < capacity) {
+        struct str piece = escape_next(&text, room);
+
+        if (piece.len > capacity - len) {
+            /* The line ends between two characters. */
+            piece.len = escape_safe_bytes(str_sub(piece.ptr, capacity - len));
+            text.len = 0;
         }
+        memcpy(into + len, piece.ptr, piece.len);
+        len += piece.len;
     }
+    return len;
 }
 
 void trace(enum trace_level level, const char *format, ...)
 {
     char line[TRACE_LINE_BYTES_MAX];
-    size_t head;
+    char text[TRACE_LINE_BYTES_MAX];
     size_t len;
     ssize_t written;
     va_list args;
@@ -100,12 +106,13 @@ void trace(enum trace_level level, const char *format, ...)
         atomic_load_explicit(&trace_level_max, memory_order_relaxed)) {
         return;
     }
-    head = trace_head(line, sizeof(line), level);
     va_start(args, format);
-    text_len = vsnprintf(line + head, sizeof(line) - head, format, args);
+    text_len = vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    len = head + MIN((size_t)MAX(text_len, 0), sizeof(line) - head - 1);
-    trace_tame(line + head, len - head);
+    len = trace_head(line, sizeof(line), level);
+    len += trace_escape(
+        str_sub(text, MIN((size_t)MAX(text_len, 0), sizeof(text) - 1)),
+        line + len, sizeof(line) - len - 1);
     line[len++] = '\n';
     written = write(STDERR_FILENO, line, len);
     (void)written;

@@ -170,7 +170,7 @@ static void alter_print(struct str topic, const struct alter *alter, bool json)
         fputs("}\n", stdout);
         return;
     }
-    print_text(stdout, topic);
+    print_field(stdout, topic);
     fputc('"', stdout);
     for (int32_t i = 0; i < alter->configs_count; i++) {
         const struct incremental_alter_configs_request_alterable_config *c =

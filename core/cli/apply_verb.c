@@ -1,6 +1,7 @@
 /* apply_verb.c - apply: prints the plan, asks, and has the broker carry it out.
  *
  * Each failure is a line on stderr, then a line says how much was done. */
+#include "base/streams.h"
 #include "cli/apply_send.h"
 #include "cli/cli_private.h"
 #include "cli/planned.h"
@@ -38,7 +39,8 @@ static void apply_show_progress(const struct apply *apply)
 
     if (apply->has_terminal && apply->done % APPLY_PROGRESS_EVERY == 0 &&
         client_now_ms() - apply->begun_ms >= APPLY_PROGRESS_MS) {
-        fprintf(stderr, "\rapplied %s of %s ",
+        streams_clear_line();
+        fprintf(stderr, "applied %s of %s ",
                 print_number(&arena, (int64_t)apply->done).ptr,
                 apply_changes(&arena, apply->count));
     }
@@ -48,7 +50,7 @@ static void apply_show_progress(const struct apply *apply)
 static void apply_clear_progress(const struct apply *apply)
 {
     if (apply->has_terminal) {
-        fputs("\r\033[K", stderr);
+        streams_clear_line();
     }
 }
 

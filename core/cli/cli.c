@@ -40,7 +40,7 @@ bool cli_connect(const struct args *args, struct client **out, int *code)
 int cli_failed(const struct why *why)
 {
     fputs("tidemark: ", stderr);
-    print_text(stderr, str_of(why->text)); /* a broker's words may be in it */
+    print_field(stderr, str_of(why->text));
     fputc('\n', stderr);
     return ARGS_FAILED;
 }

@@ -64,9 +64,9 @@ static const struct args_option cli_reset_options[] = {
      "(default: all that the group has committed)"},
     {"partition", "N", "only this partition"},
     {"from-file", "FILE",
-     "offsets from a file: lines of topic,partition,offset,\n"
-     "perhaps with a group in front, or JSON as --json\n"
-     "prints it"},
+     "offsets from a CSV file with the columns topic,\n"
+     "partition, offset and perhaps group_id, as `sql` or a\n"
+     "spreadsheet saves it; or JSON as --json prints it"},
     {"from-sql", "QUERY",
      "offsets from a query of `tidemark sql`, with the\n"
      "columns group_id, topic, partition, offset"},
@@ -138,7 +138,13 @@ static const struct args_option cli_apply_options[] = {
 
 static const struct args_option cli_sql_options[] = {
     CLI_JSON,
-    {"csv", NULL, "print CSV, the names of the columns first"},
+    {"csv", NULL,
+     "print CSV with a header; text that a spreadsheet\n"
+     "would run as a formula gets a ' in front"},
+    {"raw", NULL, "with --csv: print the exact bytes, without any '"},
+    {"spreadsheet", NULL,
+     "like --csv, with times as dates, binary values\n"
+     "in base64, and a byte order mark"},
     {"timeout", "DURATION", "end a query that takes longer (default: 10s)"},
     {"memory", "SIZE", "what a query may use (default: 256MiB)"},
     {"rows", "N", "print at most so many rows (default: 1000000)"},

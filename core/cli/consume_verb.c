@@ -16,6 +16,7 @@
  * so a kill repeats some and loses none; after a failed write (a full disk,
  * head) nothing more is committed. */
 #include "base/mem.h"
+#include "base/streams.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "client/client_topic.h"
@@ -519,6 +520,7 @@ int consume_verb(const struct args *args)
         return code;
     }
     cli_catch_signals();
+    streams_allow_exact();
     job.receiver.client = job.client;
     job.receiver.topic = job.topic;
     job.receiver.take = consume_take;

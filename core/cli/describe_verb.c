@@ -109,9 +109,9 @@ describe_config(const struct describe_configs_response_resource *config,
                                              : "";
     }
     fputs("  ", stdout);
-    print_text(stdout, name);
+    print_field(stdout, name);
     fputs(" = ", stdout);
-    print_text(stdout, value);
+    print_field(stdout, value);
     if (text[0] != '\0') {
         printf(" (%s)", text);
     }
@@ -134,7 +134,7 @@ static void describe_table(const struct describe *d, struct arena *arena)
 
     uuid_text(d->topic->topic_id, id);
     fputs("topic \"", stdout);
-    print_text(stdout, d->topic->name);
+    print_field(stdout, d->topic->name);
     printf("\", id %s\n", id);
     for (int32_t i = 0; i < d->configs.configs_count; i++) {
         int8_t source = d->configs.configs[i].config_source;

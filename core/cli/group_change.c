@@ -2,6 +2,7 @@
 #include "cli/group_change.h"
 
 #include "admin/ask.h"
+#include "base/escape.h"
 #include "base/jsonwrite.h"
 #include "base/map.h"
 #include "base/mem.h"
@@ -304,7 +305,8 @@ static void group_change_tell(struct group_change *change)
         &change->arena, "%s %s; to take it back: tidemark group undo %.*s\n",
         change->kind == GROUP_CHANGE_DELETE ? "deleted" : "changed",
         group_show_whose(change),
-        STR_ARG(is_one ? change->groups->name : STR_LIT("GROUP...")));
+        STR_ARG(is_one ? escape_text(&change->arena, change->groups->name)
+                       : STR_LIT("GROUP...")));
 
     print_text(stdout, text);
 }

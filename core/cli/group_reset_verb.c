@@ -7,6 +7,7 @@
 #include "cli/offset_list.h"
 #include "client/place.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <time.h>
 
 struct reset {
@@ -242,11 +243,30 @@ static enum err reset_plan_group(struct reset *reset,
     return err ? err : reset_take(list, group, entry, count, why);
 }
 
+/* struct offset_list's has_group. It asks with a change of its own, so that the
+ * group does not become a part of the reset. */
+static enum err reset_has_group(void *arg, struct str name, bool *exists,
+                                struct why *why)
+{
+    const struct reset *reset = arg;
+    struct group_change probe = {.folder = reset->change.folder};
+    struct group_changed *group;
+    enum err err = group_change_ask(
+        &probe, &(struct group_question){.group = name, .time_ms = -1}, &group,
+        why);
+
+    *exists = !err && group->exists;
+    arena_reset(&probe.arena);
+    return err;
+}
+
 /* --from-file and --from-sql */
 static enum err reset_plan_list(struct reset *reset, struct why *why)
 {
     struct offset_list list = {.arena = &reset->change.arena,
-                               .group = reset->group};
+                               .group = reset->group,
+                               .has_group = reset_has_group,
+                               .arg = reset};
     const char *file = args_value(reset->args, "from-file");
     enum err err =
         file != NULL
@@ -261,6 +281,10 @@ static enum err reset_plan_list(struct reset *reset, struct why *why)
              end++) {
         }
         err = reset_plan_group(reset, &list, &list.items[at], end - at, why);
+    }
+    if (!err && list.skipped > 0) {
+        fprintf(stderr, "note: skipped %" PRId64 " row%s without an offset\n",
+                list.skipped, list.skipped == 1 ? "" : "s");
     }
     offset_list_free(&list);
     return err;

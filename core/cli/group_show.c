@@ -1,6 +1,7 @@
 /* group_show.c - see group_show.h. */
 #include "cli/group_show.h"
 
+#include "base/escape.h"
 #include "cli/print.h"
 #include <inttypes.h>
 
@@ -114,7 +115,8 @@ const char *group_show_whose(struct group_change *change)
         count++;
     }
     return count == 1 ? arena_printf(&change->arena, "group \"%.*s\"",
-                                     STR_ARG(change->groups->name))
+                                     STR_ARG(escape_text(&change->arena,
+                                                         change->groups->name)))
                             .ptr
                       : group_show_many(&change->arena, count, "group");
 }

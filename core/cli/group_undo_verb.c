@@ -12,7 +12,7 @@ static void group_undo_tell(const struct group_change *change,
     char text[PRINT_TIME_BYTES];
 
     fputs("the last change of group \"", out);
-    print_text(out, group->name);
+    print_field(out, group->name);
     fprintf(out, "\" is the %s of %s\n",
             str_eq(group->last_change, STR_LIT("delete"))
                 ? "deletion"

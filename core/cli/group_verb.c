@@ -311,28 +311,28 @@ static void
 group_verb_head(const struct describe_groups_response_described_group *group)
 {
     fputs("group \"", stdout);
-    print_text(stdout, group->group_id);
+    print_field(stdout, group->group_id);
     fputs("\": ", stdout);
-    print_text(stdout, group->group_state);
+    print_field(stdout, group->group_state);
     printf(", %" PRId32 " member%s", group->members_count,
            group->members_count == 1 ? "" : "s");
     if (group->protocol_data.len > 0) {
         fputs(group->assignor.len > 0 ? ", their own strategy is "
                                       : ", assigned by ",
               stdout);
-        print_text(stdout, group->protocol_data);
+        print_field(stdout, group->protocol_data);
     }
     if (group->assignor.len > 0) {
         fputs("\nassignor: ", stdout);
-        print_text(stdout, group->assignor);
+        print_field(stdout, group->assignor);
         if (group->assignor_note.len > 0) {
             fputs("; ", stdout);
-            print_text(stdout, group->assignor_note);
+            print_field(stdout, group->assignor_note);
         }
     }
     if (group->rebalance_reason.len > 0) {
         fputs("\nlast rebalance: ", stdout);
-        print_text(stdout, group->rebalance_reason);
+        print_field(stdout, group->rebalance_reason);
     }
     fputc('\n', stdout);
 }

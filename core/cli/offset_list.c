@@ -1,16 +1,16 @@
-/* offset_list.c - see offset_list.h. */
+/* offset_list.c - collects the entries of a list, and settles their groups.
+ *
+ * A CSV file does not say in which style it was written: the cell '=x is the
+ * group =x in one style, and the group '=x in another. The groups that exist
+ * decide, once for the whole file. */
 #include "cli/offset_list.h"
 
-#include "base/jsontree.h"
+#include "base/csv.h"
 #include "base/mem.h"
-#include "cli/lines.h"
-#include <errno.h>
-#include <fcntl.h>
+#include "base/text.h"
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
-#include <unistd.h>
-
-enum { OFFSET_FIELDS_MAX = 4 };
 
 enum err offset_list_add(struct offset_list *list,
                          const struct offset_entry *entry, struct why *why)
@@ -19,18 +19,13 @@ enum err offset_list_add(struct offset_list *list,
 
     if (str_is_null(own.group)) {
         own.group = list->group;
+        own.is_cell = false;
     }
     if (str_is_null(own.group)) {
         return why_set(why, ERR_INVALID,
                        "%s %" PRId64 " names no group: say which one is meant, "
                        "as in `tidemark group reset GROUP`",
                        list->place, own.number);
-    }
-    if (!str_is_null(list->group) && !str_eq(own.group, list->group)) {
-        return why_set(why, ERR_INVALID,
-                       "%s %" PRId64 " is about group \"%.*s\", not \"%.*s\"",
-                       list->place, own.number, STR_ARG(own.group),
-                       STR_ARG(list->group));
     }
     if (own.offset < 0 || own.partition < 0 || own.topic.len == 0) {
         return why_set(why, ERR_INVALID,
@@ -61,174 +56,184 @@ static int offset_list_compare(const void *a, const void *b)
                       : (x->number > y->number) - (x->number < y->number);
 }
 
-enum err offset_list_sort(struct offset_list *list, struct why *why)
+static void offset_list_sort(struct offset_list *list)
 {
+    qsort(list->items, list->count, sizeof(*list->items), offset_list_compare);
+}
+
+/* Whether the entry is the first of its group in the sorted list. */
+static bool offset_list_starts_group(const struct offset_list *list, size_t i)
+{
+    return i == 0 || !str_eq(list->items[i].group, list->items[i - 1].group);
+}
+
+/* A group that the command line names is the only one that counts. */
+static enum err offset_list_expects(const struct offset_list *list,
+                                    struct str group, bool *is_expected,
+                                    struct why *why)
+{
+    *is_expected = str_eq(group, list->group);
+    return str_is_null(list->group) && text_is_utf8(group)
+               ? list->has_group(list->arg, group, is_expected, why)
+               : ERR_NONE;
+}
+
+/* The evidence against each style. */
+struct offset_styles {
+    size_t misfits[CSV_STYLES];
+    /* The last entry that this style reads unlike the style before it. */
+    const struct offset_entry *differs[CSV_STYLES];
+};
+
+/* A name misfits if no such group exists, or if the style never writes it. */
+static enum err offset_list_weigh(const struct offset_list *list,
+                                  const struct offset_entry *entry,
+                                  struct offset_styles *styles, struct why *why)
+{
+    struct str names[CSV_STYLES];
+    enum err err = ERR_NONE;
+
+    for (enum csv_style i = 0; i < CSV_STYLES; i++) {
+        names[i] = csv_decode(entry->group, i, list->arena);
+        styles->misfits[i] += i != CSV_RAW && csv_is_formula(entry->group);
+        if (i != CSV_RAW && !str_eq(names[i], names[i - 1])) {
+            styles->differs[i] = entry;
+        }
+    }
+    if (str_eq(names[CSV_RAW], names[CSV_SPREADSHEET])) {
+        return ERR_NONE;
+    }
+    for (enum csv_style i = 0; !err && i < CSV_STYLES; i++) {
+        bool is_expected = false;
+
+        err = offset_list_expects(list, names[i], &is_expected, why);
+        styles->misfits[i] += !is_expected;
+    }
+    return err;
+}
+
+/* Takes the style that fits best. For groups that do not exist yet, that is the
+ * style which decodes most. */
+static enum err offset_list_choose(const struct offset_list *list,
+                                   const struct offset_styles *styles,
+                                   enum csv_style *best, struct why *why)
+{
+    const struct offset_entry *doubt = NULL;
+
+    *best = CSV_RAW;
+    for (enum csv_style i = CSV_SAFE; i < CSV_STYLES; i++) {
+        if (styles->misfits[i] == 0 && styles->misfits[i - 1] == 0 &&
+            styles->differs[i] != NULL) {
+            doubt = styles->differs[i];
+        }
+        *best = styles->misfits[i] <= styles->misfits[*best] ? i : *best;
+    }
+    if (doubt == NULL) {
+        return ERR_NONE;
+    }
+    return why_set(
+        why, ERR_INVALID,
+        "line %" PRId64 " can mean the group \"%.*s\" or \"%.*s\", and both "
+        "exist: name the group, as in `tidemark group reset GROUP`, or use a "
+        "file from `tidemark sql --json`",
+        doubt->number, STR_ARG(doubt->group),
+        STR_ARG(csv_decode(doubt->group, CSV_SPREADSHEET, list->arena)));
+}
+
+static enum err offset_list_decode(struct offset_list *list, struct why *why)
+{
+    struct offset_styles styles = {{0}, {NULL}};
+    enum csv_style style = CSV_RAW;
+    enum err err = ERR_NONE;
+
+    offset_list_sort(list);
+    for (size_t i = 0; !err && i < list->count; i++) {
+        if (list->items[i].is_cell && offset_list_starts_group(list, i)) {
+            err = offset_list_weigh(list, &list->items[i], &styles, why);
+        }
+    }
+    err = err ? err : offset_list_choose(list, &styles, &style, why);
+    for (size_t i = 0; !err && i < list->count; i++) {
+        struct offset_entry *entry = &list->items[i];
+
+        if (entry->is_cell) {
+            entry->group = csv_decode(entry->group, style, list->arena);
+        }
+    }
+    offset_list_sort(list);
+    return err;
+}
+
+bool offset_list_is_rounded(struct str cell)
+{
+    size_t at = 0;
+
+    while (at < cell.len && (isdigit((uint8_t)cell.ptr[at]) ||
+                             cell.ptr[at] == '.' || cell.ptr[at] == ',')) {
+        at++;
+    }
+    return at > 0 && at + 2 < cell.len &&
+           toupper((uint8_t)cell.ptr[at]) == 'E' && cell.ptr[at + 1] == '+';
+}
+
+/* A reset creates a group that does not exist, so a damaged name must not pass.
+ */
+static enum err offset_list_check_group(const struct offset_list *list,
+                                        const struct offset_entry *entry,
+                                        struct why *why)
+{
+    bool is_expected = true;
+    enum err err = ERR_NONE;
+
+    if (!text_is_utf8(entry->group)) {
+        return why_set(why, ERR_INVALID,
+                       "%s %" PRId64 ": the group \"%.*s\" is not UTF-8; in a "
+                       "spreadsheet, save the file as \"CSV UTF-8\"",
+                       list->place, entry->number, STR_ARG(entry->group));
+    }
+    if (!str_is_null(list->group) && !str_eq(entry->group, list->group)) {
+        return why_set(why, ERR_INVALID,
+                       "%s %" PRId64 " is about group \"%.*s\", not \"%.*s\"",
+                       list->place, entry->number, STR_ARG(entry->group),
+                       STR_ARG(list->group));
+    }
+    if (entry->is_cell && offset_list_is_rounded(entry->group)) {
+        err = offset_list_expects(list, entry->group, &is_expected, why);
+    }
+    return err || is_expected
+               ? err
+               : why_set(why, ERR_INVALID,
+                         "line %" PRId64 ": the group \"%.*s\" is a name that "
+                         "a spreadsheet has rounded; import the column as text",
+                         entry->number, STR_ARG(entry->group));
+}
+
+enum err offset_list_finish(struct offset_list *list, struct why *why)
+{
+    enum err err;
+
     if (list->count == 0) {
         return why_set(why, ERR_INVALID, "there is no offset in it");
     }
-    qsort(list->items, list->count, sizeof(*list->items), offset_list_compare);
-    for (size_t i = 1; i < list->count; i++) {
+    err = offset_list_decode(list, why);
+    for (size_t i = 0; !err && i < list->count; i++) {
         const struct offset_entry *entry = &list->items[i];
 
-        if (str_eq(entry->group, entry[-1].group) &&
-            str_eq(entry->topic, entry[-1].topic) &&
-            entry->partition == entry[-1].partition) {
-            return why_set(why, ERR_INVALID,
-                           "%s %" PRId64 " names \"%.*s-%" PRId32
-                           "\" a second time",
-                           list->place, entry->number, STR_ARG(entry->topic),
-                           entry->partition);
+        if (offset_list_starts_group(list, i)) {
+            err = offset_list_check_group(list, entry, why);
+        } else if (str_eq(entry->topic, entry[-1].topic) &&
+                   entry->partition == entry[-1].partition) {
+            err = why_set(why, ERR_INVALID,
+                          "%s %" PRId64 " names \"%.*s-%" PRId32
+                          "\" a second time",
+                          list->place, entry->number, STR_ARG(entry->topic),
+                          entry->partition);
         }
     }
-    return ERR_NONE;
+    return err;
 }
 
 void offset_list_free(struct offset_list *list)
 {
     mem_free(list->items);
-}
-
-/* Cuts the next field off the line, without blanks and quotes around it. False:
- * there is none. A name of a topic or group that has quotes has them twice. */
-static bool offset_list_field(struct arena *arena, struct str *line, bool *more,
-                              struct str *out)
-{
-    char *text = arena_raw(arena, line->len + 1);
-    bool quoted = false;
-    size_t bytes = 0;
-    size_t at = 0;
-
-    if (!*more) {
-        return false;
-    }
-    for (; at < line->len && (quoted || line->ptr[at] != ','); at++) {
-        if (line->ptr[at] != '"') {
-            text[bytes++] = line->ptr[at];
-        } else if (quoted && at + 1 < line->len && line->ptr[at + 1] == '"') {
-            text[bytes++] = line->ptr[++at];
-        } else {
-            quoted = !quoted;
-        }
-    }
-    while (bytes > 0 && text[bytes - 1] == ' ') {
-        bytes--;
-    }
-    *more = at < line->len;
-    at += *more ? 1 : 0;
-    *line = str_sub(line->ptr + at, line->len - at);
-    *out = str_sub(text, bytes);
-    while (out->len > 0 && out->ptr[0] == ' ') {
-        *out = str_sub(out->ptr + 1, out->len - 1);
-    }
-    return true;
-}
-
-/* "orders,0,120" or "billing,orders,0,120" */
-static enum err offset_list_csv(struct offset_list *list, struct str line,
-                                struct offset_entry *out, struct why *why)
-{
-    struct str fields[OFFSET_FIELDS_MAX + 1];
-    struct str rest = line;
-    bool more = true;
-    int count = 0;
-    int64_t partition;
-
-    while (count <= OFFSET_FIELDS_MAX &&
-           offset_list_field(list->arena, &rest, &more, &fields[count])) {
-        count++;
-    }
-    if (count < 3 || count > OFFSET_FIELDS_MAX ||
-        !str_to_i64(fields[count - 2], &partition) || partition < 0 ||
-        partition > INT32_MAX || !str_to_i64(fields[count - 1], &out->offset)) {
-        return why_set(why, ERR_INVALID,
-                       "line %" PRId64 ": expected topic,partition,offset or "
-                       "group,topic,partition,offset, got \"%.*s\"",
-                       out->number, (int)MIN(line.len, 80), line.ptr);
-    }
-    out->topic = fields[count - 3];
-    out->partition = (int32_t)partition;
-    out->group = count == OFFSET_FIELDS_MAX ? fields[0] : STR_NULL;
-    return ERR_NONE;
-}
-
-/* {"group":"billing","topic":"orders","partition":0,"offset":120}; other
- * members are left alone. */
-static enum err offset_list_json(struct offset_list *list, struct str line,
-                                 struct offset_entry *out, struct why *why)
-{
-    struct jsontree *tree;
-    enum err err = jsontree_parse(line, list->arena, &tree, why);
-
-    if (err) {
-        return why_wrap(why, err, "line %" PRId64, out->number);
-    }
-    out->partition = -1;
-    out->offset = -1;
-    for (const struct jsontree *at = tree->first; at != NULL; at = at->next) {
-        bool is_number = at->kind == JSONTREE_WHOLE;
-
-        if (str_eq(at->name, STR_LIT("group")) ||
-            str_eq(at->name, STR_LIT("group_id"))) {
-            out->group = at->text;
-        } else if (str_eq(at->name, STR_LIT("topic"))) {
-            out->topic = at->text;
-        } else if (str_eq(at->name, STR_LIT("partition")) && is_number &&
-                   at->whole <= INT32_MAX) {
-            out->partition = (int32_t)at->whole;
-        } else if (str_eq(at->name, STR_LIT("offset")) && is_number) {
-            out->offset = at->whole;
-        }
-    }
-    return ERR_NONE;
-}
-
-/* Titles, as `tidemark sql --csv` prints them. */
-static bool offset_list_is_title(int64_t number, struct str line)
-{
-    static const char last[] = ",offset";
-    size_t bytes = sizeof(last) - 1;
-
-    return number == 1 && line.len > bytes &&
-           memcmp(line.ptr + line.len - bytes, last, bytes) == 0;
-}
-
-static enum err offset_list_line(struct offset_list *list, int64_t number,
-                                 struct str borrowed, struct why *why)
-{
-    struct str line = arena_str(list->arena, borrowed);
-    struct offset_entry entry = {.number = number};
-    enum err err;
-
-    if (line.len == 0 || offset_list_is_title(number, line)) {
-        return ERR_NONE;
-    }
-    err = line.ptr[0] == '{' ? offset_list_json(list, line, &entry, why)
-                             : offset_list_csv(list, line, &entry, why);
-    return err ? err : offset_list_add(list, &entry, why);
-}
-
-enum err offset_list_read(struct offset_list *list, const char *path,
-                          struct why *why)
-{
-    struct lines lines = {.text = {.cr_ends_line = true}};
-    enum err err = ERR_NONE;
-    struct str line;
-
-    list->place = "line";
-    lines.fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (lines.fd < 0) {
-        return why_set(why, errno == ENOENT ? ERR_NOT_FOUND : ERR_DISK,
-                       "could not open \"%s\": %s", path, strerror(errno));
-    }
-    while (!err && !(lines.over && lines.begin == lines.end)) {
-        if (lines_take(&lines, &line)) {
-            err = offset_list_line(list, lines.number, line, why);
-        } else {
-            err = lines_read(&lines, why);
-        }
-    }
-    close(lines.fd);
-    lines_free(&lines);
-    err = err ? err : offset_list_sort(list, why);
-    return err ? why_wrap(why, err, "%s", path) : ERR_NONE;
 }

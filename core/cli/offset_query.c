@@ -5,6 +5,7 @@
 #include "cli/sql_ask.h"
 #include "cli/sql_bounds.h"
 #include <inttypes.h>
+#include <strings.h>
 
 enum { QUERY_TIMEOUT_MS = 10000, QUERY_MEMORY_BYTES = 256 << 20 };
 
@@ -34,7 +35,8 @@ static void query_columns(void *arg, const struct str *names, size_t count)
     for (size_t i = 0; i < QUERY_COLUMN_COUNT; i++) {
         query->places[i] = SIZE_MAX;
         for (size_t j = 0; j < count; j++) {
-            if (str_eq(names[j], str_of(wanted[i]))) {
+            if (names[j].len == strlen(wanted[i]) &&
+                strncasecmp(names[j].ptr, wanted[i], names[j].len) == 0) {
                 query->places[i] = j;
             }
         }
@@ -121,6 +123,6 @@ enum err offset_list_query(struct offset_list *list, char *folder,
     if (err) {
         return why_set(why, err, "--from-sql: %s", mistake.why.text);
     }
-    err = offset_list_sort(list, why);
+    err = offset_list_finish(list, why);
     return err ? why_wrap(why, err, "--from-sql") : ERR_NONE;
 }

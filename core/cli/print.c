@@ -1,29 +1,15 @@
 /* print.c - output for people and for programs.
  *
  * Tables: columns as wide as their widest cell, numbers to the right; counted
- * in characters, not bytes. JSON: one object a line; what is no UTF-8 becomes
- * U+FFFD in a text, and "..._base64" where every byte counts.
- *
- * What comes from a broker may hold anything. On a terminal its control
- * characters (U+0000 to U+001F but tab and newline, U+007F to U+009F) are shown
- * as \xNN: none moves the cursor. */
+ * in the columns of a terminal, after escaping. JSON: one object a line; bytes
+ * that are not UTF-8 become U+FFFD in a text, and "..._base64" where every byte
+ * counts. */
+#include "base/escape.h"
 #include "cli/print.h"
 #include "base/jsonwrite.h"
 #include <ctype.h>
 #include <inttypes.h>
 #include <time.h>
-#include <unistd.h>
-
-/* Columns that the text takes: one for each character. */
-static size_t print_width(struct str text)
-{
-    size_t width = 0;
-
-    for (size_t i = 0; i < text.len; i++) {
-        width += ((uint8_t)text.ptr[i] & 0xc0) != 0x80 ? 1 : 0;
-    }
-    return width;
-}
 
 void print_table_add(struct print_table *table, const struct str *cells)
 {
@@ -54,12 +40,12 @@ static bool print_is_number(struct str text)
 static void print_cell(FILE *out, struct str text, size_t width, bool right,
                        bool last)
 {
-    size_t blanks = width - MIN(width, print_width(text));
+    size_t blanks = width - MIN(width, escape_width(text));
 
     if (right) {
         fprintf(out, "%*s", (int)blanks, "");
     }
-    print_text(out, text);
+    print_field(out, text);
     if (!right && !last) {
         fprintf(out, "%*s", (int)blanks, "");
     }
@@ -74,7 +60,7 @@ static size_t print_column(const struct print_table *table, size_t column,
 
     *right = table->first != NULL;
     for (struct print_row *row = table->first; row; row = row->next) {
-        width = MAX(width, print_width(row->cells[column]));
+        width = MAX(width, escape_width(row->cells[column]));
         *right = *right && print_is_number(row->cells[column]);
     }
     return width;
@@ -114,22 +100,17 @@ void print_table_out(const struct print_table *table, FILE *out)
 
 void print_text(FILE *out, struct str text)
 {
-    if (text.len > 0 && !isatty(fileno(out))) {
+    if (text.len > 0) {
         fwrite(text.ptr, 1, text.len, out);
-        return;
     }
-    for (size_t i = 0; i < text.len; i++) {
-        unsigned char c = (unsigned char)text.ptr[i];
+}
 
-        if ((c < 0x20 && c != '\t' && c != '\n') || c == 0x7f) {
-            fprintf(out, "\\x%02x", c);
-        } else if (c == 0xc2 && i + 1 < text.len &&
-                   ((unsigned char)text.ptr[i + 1] & 0xe0) == 0x80) {
-            /* U+0080 to U+009F are control characters, too. */
-            fprintf(out, "\\x%02x", (unsigned char)text.ptr[++i]);
-        } else {
-            fputc(c, out);
-        }
+void print_field(FILE *out, struct str text)
+{
+    char room[ESCAPE_BYTES];
+
+    while (text.len > 0) {
+        print_text(out, escape_next(&text, room));
     }
 }
 

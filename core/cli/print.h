@@ -1,7 +1,7 @@
 /* print.h - output for people (tables) and for programs (JSON).
  *
- * What comes from a broker is foreign: control characters never reach a
- * terminal as they are. */
+ * stdout and stderr escape control characters themselves (base/streams.h), all
+ * but newline and tab. Tables and print_field() escape these too. */
 #ifndef CLI_PRINT_H
 #define CLI_PRINT_H
 
@@ -32,9 +32,10 @@ void print_table_out(const struct print_table *table, FILE *out);
 /* Forgets the rows, which are printed: others follow below them. */
 void print_table_continue(struct print_table *table);
 
-/* The text as it is, but where out is a terminal: control characters (other
- * than tab and newline) escaped. */
+/* Prints a text that may have several lines. Null prints nothing. */
 void print_text(FILE *out, struct str text);
+/* Prints a name or a value within a line, which it cannot break. */
+void print_field(FILE *out, struct str text);
 
 /* JSON: a text in quotes; null for null. Bytes that are no UTF-8 become
  * U+FFFD. */

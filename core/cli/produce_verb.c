@@ -12,6 +12,7 @@
  *   the message tells how to continue behind them.
  * - A record that is too large: all others that were read are written.
  * - The broker fails: the message tells which lines are surely written. */
+#include "base/streams.h"
 #include "cli/cli_private.h"
 #include "cli/input.h"
 #include "cli/print.h"
@@ -46,7 +47,8 @@ static void produce_progress(struct produce_job *job, bool last)
         return;
     }
     job->shown_ms = now_ms;
-    fprintf(stderr, "\r%s records, %s bytes%s",
+    streams_clear_line();
+    fprintf(stderr, "%s records, %s bytes%s",
             print_number(&arena, totals.records).ptr,
             print_number(&arena, totals.bytes).ptr, last ? "\n" : "");
     arena_reset(&arena);

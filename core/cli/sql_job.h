@@ -7,6 +7,7 @@
 struct sql_job {
     char *folder; /* the data folder of the broker */
     enum sql_format format;
+    enum csv_style csv_style;
     int64_t timeout_ms; /* 0: none */
     int64_t memory_bytes;
     int64_t rows_max;

@@ -2,11 +2,11 @@
  *
  * A table is as wide as its first thousand rows need; later ones are printed
  * below them as they come. Where it is wider than the terminal, each value gets
- * a line of its own. In a table, whole numbers of a column "at", "..._at" or
- * "timestamp" are times; programs get all values as they are. */
+ * a line of its own. In a table and for a spreadsheet, whole numbers of a
+ * column "at", "..._at" or "timestamp" are times. */
 #include "cli/sql_out.h"
 
-#include "base/text.h"
+#include "base/escape.h"
 #include "cli/print.h"
 #include "cli/sql_write.h"
 
@@ -22,34 +22,6 @@ struct sql_out_row {
     struct str cells[];
 };
 
-/* A text in one line: control characters, and bytes that are not UTF-8, become
- * \n, \t and \xNN. In the arena. */
-static struct str out_line(struct arena *arena, struct str text)
-{
-    char *line = arena_raw(arena, text.len * 4 + 1);
-    size_t at = 0;
-
-    for (size_t i = 0; i < text.len;) {
-        size_t bytes = text_character(str_sub(text.ptr + i, text.len - i));
-        unsigned char c = (unsigned char)text.ptr[i];
-
-        if (c == '\n' || c == '\t') {
-            line[at++] = '\\';
-            line[at++] = c == '\n' ? 'n' : 't';
-        } else if (bytes == 0 || c < 0x20 || c == 0x7f ||
-                   (c == 0xc2 && (unsigned char)text.ptr[i + 1] < 0xa0)) {
-            /* U+0080 to U+009F are control characters, too. */
-            c = (unsigned char)text.ptr[i + (bytes > 1 ? 1 : 0)];
-            at += (size_t)snprintf(line + at, 5, "\\x%02x", c);
-        } else {
-            memcpy(line + at, text.ptr + i, bytes);
-            at += bytes;
-        }
-        i += MAX(bytes, 1);
-    }
-    return str_sub(line, at);
-}
-
 void sql_out_columns(struct sql_out *out, const struct str *names, size_t count)
 {
     arena_reset(&out->columns_arena);
@@ -64,7 +36,7 @@ void sql_out_columns(struct sql_out *out, const struct str *names, size_t count)
 
         out->names[i] = out->format == SQL_FORMAT_JSON
                             ? write_json_name(&out->columns_arena, names, i)
-                            : out_line(&out->columns_arena, name);
+                            : escape_text(&out->columns_arena, name);
         out->columns[i] = (struct sql_out_column){
             .is_number = true,
             .is_time = str_eq(name, STR_LIT("at")) ||
@@ -73,7 +45,7 @@ void sql_out_columns(struct sql_out *out, const struct str *names, size_t count)
                         memcmp(name.ptr + name.len - 3, "_at", 3) == 0)};
         if (out->format == SQL_FORMAT_CSV) {
             fputs(i == 0 ? "" : ",", out->out);
-            write_csv_text(out->out, name);
+            csv_write_text(out->out, name, out->csv_style);
         }
     }
     if (out->format == SQL_FORMAT_CSV) {
@@ -102,25 +74,14 @@ static struct str out_cell(struct sql_out *out, struct sql_out_column *column,
     case SQL_TEXT:
     case SQL_BYTES:
         column->is_number = false;
-        return out_line(&out->arena, value->bytes);
+        return escape_text(&out->arena, value->bytes);
     }
     return STR_NULL;
 }
 
-/* Characters that a terminal shows for the text, about. */
-static size_t out_width(struct str text)
-{
-    size_t width = 0;
-
-    for (size_t i = 0; i < text.len; i++) {
-        width += ((uint8_t)text.ptr[i] & 0xc0) != 0x80 ? 1 : 0;
-    }
-    return width;
-}
-
 static void out_pad(FILE *out, size_t width, struct str text)
 {
-    fprintf(out, "%*s", (int)(width - MIN(width, out_width(text))), "");
+    fprintf(out, "%*s", (int)(width - MIN(width, escape_width(text))), "");
 }
 
 static void out_line_of_cells(const struct sql_out *out,
@@ -159,11 +120,11 @@ static void out_begin(struct sql_out *out)
 
     out->names_width = 0;
     for (size_t i = 0; i < out->column_count; i++) {
-        size_t width = out_width(out->names[i]);
+        size_t width = escape_width(out->names[i]);
 
         out->names_width = MAX(out->names_width, width);
         for (struct sql_out_row *row = out->first; row; row = row->next) {
-            width = MAX(width, out_width(row->cells[i]));
+            width = MAX(width, escape_width(row->cells[i]));
         }
         out->columns[i].width = width;
         total += width + (i == 0 ? 0 : 2);
@@ -217,6 +178,18 @@ static void out_add(struct sql_out *out, const struct sql_value *values)
     }
 }
 
+static void out_csv(const struct sql_out *out, const struct sql_value *values)
+{
+    for (size_t i = 0; i < out->column_count; i++) {
+        if (i > 0) {
+            fputc(',', out->out);
+        }
+        write_csv_value(out->out, &values[i], out->columns[i].is_time,
+                        out->csv_style);
+    }
+    fputc('\n', out->out);
+}
+
 bool sql_out_row(struct sql_out *out, const struct sql_value *values)
 {
     if (out->rows == out->rows_max) {
@@ -232,7 +205,7 @@ bool sql_out_row(struct sql_out *out, const struct sql_value *values)
         write_json(out->out, out->names, values, out->column_count);
         break;
     case SQL_FORMAT_CSV:
-        write_csv(out->out, values, out->column_count);
+        out_csv(out, values);
         break;
     }
     return !ferror(out->out);

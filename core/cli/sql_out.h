@@ -4,6 +4,7 @@
 #define CLI_SQL_OUT_H
 
 #include "base/arena.h"
+#include "base/csv.h"
 #include "sql/sql.h"
 #include <stdio.h>
 
@@ -21,6 +22,7 @@ struct sql_out_column {
 struct sql_out {
     FILE *out;
     enum sql_format format;
+    enum csv_style csv_style;
     int64_t rows_max; /* of all queries together */
     /* What a terminal shows in a line: a wider table is printed with a line for
      * each value. 0: it is not a terminal. */

@@ -7,6 +7,7 @@
 
 #include "base/args.h"
 #include "base/mem.h"
+#include "base/streams.h"
 #include "cli/cli_private.h"
 #include "cli/lines.h"
 #include "cli/sql_complete.h"
@@ -104,6 +105,7 @@ static char *prompt_history_path(void)
 static void prompt_open(const char *history)
 {
     rl_readline_name = "tidemark";
+    rl_outstream = streams_unescaped(stdout);
     rl_attempted_completion_function = prompt_complete;
     rl_basic_word_break_characters = " \t\n,.()=<>+-*/;";
     using_history();

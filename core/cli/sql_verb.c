@@ -3,6 +3,7 @@
  * The engine (core/sql) runs in this process, and gets the rows of live tables
  * from the broker by its socket. */
 #include "base/mem.h"
+#include "base/streams.h"
 #include "base/units.h"
 #include "cli/cli_private.h"
 #include "cli/folder.h"
@@ -90,6 +91,7 @@ int sql_job_run(const struct sql_job *job, struct str text)
     struct sql_options options = {&source, job->memory_bytes};
     struct sql_out out = {.out = stdout,
                           .format = job->format,
+                          .csv_style = job->csv_style,
                           .rows_max = job->rows_max,
                           .width = sql_width()};
     struct sql_sink sink = {sql_columns, sql_row, &out};
@@ -120,6 +122,43 @@ int sql_job_run(const struct sql_job *job, struct str text)
     return err || out.is_cut ? ARGS_FAILED : ARGS_DONE;
 }
 
+/* Reads the options of the output. False: it has said what is wrong. */
+static bool sql_job_take_format(const struct args *args, struct sql_job *job)
+{
+    bool is_json = args_has(args, "json");
+    bool is_raw = args_has(args, "raw");
+    bool is_sheet = args_has(args, "spreadsheet");
+    bool is_csv = args_has(args, "csv") || is_sheet;
+
+    if ((is_json && is_csv) || (is_raw && is_sheet)) {
+        (void)args_misused(args->command, "--%s and --%s exclude each other",
+                           is_json ? "json" : "raw",
+                           is_sheet ? "spreadsheet" : "csv");
+        return false;
+    }
+    if (is_raw && !is_csv) {
+        (void)args_misused(args->command, "--raw needs --csv");
+        return false;
+    }
+    job->format = is_json  ? SQL_FORMAT_JSON
+                  : is_csv ? SQL_FORMAT_CSV
+                           : SQL_FORMAT_TABLE;
+    job->csv_style = is_raw ? CSV_RAW : is_sheet ? CSV_SPREADSHEET : CSV_SAFE;
+    return true;
+}
+
+/* Prepares standard output, once for all queries. */
+static void sql_begin_output(const struct sql_job *job)
+{
+    if (job->format == SQL_FORMAT_CSV) {
+        streams_allow_exact();
+    }
+    if (job->csv_style == CSV_SPREADSHEET) {
+        /* Without this mark, Excel does not read the file as UTF-8. */
+        fputs("\xef\xbb\xbf", stdout);
+    }
+}
+
 /* Reads the options. */
 static bool sql_job_take(const struct args *args, struct sql_job *job,
                          int *code)
@@ -128,14 +167,9 @@ static bool sql_job_take(const struct args *args, struct sql_job *job,
     const char *memory = args_value(args, "memory");
 
     *code = ARGS_MISUSED;
-    if (args_has(args, "json") && args_has(args, "csv")) {
-        (void)args_misused(args->command,
-                           "--json and --csv exclude each other");
+    if (!sql_job_take_format(args, job)) {
         return false;
     }
-    job->format = args_has(args, "json")  ? SQL_FORMAT_JSON
-                  : args_has(args, "csv") ? SQL_FORMAT_CSV
-                                          : SQL_FORMAT_TABLE;
     job->timeout_ms = SQL_TIMEOUT_MS;
     job->memory_bytes = SQL_MEMORY_BYTES;
     if (timeout != NULL && !units_duration(str_of(timeout), &job->timeout_ms)) {
@@ -199,6 +233,7 @@ int sql_verb(const struct args *args)
         return sql_dot_run(text);
     }
     if (sql_job_take(args, &job, &code)) {
+        sql_begin_output(&job);
         code = str_is_null(text) ? sql_ask_for_queries(&job)
                                  : sql_job_run(&job, text);
     }

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
+#include <time.h>
 
 struct str write_json_name(struct arena *arena, const struct str *names,
                            size_t column)
@@ -74,42 +75,24 @@ void write_json(FILE *out, const struct str *names,
     fputs("}\n", out);
 }
 
-/* Whether the text needs no quotes. The empty one has them, so that it differs
- * from NULL. */
-static bool write_csv_is_plain(struct str text)
+/* Writes a time in UTC, in the form that spreadsheets read as a date in every
+ * country. With a fraction of a second, Excel would show only the minutes. */
+static bool write_csv_date(FILE *out, int64_t ms)
 {
-    if (text.len == 0 || text.ptr[0] == ' ' || text.ptr[text.len - 1] == ' ') {
+    time_t seconds = ms / 1000;
+    char text[PRINT_TIME_BYTES];
+    struct tm utc;
+
+    if (ms < 0 || gmtime_r(&seconds, &utc) == NULL) {
         return false;
     }
-    for (size_t i = 0; i < text.len; i++) {
-        if (strchr(",\"\r\n", text.ptr[i]) != NULL) {
-            return false;
-        }
-    }
+    strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &utc);
+    fputs(text, out);
     return true;
 }
 
-void write_csv_text(FILE *out, struct str text)
-{
-    const char *quote;
-
-    if (write_csv_is_plain(text)) {
-        print_text(out, text);
-        return;
-    }
-    fputc('"', out);
-    while (text.len > 0 && (quote = memchr(text.ptr, '"', text.len)) != NULL) {
-        size_t bytes = (size_t)(quote - text.ptr);
-
-        print_text(out, str_sub(text.ptr, bytes));
-        fputs("\"\"", out);
-        text = str_sub(quote + 1, text.len - bytes - 1);
-    }
-    print_text(out, text);
-    fputc('"', out);
-}
-
-static void write_csv_value(FILE *out, const struct sql_value *value)
+void write_csv_value(FILE *out, const struct sql_value *value, bool is_time,
+                     enum csv_style style)
 {
     char text[WRITE_NUMBER_BYTES];
 
@@ -117,25 +100,19 @@ static void write_csv_value(FILE *out, const struct sql_value *value)
     case SQL_NULL:
         break;
     case SQL_WHOLE:
-        fprintf(out, "%" PRId64, value->whole);
+        if (style != CSV_SPREADSHEET || !is_time ||
+            !write_csv_date(out, value->whole)) {
+            fprintf(out, "%" PRId64, value->whole);
+        }
         break;
-    case SQL_REAL:
-        fputs(write_real(value->real, text), out);
+    case SQL_REAL: /* as text, because "-inf" is a formula */
+        csv_write_text(out, str_of(write_real(value->real, text)), style);
         break;
     case SQL_TEXT:
+        csv_write_text(out, value->bytes, style);
+        break;
     case SQL_BYTES:
-        write_csv_text(out, value->bytes);
+        csv_write_blob(out, value->bytes, style);
         break;
     }
-}
-
-void write_csv(FILE *out, const struct sql_value *values, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (i > 0) {
-            fputc(',', out);
-        }
-        write_csv_value(out, &values[i]);
-    }
-    fputc('\n', out);
 }

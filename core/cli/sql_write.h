@@ -3,6 +3,7 @@
 #define CLI_SQL_WRITE_H
 
 #include "base/arena.h"
+#include "base/csv.h"
 #include "sql/sql.h"
 #include <stdio.h>
 
@@ -17,10 +18,10 @@ struct str write_json_name(struct arena *arena, const struct str *names,
 void write_json(FILE *out, const struct str *names,
                 const struct sql_value *values, size_t count);
 
-/* A line as RFC 4180 has it, but with "\n" at its end. NULL is empty; the empty
- * text is "". */
-void write_csv(FILE *out, const struct sql_value *values, size_t count);
-void write_csv_text(FILE *out, struct str text);
+/* Writes one cell. NULL is empty; the empty text is "". is_time: a whole number
+ * is milliseconds since 1970, which CSV_SPREADSHEET writes as a date. */
+void write_csv_value(FILE *out, const struct sql_value *value, bool is_time,
+                     enum csv_style style);
 
 /* The shortest text that is this number again. Gives text. */
 const char *write_real(double real, char text[WRITE_NUMBER_BYTES]);

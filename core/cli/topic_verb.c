@@ -56,7 +56,7 @@ static bool topic_verb_request(const struct args *args, struct arena *arena,
 static void topic_verb_name(const char *before, struct str name)
 {
     fputs(before, stdout);
-    print_text(stdout, name);
+    print_field(stdout, name);
     fputc('"', stdout);
 }
 

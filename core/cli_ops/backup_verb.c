@@ -3,6 +3,7 @@
 #include "backup/backup.h"
 #include "backup/restore.h"
 #include "base/mem.h"
+#include "base/streams.h"
 #include "base/units.h"
 #include "cli/cli_private.h"
 #include "cli/folder.h"
@@ -30,7 +31,7 @@ struct backup_output {
 static void output_clear_bar(struct backup_output *out)
 {
     if (out->is_bar_shown) {
-        fputs("\r\033[K", stderr);
+        streams_clear_line();
         out->is_bar_shown = false;
     }
 }

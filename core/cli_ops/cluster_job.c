@@ -3,6 +3,7 @@
 
 #include "admin/ask.h"
 #include "base/mem.h"
+#include "base/streams.h"
 #include "base/units.h"
 #include "cli/folder.h"
 #include "cli/print.h"
@@ -180,9 +181,11 @@ static void progress_show(struct cluster_job *job, struct progress *progress,
         fflush(stdout);
         return;
     }
+    if (progress->is_bar) {
+        streams_clear_line();
+    }
     fprintf(stderr,
-            progress->is_bar ? "\r\033[K[%s] %3d %%  %.49s"
-                             : "[%s] %3d %%  %s\n",
+            progress->is_bar ? "[%s] %3d %%  %.49s" : "[%s] %3d %%  %s\n",
             print_bar(arena, done, most, 20).ptr, (int)(100 * done / most),
             progress_text(arena, left));
 }
@@ -253,7 +256,7 @@ enum err cluster_job_wait(struct cluster_job *job,
         }
     }
     if (progress.is_bar) {
-        fputs("\r\033[K", stderr);
+        streams_clear_line();
     }
     return err;
 }

@@ -35,10 +35,10 @@ static void doctor_print(void *arg, const struct doctor_finding *finding)
         fputs("}\n", stdout);
     } else {
         printf("%-9s", names[finding->status]);
-        print_text(stdout, finding->text);
+        print_field(stdout, finding->text);
         if (!str_is_null(finding->remedy)) {
             fputs("\n         -> ", stdout);
-            print_text(stdout, finding->remedy);
+            print_field(stdout, finding->remedy);
         }
         fputc('\n', stdout);
     }

@@ -5,6 +5,7 @@
  * partitioners: their records are read as well, and shown as what they say. */
 #include "base/arena.h"
 #include "base/mem.h"
+#include "base/streams.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "cli_ops/ops_commands.h"
@@ -42,7 +43,8 @@ static void log_verb_progress(struct log_verb *verb, bool last)
     }
     verb->shown_ms = now_ms;
     verb->shown = true;
-    fprintf(stderr, "\r%s bytes checked%s",
+    streams_clear_line();
+    fprintf(stderr, "%s bytes checked%s",
             print_number(&verb->arena, (int64_t)verb->counts.bytes).ptr,
             last ? "\n" : "");
 }
@@ -83,16 +85,16 @@ static void log_verb_record(const struct dump_event *event)
     printf("    %" PRId64 "  %s  ", event->offset,
            print_time(event->timestamp, time));
     if (event->text != NULL) {
-        print_text(stdout, str_of(event->text));
+        print_field(stdout, str_of(event->text));
         fputc('\n', stdout);
         return;
     }
-    print_text(stdout, str_is_null(event->record->key) ? STR_LIT("-")
-                                                       : event->record->key);
+    print_field(stdout, str_is_null(event->record->key) ? STR_LIT("-")
+                                                        : event->record->key);
     fputs("  ", stdout);
-    print_text(stdout, str_is_null(event->record->value)
-                           ? STR_LIT("-")
-                           : event->record->value);
+    print_field(stdout, str_is_null(event->record->value)
+                            ? STR_LIT("-")
+                            : event->record->value);
     fputc('\n', stdout);
 }
 
@@ -107,7 +109,7 @@ static void log_verb_trouble(const struct dump_event *event, const char *what)
         printf(", offset %" PRId64, event->offset);
     }
     fputs(": ", stdout);
-    print_text(stdout, str_of(event->text));
+    print_field(stdout, str_of(event->text));
     if (event->end_offset > 0) {
         printf("\n  this copy lacks offsets %" PRId64 " to %" PRId64,
                MAX(event->offset, event->start_offset), event->end_offset - 1);

@@ -1,6 +1,7 @@
 /* verify_report.c - the output of `tidemark cluster verify`. */
 #include "cli_ops/verify_job.h"
 
+#include "base/streams.h"
 #include "base/units.h"
 #include "cli/print.h"
 #include "client/client_topic.h"
@@ -69,8 +70,11 @@ void verify_show_progress(struct verify_run *run, const char *step,
         fflush(stdout);
         return;
     }
+    if (run->is_bar) {
+        streams_clear_line();
+    }
     fprintf(stderr,
-            run->is_bar ? "\r\033[K[%s] %3d %%  %s, %s read"
+            run->is_bar ? "[%s] %3d %%  %s, %s read"
                         : "[%s] %3d %%  %s, %s read\n",
             print_bar(&arena, done, total, 20).ptr, (int)(100 * done / total),
             step, units_size_about(&arena, atomic_load(&run->read_bytes)));
@@ -111,7 +115,7 @@ static void report_line(struct report *report, const struct finding *f)
     }
     if (!str_is_null(f->text)) {
         fputs(": ", stdout);
-        print_text(stdout, f->text);
+        print_field(stdout, f->text);
     }
     fputc('\n', stdout);
 }
@@ -280,7 +284,7 @@ int verify_report(struct verify_run *run, bool is_interrupted)
     int code = is_interrupted ? VERIFY_INCOMPLETE : ARGS_DONE;
 
     if (run->is_bar) {
-        fputs("\r\033[K", stderr);
+        streams_clear_line();
     }
     for (size_t i = 0; i < run->count; i++) {
         const struct verify_partition *p = &run->partitions[i];

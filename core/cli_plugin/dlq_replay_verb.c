@@ -1,5 +1,6 @@
 /* dlq_replay_verb.c - dlq replay: options, the dry run, progress and summary.
  */
+#include "base/streams.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "cli_plugin/dlq_replay.h"
@@ -47,8 +48,10 @@ static void dlq_job_show_progress(struct dlq_replay *replay)
         return;
     }
     job->told_ms = client_now_ms();
-    fprintf(stderr,
-            job->has_bar ? "\r\033[K[%s] %s of %s%s" : "[%s] %s of %s%s\n",
+    if (job->has_bar) {
+        streams_clear_line();
+    }
+    fprintf(stderr, job->has_bar ? "[%s] %s of %s%s" : "[%s] %s of %s%s\n",
             print_bar(&arena, done, total, 20).ptr,
             print_number(&arena, done).ptr, print_number(&arena, total).ptr,
             is_searching ? " offsets searched for later records" : "");
@@ -142,7 +145,7 @@ static void dlq_job_print(const struct dlq_job *job, enum err err)
             "%s failed %s and will wait for the next replay. First reason:\n  ",
             print_number(arena, replay->counts[DLQ_FAIL]).ptr,
             job->is_dry ? "in the fix" : "again");
-        print_text(stdout, str_of(replay->first_failure.text));
+        print_field(stdout, str_of(replay->first_failure.text));
         fputc('\n', stdout);
     }
     dlq_job_print_held(job);
@@ -171,7 +174,9 @@ static int dlq_job_run(struct dlq_job *job)
         cli_catch_signals();
         fputs(job->has_bar ? "checking for other replays ..." : "", stderr);
         err = dlq_replay_run(replay, &why);
-        fputs(job->has_bar ? "\r\033[K" : "", stderr);
+        if (job->has_bar) {
+            streams_clear_line();
+        }
     }
     if (job->is_json) {
         dlq_job_print_json(job);

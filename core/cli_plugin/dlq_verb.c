@@ -130,7 +130,7 @@ static void dlq_verb_print_line(const char *title, struct str text)
 {
     if (!str_is_null(text)) {
         printf("  %-8s", title);
-        print_text(stdout, text);
+        print_field(stdout, text);
         fputc('\n', stdout);
     }
 }
@@ -141,9 +141,9 @@ void dlq_verb_print(struct str reason, const struct batch_record *record)
     dlq_verb_print_line("key", record->key);
     for (int32_t i = 0; i < record->headers_count; i++) {
         fputs("  header  ", stdout);
-        print_text(stdout, record->headers[i].key);
+        print_field(stdout, record->headers[i].key);
         fputc('=', stdout);
-        print_text(stdout, record->headers[i].value);
+        print_field(stdout, record->headers[i].value);
         fputc('\n', stdout);
     }
     dlq_verb_print_line("value", str_is_null(record->value) ? STR_LIT("(null)")

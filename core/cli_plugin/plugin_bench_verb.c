@@ -175,7 +175,7 @@ static void bench_print(const struct bench_job *job, struct arena *arena,
     if (job->failed > 0) {
         printf("%s failed, the first one at ",
                print_number(arena, job->failed).ptr);
-        print_text(stdout, str_of(job->first_error.text));
+        print_field(stdout, str_of(job->first_error.text));
         fputc('\n', stdout);
     }
     fputc('\n', stdout);

@@ -212,7 +212,7 @@ static void replay_print(struct replay_job *job)
     if (decide->failed > 0) {
         printf("%s failed, the first one in ",
                print_number(arena, decide->failed).ptr);
-        print_text(stdout, str_of(job->first_error.text));
+        print_field(stdout, str_of(job->first_error.text));
         fputc('\n', stdout);
     }
     for (size_t i = 0; i < MIN(count, (size_t)REPLAY_ROWS_MAX); i++) {

@@ -36,7 +36,7 @@ static void test_print(struct test_job *job, struct str name, struct str why)
         fputs("}\n", stdout);
     } else {
         fputs(passed ? "  passed  " : "  FAILED  ", stdout);
-        print_text(stdout, name);
+        print_field(stdout, name);
         if (!passed) {
             fputs(str_is_null(name) ? "" : "\n          ", stdout);
             print_text(stdout, why);

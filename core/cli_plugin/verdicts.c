@@ -75,7 +75,7 @@ void verdicts_print_refused(const struct verdicts *verdicts,
             printf("%s got tm.%s, the first one at ",
                    print_number(arena, verdicts->fates[fate]).ptr,
                    chain_fate_name(fate));
-            print_text(stdout, str_of(verdicts->reasons[fate].text));
+            print_field(stdout, str_of(verdicts->reasons[fate].text));
             fputc('\n', stdout);
         }
     }

@@ -4,6 +4,7 @@
  * script. Both are printed once. */
 #include "plan/plan_print.h"
 
+#include "base/streams.h"
 #include "plan/plan_private.h"
 #include "plan/plan_text.h"
 
@@ -139,15 +140,20 @@ static void print_one(struct printer *p, struct print_line *at,
 {
     const struct plan_line *line = &at->line;
 
-    fprintf(out, "  %s%c %-*.*s  %.*s",
-            has_colours ? print_colour(line->mark) : "", line->mark,
+    if (has_colours) {
+        streams_control(out, print_colour(line->mark));
+    }
+    fprintf(out, "  %c %-*.*s  %.*s", line->mark,
             MAX(p->width, (int)line->what.len), STR_ARG(line->what),
             STR_ARG(line->text));
     if (at->repeats > 0) {
         fprintf(out, " (and %zu more like it)", at->repeats);
     }
-    fprintf(out, "%s%.*s%s\n", line->note.len > 0 ? "  " : "",
-            STR_ARG(line->note), has_colours ? "\033[0m" : "");
+    fprintf(out, "%s%.*s", line->note.len > 0 ? "  " : "", STR_ARG(line->note));
+    if (has_colours) {
+        streams_control(out, "\033[0m");
+    }
+    fputc('\n', out);
     if (at->details.len > 0) {
         print_details(p, at, out);
     }

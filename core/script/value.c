@@ -1,4 +1,5 @@
 /* value.c - plain data that came out of Lua, as messages show it. */
+#include "base/escape.h"
 #include "script/value.h"
 #include "base/text.h"
 #include <inttypes.h>
@@ -17,18 +18,6 @@ const char *value_kind_name(enum value_kind kind)
     return names[kind];
 }
 
-/* Whether a character of so many bytes (0: not UTF-8) can be shown as it is:
- * control characters, U+0080 to U+009F too, could move a terminal's cursor. */
-static bool value_is_shown(const char *character, size_t bytes)
-{
-    unsigned char first = (unsigned char)character[0];
-
-    if (bytes < 2) {
-        return bytes == 1 && first >= 0x20 && first != 0x7f;
-    }
-    return !(first == 0xc2 && (unsigned char)character[1] < 0xa0);
-}
-
 struct str value_escape(struct arena *arena, struct str text)
 {
     static const char digits[] = "0123456789abcdef";
@@ -36,14 +25,16 @@ struct str value_escape(struct arena *arena, struct str text)
     size_t count = 0;
 
     for (size_t at = 0; at < text.len;) {
-        size_t bytes = text_character(str_sub(text.ptr + at, text.len - at));
+        struct str rest = str_sub(text.ptr + at, text.len - at);
+        size_t bytes = escape_safe_bytes(rest);
 
-        if (value_is_shown(text.ptr + at, bytes)) {
+        if (bytes > 0) {
             memcpy(out + count, text.ptr + at, bytes);
             count += bytes;
             at += bytes;
             continue;
         }
+        bytes = text_character(rest);
         for (size_t end = at + MAX(bytes, (size_t)1); at < end; at++) {
             unsigned char c = (unsigned char)text.ptr[at];
 

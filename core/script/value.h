@@ -49,7 +49,7 @@ static inline bool value_is_table(const struct value *value)
 
 /* "a number", "text", "a list": for messages. */
 const char *value_kind_name(enum value_kind kind);
-/* The text with control characters, and bytes that are not UTF-8, as \xNN. */
+/* Writes the characters that base/escape.h names as Lua does: \xNN a byte. */
 struct str value_escape(struct arena *arena, struct str text);
 /* As a message shows it: 12, "12x", true, a list. At most some 60 characters;
  * control characters are escaped. */

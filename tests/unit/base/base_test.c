@@ -242,11 +242,11 @@ static void a_trace_is_one_line_that_nobody_can_break(void **state)
     char text[6000];
 
     capture(line, sizeof(line), TRACE_WARN, "a\nb\x1b[31m");
-    assert_string_equal(line + 24, " warn  a?b?[31m\n");
+    assert_string_equal(line + 24, " warn  a\\nb\\x1b[31m\n");
     capture(line, sizeof(line), TRACE_WARN,
             "\xc3\xa9 \xc2\x9b"
             "31m \xc2\xb5");
-    assert_string_equal(line + 24, " warn  \xc3\xa9 ??31m \xc2\xb5\n");
+    assert_string_equal(line + 24, " warn  \xc3\xa9 \\u009b31m \xc2\xb5\n");
     assert_int_equal(line[10], 'T');
     assert_int_equal(line[23], 'Z');
     memset(text, 'x', sizeof(text));

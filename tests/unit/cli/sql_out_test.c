@@ -77,11 +77,11 @@ static void a_table_shows_times_and_no_control_characters(void **state)
 {
     assert_string_equal(
         print(SQL_FORMAT_TABLE, 0),
-        "topic                      n  topic           a \"b\"  made_at\n"
-        "a,\"b\"\\n  9223372036854775807  -                 0.1  "
+        "topic                      n  topic             a \"b\"  made_at\n"
+        "a,\"b\"\\n  9223372036854775807  -                   0.1  "
         "1970-01-01T00:00:01.000Z\n"
-        "                          -1  \\x1b[31m\\x9b\xc3\xa4     3.0  -\n"
-        " x                         0  \\xff\\x00       1e+300  "
+        "                          -1  \\x1b[31m\\u009b\xc3\xa4     3.0  -\n"
+        " x                         0  \\xff\\x00         1e+300  "
         "1970-01-01T00:00:01.500Z\n");
 }
 
