@@ -9,123 +9,15 @@
  *
  * `consume --json` prints times as milliseconds since 1970. As text they look
  * like offsets; a number of 13 digits is a time unless a log is so long. */
+#include "base/date.h"
 #include "base/units.h"
 #include "client/client_topic.h"
 #include "client/place.h"
 #include "wire/list_offsets.h"
-#include <ctype.h>
 #include <inttypes.h>
 #include <time.h>
 
 enum { PLACE_KNOWN_MS = 2000 };
-
-/* Reads a number of min to max digits and moves behind it. */
-static bool place_digits(const char **at, int min, int max, int *out)
-{
-    int count = 0;
-
-    *out = 0;
-    while (count < max && isdigit((unsigned char)**at)) {
-        *out = *out * 10 + *(*at)++ - '0';
-        count++;
-    }
-    return count >= min;
-}
-
-/* ":SS" and a fraction, where they are there. A fraction of a millisecond
- * counts as a whole one: records of the millisecond before are earlier. */
-static bool place_seconds(const char **at, int *seconds, int *ms)
-{
-    int scale = 100;
-    bool more = false;
-
-    if (**at != ':') {
-        return true;
-    }
-    (*at)++;
-    if (!place_digits(at, 1, 2, seconds)) {
-        return false;
-    }
-    if (**at != '.' && **at != ',') {
-        return true;
-    }
-    (*at)++;
-    if (!isdigit((unsigned char)**at)) {
-        return false;
-    }
-    for (; isdigit((unsigned char)**at); (*at)++) {
-        more = more || (scale == 0 && **at != '0');
-        *ms += (**at - '0') * scale;
-        scale /= 10;
-    }
-    *ms += more ? 1 : 0;
-    return true;
-}
-
-/* Moves behind one of the characters in set; false when none is there. */
-static bool place_one_of(const char **at, const char *set)
-{
-    if (**at == '\0' || strchr(set, **at) == NULL) {
-        return false;
-    }
-    (*at)++;
-    return true;
-}
-
-/* Nothing, "Z", "UTC", "+01:00", "+0100" or "+01", to the end of the text. */
-static bool place_zone(const char *at, int *minutes)
-{
-    int hour;
-    int minute = 0;
-    int sign;
-
-    *minutes = 0;
-    (void)place_one_of(&at, " ");
-    if (*at == '\0' || strcmp(at, "Z") == 0 || strcmp(at, "z") == 0 ||
-        strcmp(at, "UTC") == 0) {
-        return true;
-    }
-    sign = *at == '-' ? -1 : 1;
-    if (!place_one_of(&at, "+-") || !place_digits(&at, 2, 2, &hour)) {
-        return false;
-    }
-    (void)place_one_of(&at, ":");
-    if (*at != '\0' && !place_digits(&at, 2, 2, &minute)) {
-        return false;
-    }
-    *minutes = sign * (hour * 60 + minute);
-    return *at == '\0' && hour < 24 && minute < 60;
-}
-
-/* "2026-11-25", then perhaps " 10:00" or "T10:00", seconds, and a zone; in
- * UTC without one. */
-static bool place_time(const char *at, int64_t *out_ms)
-{
-    struct tm tm = {0};
-    struct tm same;
-    int minutes = 0;
-    int ms = 0;
-    time_t seconds;
-
-    if (!place_digits(&at, 4, 4, &tm.tm_year) || !place_one_of(&at, "-") ||
-        !place_digits(&at, 1, 2, &tm.tm_mon) || !place_one_of(&at, "-") ||
-        !place_digits(&at, 1, 2, &tm.tm_mday)) {
-        return false;
-    }
-    tm.tm_year -= 1900;
-    tm.tm_mon -= 1;
-    if (*at != '\0' &&
-        (!place_one_of(&at, "Tt ") || !place_digits(&at, 1, 2, &tm.tm_hour) ||
-         !place_one_of(&at, ":") || !place_digits(&at, 1, 2, &tm.tm_min) ||
-         !place_seconds(&at, &tm.tm_sec, &ms) || !place_zone(at, &minutes))) {
-        return false;
-    }
-    same = tm;
-    seconds = timegm(&same); /* makes March 2 of February 30 */
-    *out_ms = (int64_t)seconds * 1000 + ms - minutes * INT64_C(60000);
-    return same.tm_mon == tm.tm_mon && same.tm_mday == tm.tm_mday &&
-           same.tm_hour == tm.tm_hour && same.tm_min == tm.tm_min;
-}
 
 enum err place_parse(const char *text, int64_t now_ms, struct place *out,
                      struct why *why)
@@ -137,6 +29,7 @@ enum err place_parse(const char *text, int64_t now_ms, struct place *out,
                  {"earliest", PLACE_FIRST},
                  {"end", PLACE_END},
                  {"latest", PLACE_END}};
+    struct date date;
     int64_t ms;
 
     *out = (struct place){.kind = PLACE_TIME};
@@ -159,8 +52,9 @@ enum err place_parse(const char *text, int64_t now_ms, struct place *out,
         out->number = MAX(now_ms - ms, 0);
         return ERR_NONE;
     }
-    if (place_time(text, &ms)) {
-        out->number = MAX(ms, 0);
+    if (date_parse(text, &date)) {
+        /* Records of a millisecond that has begun are earlier than the time. */
+        out->number = MAX(date.ms + date.has_fraction, 0);
         return ERR_NONE;
     }
     return why_set(why, ERR_INVALID,
