@@ -105,7 +105,8 @@ static enum err ask_connect(struct ask *ask, const char *folder,
     case ECONNREFUSED:
         return why_set(why, ERR_CLOSED,
                        "no broker runs with the data folder \"%s\": start it, "
-                       "or name another folder with --data",
+                       "or name another folder with --data, or a running "
+                       "broker with --server HOST:PORT",
                        folder);
     case EACCES:
         return ask_denied(folder, why);

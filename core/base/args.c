@@ -347,6 +347,17 @@ static int args_take_option(struct args *args, int argc, char **argv, int *at)
     return ARGS_DONE;
 }
 
+/* Whether the word is an option. One with several lines is an operand, unless
+ * it begins with the name of an option: it may be SQL that begins with a
+ * comment. */
+static bool args_is_option(const struct args_command *command, const char *word)
+{
+    return strncmp(word, "--", 2) == 0 &&
+           (strchr(word, '\n') == NULL ||
+            args_option_find(
+                command, str_sub(word + 2, strcspn(word + 2, "="))) != NULL);
+}
+
 /* argv without the command's own words; "--" ends the options. */
 static int args_take_all(struct args *args, int argc, char **argv)
 {
@@ -356,12 +367,13 @@ static int args_take_all(struct args *args, int argc, char **argv)
     for (int i = 0; i < argc; i++) {
         if (options && strcmp(argv[i], "--") == 0) {
             options = false;
-        } else if (options && strncmp(argv[i], "--", 2) == 0) {
+        } else if (options && args_is_option(args->command, argv[i])) {
             code = args_take_option(args, argc, argv, &i);
             if (code != ARGS_DONE) {
                 return code;
             }
-        } else if (options && argv[i][0] == '-' && argv[i][1] != '\0') {
+        } else if (options && argv[i][0] == '-' && argv[i][1] != '\0' &&
+                   argv[i][1] != '-') {
             return args_misused(args->command,
                                 "unknown option %s; write -- in front of "
                                 "operands that begin with \"-\"",

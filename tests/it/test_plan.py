@@ -170,7 +170,8 @@ def test_a_plan_needs_a_config_and_a_broker(tmp_path):
     assert (done.returncode, done.stdout) == (1, "")
     assert done.stderr == (
         'tidemark: no broker runs with the data folder "./data": start it, or '
-        "name another folder with --data\n")
+        "name another folder with --data, or a running broker with "
+        "--server HOST:PORT\n")
     assert [p.name for p in tmp_path.iterdir()] == ["config.lua"]
 
 
