@@ -4,10 +4,13 @@
 -- that of meta.db: so "partitions" here has the columns of the stored table and
 -- more. Every column is explained in core/docs/sql.md. Names are an interface.
 --
--- A table gets its rows from the broker when a query names it: each column that
+-- A table gets its rows from the broker when a query opens it: each column that
 -- of the member with its name. The live_... functions ask the broker when a row
 -- first needs them (core/sql/partition_live.c); a query that selects none of
 -- their columns asks nothing.
+--
+-- Cast each computed column of a view. Without a type, `bytes > '3'` would
+-- compare a number with a text, and never hold.
 
 create temp table members (
     group_id text,
@@ -84,17 +87,27 @@ create temp table plugin_stats (
 create unique index temp.plugin_stats_key on plugin_stats (
     ifnull(topic, ''), ifnull(groups, ''), stage, plugin, ifnull(place, 0));
 
+-- These stored views have a computed column without a type.
+create temp view readable_groups as
+select group_id, generation, protocol_type, protocol, leader,
+    cast(members as integer) as members, saved_at
+from main.readable_groups;
+
+create temp view readable_plugins as
+select name, generation, kind, version, put_at, cast(topics as text) as topics
+from main.readable_plugins;
+
 -- The join puts the columns of newer feature levels behind the live ones, so
 -- that `select *` keeps its order.
 create temp view partitions as
 select * from (
     select topic, partition, leader, leader_epoch, partition_epoch, replicas,
         isr, min_insync, elr, adding, removing, move_bytes_per_second,
-        live_log_start(topic, partition) as log_start,
-        live_high_watermark(topic, partition) as high_watermark,
-        live_bytes(topic, partition) as bytes,
-        live_newest_at(topic, partition) as newest_at,
-        live_last_read_at(topic, partition) as last_read_at
+        cast(live_log_start(topic, partition) as integer) as log_start,
+        cast(live_high_watermark(topic, partition) as integer) as high_watermark,
+        cast(live_bytes(topic, partition) as integer) as bytes,
+        cast(live_newest_at(topic, partition) as integer) as newest_at,
+        cast(live_last_read_at(topic, partition) as integer) as last_read_at
     from main.partitions)
 natural join main.partitions;
 

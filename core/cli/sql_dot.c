@@ -84,7 +84,7 @@ static int dot_schema(struct arena *arena, struct str name)
 
 static int dot_help(void)
 {
-    puts("select ...        a query; Enter runs it, also without \";\"\n"
+    puts("select ...        a query; one of several lines ends with \";\"\n"
          ".tables           the tables, and what they hold\n"
          ".schema [TABLE]   the columns of a table, and what they are\n"
          ".help             this list\n"

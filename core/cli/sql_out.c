@@ -38,11 +38,7 @@ void sql_out_columns(struct sql_out *out, const struct str *names, size_t count)
                             ? write_json_name(&out->columns_arena, names, i)
                             : escape_text(&out->columns_arena, name);
         out->columns[i] = (struct sql_out_column){
-            .is_number = true,
-            .is_time = str_eq(name, STR_LIT("at")) ||
-                       str_eq(name, STR_LIT("timestamp")) ||
-                       (name.len > 3 &&
-                        memcmp(name.ptr + name.len - 3, "_at", 3) == 0)};
+            .is_number = true, .is_time = sql_is_time_name(name)};
         if (out->format == SQL_FORMAT_CSV) {
             fputs(i == 0 ? "" : ",", out->out);
             csv_write_text(out->out, name, out->csv_style);
@@ -63,7 +59,7 @@ static struct str out_cell(struct sql_out *out, struct sql_out_column *column,
     case SQL_NULL:
         return STR_LIT("-");
     case SQL_WHOLE:
-        if (column->is_time) {
+        if (column->is_time || value->is_time) {
             column->is_number = false;
             return arena_str(&out->arena,
                              str_of(print_time(value->whole, time)));
@@ -184,7 +180,8 @@ static void out_csv(const struct sql_out *out, const struct sql_value *values)
         if (i > 0) {
             fputc(',', out->out);
         }
-        write_csv_value(out->out, &values[i], out->columns[i].is_time,
+        write_csv_value(out->out, &values[i],
+                        out->columns[i].is_time || values[i].is_time,
                         out->csv_style);
     }
     fputc('\n', out->out);

@@ -15,6 +15,7 @@
 
 #include <editline/readline.h>
 #include <errno.h>
+#include <locale.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -61,6 +62,19 @@ static struct str prompt_common(const struct sql_word *words)
     return common;
 }
 
+/* The bytes of the line's first characters: libedit counts characters. */
+static size_t prompt_bytes(int characters)
+{
+    size_t bytes = 0;
+
+    for (; characters > 0 && rl_line_buffer[bytes] != '\0'; characters--) {
+        int length = mblen(rl_line_buffer + bytes, MB_CUR_MAX);
+
+        bytes += (size_t)MAX(length, 1);
+    }
+    return bytes;
+}
+
 /* rl_attempted_completion_function: an array with what all words begin with,
  * the words, and NULL. */
 static char **prompt_complete(const char *typed, int begin, int end)
@@ -68,14 +82,21 @@ static char **prompt_complete(const char *typed, int begin, int end)
     struct arena arena = {0};
     struct str line =
         arena_printf(&arena, "%.*s %s", STR_ARG(prompt.query), rl_line_buffer);
-    struct str before = str_sub(line.ptr, prompt.query.len + 1 + (size_t)begin);
+    struct str before =
+        str_sub(line.ptr, prompt.query.len + 1 + prompt_bytes(begin));
+    /* More input is waiting only if the tab was pasted: it then stays a tab. */
+    bool is_pasted = !lines_wait(0);
+    struct sql_word tab = {.text = arena_printf(&arena, "%s\t", typed)};
     const struct sql_word *words =
-        sql_complete(prompt.tables, line, before, str_of(typed), &arena);
+        is_pasted
+            ? &tab
+            : sql_complete(prompt.tables, line, before, str_of(typed), &arena);
     size_t count = 0;
     char **found = NULL;
 
     (void)end;
     rl_attempted_completion_over = 1; /* no names of files */
+    rl_completion_append_character = is_pasted ? '\0' : ' ';
     for (const struct sql_word *at = words; at != NULL; at = at->next) {
         count++;
     }
@@ -102,8 +123,20 @@ static char *prompt_history_path(void)
                : mem_printf("%s/.tidemark_history", home);
 }
 
+/* libedit drops the characters that LC_CTYPE does not know. Without a locale
+ * that knows more than ASCII, assume a UTF-8 terminal. */
+static void prompt_set_locale(void)
+{
+    const char *name = setlocale(LC_CTYPE, "");
+
+    if (name == NULL || strcmp(name, "C") == 0 || strcmp(name, "POSIX") == 0) {
+        (void)setlocale(LC_CTYPE, "C.UTF-8");
+    }
+}
+
 static void prompt_open(const char *history)
 {
+    prompt_set_locale();
     rl_readline_name = "tidemark";
     rl_outstream = streams_unescaped(stdout);
     rl_attempted_completion_function = prompt_complete;
@@ -193,14 +226,14 @@ static char *prompt_read(void)
     return line;
 }
 
-/* Whether the query ends with the line that was just added: an empty line and
- * ";" end it, and so does Enter where it is complete. Not so in the middle of a
- * text that was pasted. */
-static bool prompt_is_complete(bool is_empty)
+/* Whether the query ends with the line that was just added. ";" ends it. Unless
+ * more pasted text follows, so do an empty line and a first line that is a
+ * whole query. A later line may look whole and still be followed by WHERE. */
+static bool prompt_is_complete(bool is_first, bool is_empty)
 {
-    return is_empty ||
-           (!sql_is_unfinished(prompt.query) &&
-            (prompt.query.ptr[prompt.query.len - 1] == ';' || lines_wait(0)));
+    return sql_is_terminated(prompt.query) ||
+           ((is_empty || (is_first && !sql_is_unfinished(prompt.query))) &&
+            lines_wait(0));
 }
 
 /* Takes a line: a command, or more of the query. False: .quit. */
@@ -208,28 +241,30 @@ static bool prompt_take(const struct sql_job *job, const char *line)
 {
     size_t blanks = strspn(line, " \t");
     bool is_empty = line[blanks] == '\0';
+    bool is_first = prompt.query.len == 0;
     char *query;
 
     if (!is_empty) {
         add_history(line);
     }
-    if (prompt.query.len == 0) {
+    if (is_first) {
         if (is_empty) {
             return true;
         }
         if (line[blanks] == '.') {
-            if (strncmp(line + blanks, ".quit", 5) == 0) {
+            if (strncmp(line + blanks, ".quit", 5) == 0 ||
+                strncmp(line + blanks, ".exit", 5) == 0) {
                 return false;
             }
             (void)sql_dot_run(str_of(line + blanks));
             return true;
         }
     }
-    query = mem_printf("%.*s%s%s", STR_ARG(prompt.query),
-                       prompt.query.len == 0 ? "" : "\n", line);
+    query = mem_printf("%.*s%s%s", STR_ARG(prompt.query), is_first ? "" : "\n",
+                       line);
     prompt_forget();
     prompt.query = str_of(query);
-    if (prompt_is_complete(is_empty)) {
+    if (prompt_is_complete(is_first, is_empty)) {
         prompt_query(job, prompt.query);
         prompt_forget();
     }

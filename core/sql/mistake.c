@@ -6,6 +6,7 @@
 
 #include "base/args.h"
 #include "sql/page.h"
+#include "sql/tokens.h"
 
 #include <ctype.h>
 #include <sqlite3.h>
@@ -133,6 +134,59 @@ static enum err mistake_by_message(sqlite3 *db, struct str text,
     return why_set(&mistake->why, ERR_INVALID, "%s", message);
 }
 
+/* A remedy if the query is a command of another SQL program; null otherwise. */
+static struct str mistake_command(struct str query, struct arena *arena)
+{
+    struct token first;
+    struct token last;
+    struct token next;
+
+    do {
+        first = token_take(&query);
+    } while (token_is(first, "; \\"));
+    last = first;
+    while ((next = token_take(&query)).kind != TOKEN_END &&
+           !token_is(next, ";")) {
+        last = next;
+    }
+    if (token_is(first, "exit quit q")) {
+        return STR_LIT(".quit or Ctrl-D leaves the prompt");
+    }
+    if (token_is(first, "help h ?")) {
+        return STR_LIT(".help lists the commands");
+    }
+    if (token_is(first, ".")) {
+        return STR_LIT(
+            "pass such a command alone, as in `tidemark sql .tables`");
+    }
+    if (!token_is(first, "show describe desc d dt tables")) {
+        return STR_NULL;
+    }
+    return page_find(page_tables(arena), token_value(last, arena)) == NULL
+               ? STR_LIT(".tables lists the tables, and .schema TABLE explains "
+                         "the columns of a table")
+               : arena_printf(arena,
+                              ".schema %s explains the columns of this "
+                              "table, and select * from %s shows its rows",
+                              token_value(last, arena).ptr,
+                              token_value(last, arena).ptr);
+}
+
+static enum err mistake_in_query(sqlite3 *db, struct str text, size_t at,
+                                 struct sql_mistake *mistake)
+{
+    struct arena arena = {0};
+    struct str remedy =
+        mistake_command(str_sub(text.ptr + at, text.len - at), &arena);
+    enum err err = str_is_null(remedy)
+                       ? mistake_by_message(db, text, mistake)
+                       : why_set(&mistake->why, ERR_INVALID,
+                                 "this is not a query; %s", remedy.ptr);
+
+    arena_reset(&arena);
+    return err;
+}
+
 enum err mistake_explain(sqlite3 *db, struct str text, size_t at,
                          const char *denied, struct sql_mistake *mistake)
 {
@@ -159,7 +213,7 @@ enum err mistake_explain(sqlite3 *db, struct str text, size_t at,
     case SQLITE_ERROR:
     case SQLITE_RANGE:
     case SQLITE_MISMATCH:
-        return mistake_by_message(db, text, mistake);
+        return mistake_in_query(db, text, at, mistake);
     default:
         return why_set(&mistake->why, ERR_DISK, "could not read the tables: %s",
                        sqlite3_errmsg(db));

@@ -248,7 +248,7 @@ static int records_filter(sqlite3_vtab_cursor *it, int number, const char *text,
         return records_fail(cursor);
     }
     if (str_is_null(cursor->query.topic)) {
-        cursor->is_done = true; /* nothing equals NULL */
+        cursor->is_done = true; /* no topic equals the value */
         return SQLITE_OK;
     }
     mem_free(cursor->topic);
@@ -359,6 +359,20 @@ static int records_of_consumers(struct records_cursor *cursor,
     return SQLITE_OK;
 }
 
+static void records_note_read(const struct records_cursor *cursor,
+                              const char *column)
+{
+    struct records_place *place = cursor->options->read;
+
+    if (place != NULL) {
+        place->column = column;
+        (void)str_copy(str_of(cursor->topic), place->topic,
+                       sizeof(place->topic));
+        place->partition = cursor->partition;
+        place->offset = cursor->row->offset;
+    }
+}
+
 /* A column for which the record is read. */
 static int records_of_record(struct records_cursor *cursor,
                              sqlite3_context *context, int column)
@@ -376,12 +390,15 @@ static int records_of_record(struct records_cursor *cursor,
             context, record_timestamp(&cursor->row->batch.header, record));
         break;
     case RECORDS_KEY:
+        records_note_read(cursor, "key");
         records_bytes(context, record->key);
         break;
     case RECORDS_VALUE:
+        records_note_read(cursor, "value");
         records_bytes(context, record->value);
         break;
     case RECORDS_DECODED:
+        records_note_read(cursor, "decoded");
         return records_of_consumers(cursor, context, record->value);
     default:
         records_headers(context, record);

@@ -13,6 +13,14 @@
 #include "sql/partition_live.h"
 #include "sql/permit.h"
 
+/* The key or value of a record. */
+struct records_place {
+    const char *column; /* its name, static; NULL: there is no place */
+    char topic[256];
+    int64_t partition;
+    int64_t offset;
+};
+
 struct records_options {
     struct partition_live *partitions; /* borrowed, as long as the connection */
     const struct sql_source *source;   /* the same */
@@ -21,6 +29,8 @@ struct records_options {
     /* Borrowed; NULL: none is installed. SQLite may declare the table anew
      * while it prepares a query, which may not declare anything. */
     struct permit *permit;
+    /* Borrowed, or NULL: gets the place of each key and value that is read. */
+    struct records_place *read;
 };
 
 /* Gives the connection the table temp.records. Errors: ERR_INVALID, why has

@@ -1,11 +1,13 @@
 /* records_plan.c - conditions as SQLite offers them, and as it hands them over.
  *
  * The plan is a text: two letters for each condition, the column ('a' is the
- * first one) and how it compares: = < > [ (at most) ] (at least). All of them
+ * first one; a capital if the value is a constant of the query) and how it
+ * compares: = < > [ (at most) ] (at least). All of them
  * are met exactly, so that SQLite need not check them again. */
 #include "sql/records_plan.h"
 
 #include "base/must.h"
+#include <ctype.h>
 #include <math.h>
 #include <stdio.h>
 
@@ -26,6 +28,7 @@ static char plan_letter(unsigned char op)
 {
     switch (op) {
     case SQLITE_INDEX_CONSTRAINT_EQ:
+    case SQLITE_INDEX_CONSTRAINT_IS: /* these columns are never NULL */
         return '=';
     case SQLITE_INDEX_CONSTRAINT_LT:
         return '<';
@@ -76,7 +79,8 @@ static void plan_condition(struct plan *plan, sqlite3_index_info *info, int at)
         plan->is_late |= is_topic;
         return;
     }
-    plan->text[2 * plan->count] = (char)('a' + column);
+    plan->text[2 * plan->count] =
+        (char)((plan_is_constant(info, at) ? 'A' : 'a') + column);
     plan->text[2 * plan->count + 1] = letter;
     info->aConstraintUsage[at].argvIndex = ++plan->count;
     info->aConstraintUsage[at].omit = 1;
@@ -185,38 +189,69 @@ static void plan_narrow(char letter, int64_t floor_of, int64_t ceil_of,
     }
 }
 
-/* One condition on a column of whole numbers. */
-static enum err plan_number(int column, char letter, sqlite3_value *value,
-                            int64_t *first, int64_t *last, struct why *why)
+/* Text that is not a number, and a blob, is greater than every number. As a
+ * constant of the query it is a mistake. */
+static enum err plan_text(const char *condition, sqlite3_value *value,
+                          int64_t *first, int64_t *last, struct why *why)
 {
     static const char *const names[] = {"topic", "partition", "offset",
                                         "timestamp"};
+
+    if (isupper((unsigned char)condition[0])) {
+        return why_set(
+            why, ERR_INVALID, "records.%s is a number, and \"%.40s\" is not",
+            names[condition[0] - 'A'], (const char *)sqlite3_value_text(value));
+    }
+    if (condition[1] != '<' && condition[1] != '[') {
+        *first = 0;
+        *last = -1;
+    }
+    return ERR_NONE;
+}
+
+/* One condition, two letters of the plan, on a column of whole numbers. */
+static enum err plan_number(const char *condition, sqlite3_value *operand,
+                            int64_t *first, int64_t *last, struct why *why)
+{
+    /* SQLite converts in place, and the query may still need the text. */
+    sqlite3_value *value = sqlite3_value_dup(operand);
+    enum err err = ERR_NONE;
     int64_t whole;
     double real;
 
+    if (value == NULL) {
+        return why_set(why, ERR_TOO_LARGE, "out of memory");
+    }
     switch (sqlite3_value_numeric_type(value)) {
     case SQLITE_INTEGER:
         whole = sqlite3_value_int64(value);
-        plan_narrow(letter, whole, whole, first, last);
-        return ERR_NONE;
+        plan_narrow(condition[1], whole, whole, first, last);
+        break;
     case SQLITE_FLOAT:
         real = sqlite3_value_double(value);
-        plan_narrow(letter, plan_whole(real, false), plan_whole(real, true),
-                    first, last);
-        return ERR_NONE;
+        plan_narrow(condition[1], plan_whole(real, false),
+                    plan_whole(real, true), first, last);
+        break;
     case SQLITE_NULL: /* nothing compares with it */
         *first = 0;
         *last = -1;
-        return ERR_NONE;
+        break;
     default:
-        return why_set(
-            why, ERR_INVALID, "records.%s is a number, and \"%.40s\" is not%s",
-            names[column], (const char *)sqlite3_value_text(value),
-            column == RECORDS_TIMESTAMP
-                ? ": it counts milliseconds since 1970, so write timestamp >= "
-                  "ago('1h'), or unixepoch('2026-01-31 12:00') * 1000"
-                : "");
+        err = plan_text(condition, value, first, last, why);
+        break;
     }
+    sqlite3_value_free(value);
+    return err;
+}
+
+/* Null for a value that no name equals: NULL, a blob, or text with a NUL. */
+static struct str plan_topic(sqlite3_value *value)
+{
+    struct str name = sqlite3_value_type(value) == SQLITE_BLOB
+                          ? STR_NULL
+                          : str_of((const char *)sqlite3_value_text(value));
+
+    return name.len == (size_t)sqlite3_value_bytes(value) ? name : STR_NULL;
 }
 
 enum err records_plan_read(int number, const char *text, sqlite3_value **values,
@@ -230,25 +265,23 @@ enum err records_plan_read(int number, const char *text, sqlite3_value **values,
                                   .partition_last = INT32_MAX,
                                   .range = RECORDS_RANGE_ALL};
     for (int i = 0; !err && text[2 * i] != '\0'; i++) {
-        int column = text[2 * i] - 'a';
-        char letter = text[2 * i + 1];
+        const char *condition = text + 2 * i;
 
-        switch (column) {
+        switch (tolower((unsigned char)condition[0]) - 'a') {
         case RECORDS_TOPIC:
-            out->topic.ptr = (const char *)sqlite3_value_text(values[i]);
-            out->topic.len = (size_t)sqlite3_value_bytes(values[i]);
+            out->topic = plan_topic(values[i]);
             has_topic = true;
             break;
         case RECORDS_PARTITION:
-            err = plan_number(column, letter, values[i], &out->partition_first,
+            err = plan_number(condition, values[i], &out->partition_first,
                               &out->partition_last, why);
             break;
         case RECORDS_OFFSET:
-            err = plan_number(column, letter, values[i], &out->range.first,
+            err = plan_number(condition, values[i], &out->range.first,
                               &out->range.last, why);
             break;
         default:
-            err = plan_number(column, letter, values[i], &out->range.since,
+            err = plan_number(condition, values[i], &out->range.since,
                               &out->range.until, why);
             break;
         }
@@ -257,5 +290,6 @@ enum err records_plan_read(int number, const char *text, sqlite3_value **values,
                ? err
                : why_set(why, ERR_INVALID,
                          "records needs to know the topic: add where topic = "
-                         "'NAME', or topic in ('A', 'B')");
+                         "'NAME', or topic in ('A', 'B'); in a left join, add "
+                         "it after on");
 }

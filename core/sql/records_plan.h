@@ -29,7 +29,7 @@ enum records_column {
 
 /* What one pass over the table is to give. */
 struct records_query {
-    struct str topic; /* null: none was said, or the NULL of another table */
+    struct str topic; /* null: the value cannot be a name, such as NULL */
     bool is_named;    /* the query itself has the topic's name */
     bool is_backward; /* the greatest offset first */
     int64_t partition_first; /* both are inclusive */

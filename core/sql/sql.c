@@ -1,10 +1,10 @@
 /* sql.c - opens the tables and runs queries.
  *
  * For each query: the broker writes what it has applied to meta.db ("sync");
- * a transaction takes its snapshot of that; the live tables that the query
- * reads get their rows; SQLite runs it. Live rows are younger than the
- * snapshot: so the end of a partition is never below an offset that was
- * committed. */
+ * a transaction takes its snapshot of that; dates in the query are converted;
+ * the live tables that it opens get their rows; SQLite runs it. Live rows are
+ * younger than the snapshot: so the end of a partition is never below an offset
+ * that was committed. */
 #include "sql/sql.h"
 
 #include "base/mem.h"
@@ -15,8 +15,11 @@
 #include "sql/mistake.h"
 #include "sql/partition_live.h"
 #include "sql/permit.h"
+#include "sql/records_json.h"
 #include "sql/records_time.h"
+#include "sql/rewrite.h"
 #include "sql/texts.h"
+#include "sql/time_functions.h"
 
 #include <sqlite3.h>
 #include <time.h>
@@ -35,6 +38,7 @@ struct sql {
     struct partition_live *partitions;
     struct group_live *groups;
     struct permit permit;
+    struct records_place read;
     int64_t now_ms; /* when the query began */
 };
 
@@ -119,7 +123,8 @@ static enum err sql_define(struct sql *sql, struct why *why)
     };
     struct records_options records = {.data_folder = sql->source->data_folder,
                                       .disk = disk_real(),
-                                      .permit = &sql->permit};
+                                      .permit = &sql->permit,
+                                      .read = &sql->read};
     enum err err;
 
     for (size_t i = 0; i < ARRAY_COUNT(functions); i++) {
@@ -128,22 +133,28 @@ static enum err sql_define(struct sql *sql, struct why *why)
                  SQLITE_UTF8 | SQLITE_INNOCUOUS, sql, functions[i].call, NULL,
                  NULL) == SQLITE_OK);
     }
+    time_functions_register(sql->db);
     sql->partitions = partition_live_open(sql->db, sql->source);
     sql->groups = group_live_open(sql->db, sql->source);
     records.source = sql->source;
     records.partitions = sql->partitions;
     records_time_register(sql->db, &records);
+    /* What does not fit into the memory fails, and fills no disk. This pragma
+     * drops all temporary tables, so it comes first. */
+    if (sqlite3_exec(sql->db, "pragma temp_store = memory", NULL, NULL, NULL) !=
+        SQLITE_OK) {
+        return sql_error(sql, "could not define the live tables", why);
+    }
     err = records_register(sql->db, &records, why);
     if (err) {
         return err;
     }
-    /* What does not fit into the memory fails, and fills no disk. SQLite
-     * defines the table-valued functions when they are first used, which the
-     * permit would refuse to a query. */
+    /* SQLite defines the table-valued functions when they are first used, which
+     * the permit would refuse to a query. */
     if (sqlite3_exec(sql->db,
-                     "pragma temp_store = memory;"
                      "select 1 from json_each('0'), json_tree('0'), "
-                     "pragma_table_info('x'), pragma_table_list",
+                     "pragma_table_info('x'), pragma_table_xinfo('x'), "
+                     "pragma_table_list",
                      NULL, NULL, NULL) != SQLITE_OK ||
         sqlite3_exec(sql->db, sql_texts[SQL_TEXT_LIVE], NULL, NULL, NULL) !=
             SQLITE_OK) {
@@ -237,28 +248,62 @@ static struct sql_value sql_value(sqlite3_stmt *statement, int column)
     return value;
 }
 
+/* A query on its way. */
+struct sql_query {
+    struct arena arena;
+    sqlite3_stmt *statement;
+    struct str *names; /* of the columns, as the user typed them */
+    size_t count;
+    struct rewritten rewritten;
+};
+
 /* Gives the rows to the sink. False: the query failed. */
-static bool sql_step(sqlite3_stmt *statement, const struct sql_sink *sink)
+static bool sql_step(struct sql_query *query, const struct sql_sink *sink)
 {
-    size_t count = (size_t)sqlite3_column_count(statement);
-    struct arena arena = {0};
-    struct str *names = arena_array(&arena, count, sizeof(names[0]));
-    struct sql_value *values = arena_array(&arena, count, sizeof(values[0]));
+    struct sql_value *values =
+        arena_array(&query->arena, query->count, sizeof(values[0]));
     bool goes_on = true;
     int rc = SQLITE_ROW;
 
-    for (size_t i = 0; i < count; i++) {
-        names[i] = str_of(sqlite3_column_name(statement, (int)i));
-    }
-    sink->columns(sink->arg, names, count);
-    while (goes_on && (rc = sqlite3_step(statement)) == SQLITE_ROW) {
-        for (size_t i = 0; i < count; i++) {
-            values[i] = sql_value(statement, (int)i);
+    sink->columns(sink->arg, query->names, query->count);
+    while (goes_on && (rc = sqlite3_step(query->statement)) == SQLITE_ROW) {
+        for (size_t i = 0; i < query->count; i++) {
+            values[i] = sql_value(query->statement, (int)i);
+            values[i].is_time = query->rewritten.is_time[i];
         }
-        goes_on = sink->row(sink->arg, values, count);
+        goes_on = sink->row(sink->arg, values, query->count);
     }
-    arena_reset(&arena);
     return rc == SQLITE_ROW || rc == SQLITE_DONE;
+}
+
+/* Notes the names of the columns, then replaces the statement with its
+ * rewritten form. mistake->at counts from the start of the statement. */
+static enum err sql_rewrite(struct sql *sql, struct sql_query *query,
+                            struct sql_mistake *mistake)
+{
+    enum err err;
+
+    query->count = (size_t)sqlite3_column_count(query->statement);
+    query->names =
+        arena_array(&query->arena, query->count, sizeof(query->names[0]));
+    for (size_t i = 0; i < query->count; i++) {
+        query->names[i] =
+            arena_str(&query->arena,
+                      str_of(sqlite3_column_name(query->statement, (int)i)));
+    }
+    err = rewrite_query(query->statement, &query->arena, &query->rewritten,
+                        mistake);
+    if (err || str_is_null(query->rewritten.text)) {
+        return err;
+    }
+    sqlite3_finalize(query->statement);
+    if (sqlite3_prepare_v2(sql->db, query->rewritten.text.ptr, -1,
+                           &query->statement, NULL) != SQLITE_OK) {
+        return why_set(&mistake->why, ERR_INVALID,
+                       "could not convert the times of the query: %s",
+                       sqlite3_errmsg(sql->db));
+    }
+    return ERR_NONE;
 }
 
 /* Runs the query that begins at *at; moves *at behind it. */
@@ -266,26 +311,31 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
                           const struct sql_sink *sink,
                           struct sql_mistake *mistake)
 {
-    sqlite3_stmt *statement = NULL;
+    struct sql_query query = {0};
     const char *end = NULL;
     bool is_good =
         sqlite3_prepare_v2(sql->db, text.ptr + *at, (int)(text.len - *at),
-                           &statement, &end) == SQLITE_OK;
+                           &query.statement, &end) == SQLITE_OK;
     enum err err = ERR_NONE;
 
-    if (is_good && statement != NULL) { /* NULL: nothing but blanks */
-        is_good = permit_statement(&sql->permit, statement);
-        if (is_good) {
-            sql->permit.is_ours = true;
-            err = live_fill(statement, sql->source, &mistake->why);
-            sql->permit.is_ours = false;
-            is_good = err || sql_step(statement, sink);
-        }
+    if (is_good && query.statement != NULL) { /* NULL: nothing but blanks */
+        is_good = permit_statement(&sql->permit, query.statement);
+    }
+    if (is_good && query.statement != NULL) {
+        err = sql_rewrite(sql, &query, mistake);
+        mistake->at += mistake->at == SIZE_MAX ? 0 : *at;
+        sql->permit.is_ours = true;
+        err =
+            err ? err : live_fill(query.statement, sql->source, &mistake->why);
+        sql->permit.is_ours = false;
+        is_good = err || sql_step(&query, sink);
     }
     if (!is_good) {
         err = mistake_explain(sql->db, text, *at, sql->permit.denied, mistake);
+        records_json_explain(sql->db, &sql->read, &mistake->why);
     }
-    sqlite3_finalize(statement);
+    sqlite3_finalize(query.statement);
+    arena_reset(&query.arena);
     *at = end == NULL ? text.len : (size_t)(end - text.ptr);
     return err;
 }
@@ -298,6 +348,7 @@ static enum err sql_begin(struct sql *sql, struct why *why)
 
     clock_gettime(CLOCK_REALTIME, &now);
     sql->now_ms = now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    sql->read.column = NULL;
     sql->permit.denied[0] = '\0';
     sql->permit.is_ours = true;
     return sqlite3_exec(sql->db, "begin; select log_index from main.applied",
@@ -324,6 +375,11 @@ enum err sql_run(struct sql *sql, struct str text, const struct sql_sink *sink,
     if (text.len > SQL_TEXT_BYTES_MAX) {
         return why_set(&mistake->why, ERR_TOO_LARGE,
                        "the query is longer than %d bytes", SQL_TEXT_BYTES_MAX);
+    }
+    if (text.len > 0 && memchr(text.ptr, '\0', text.len) != NULL) {
+        /* SQLite would take it for the end of the query. */
+        return why_set(&mistake->why, ERR_INVALID,
+                       "the query contains a NUL byte; save it as UTF-8");
     }
     for (size_t at = 0; at < text.len && err == ERR_NONE;) {
         err = sql_sync(sql, &mistake->why);

@@ -3,7 +3,7 @@
  * The engine is SQLite in the process of whoever asks, never in the broker: a
  * query cannot end, block or bloat it. Stored tables are those of
  * data/meta.db, opened read-only. Live tables are filled by a struct sql_source
- * when a query names them. A query reads, and can do nothing else.
+ * when a query opens them. A query reads, and can do nothing else.
  *
  * Time is not bounded here: the caller ends a query with sql_interrupt(), or
  * with its process. One thread. */
@@ -28,6 +28,7 @@ struct sql_value {
     int64_t whole;    /* of SQL_WHOLE */
     double real;      /* of SQL_REAL */
     struct str bytes; /* of SQL_TEXT and SQL_BYTES; else null */
+    bool is_time;     /* computed from time columns, as by max(committed_at) */
 };
 
 /* Gets the rows; what it is given is valid until it returns. */
@@ -68,5 +69,10 @@ void sql_interrupt(struct sql *sql);
 /* Whether the text ends inside a query, which the next line may go on with.
  * After a ";" it does not. */
 bool sql_is_unfinished(struct str text);
+/* Whether only blanks and comments follow the last ";", or the start. */
+bool sql_is_terminated(struct str text);
+
+/* Whether a column of this name holds times: at, timestamp, or NAME_at. */
+bool sql_is_time_name(struct str name);
 
 #endif

@@ -50,8 +50,9 @@ create table created_topics (
 
 -- All changes that people made to topics and plugins.
 create view topic_history as
-select created_at as at, log_index, name as topic, 'topic' as name,
-    null as old_value, 'created' as new_value,
+select created_at as at, log_index, name as topic,
+    cast('topic' as text) as name,
+    cast(null as text) as old_value, cast('created' as text) as new_value,
     by_principal, by_client_id, by_address, by_file, by_line
 from created_topics
 union all
@@ -59,7 +60,8 @@ select at, log_index, topic, name, old_value, new_value,
     by_principal, by_client_id, by_address, by_file, by_line
 from config_history where topic not glob '__lanes.*' and source != 'delete'
 union all
-select deleted_at, log_index, name, 'topic', null, 'deleted',
+select deleted_at, log_index, name, cast('topic' as text),
+    cast(null as text), cast('deleted' as text),
     by_principal, by_client_id, by_address, by_file, by_line
 from deleted_topics;
 

@@ -1,4 +1,5 @@
 """`tidemark sql`: questions that people ask, and queries that nobody should."""
+import codecs
 import contextlib
 import csv
 import io
@@ -82,8 +83,10 @@ ANSWERS = {
     "Who changed a config?": [
         {"topic": "users", "name": "retention.ms", "old_value": None,
          "new_value": "5"},
+        {"topic": "gone", "name": "partitioner"},
         {"topic": "orders", "name": "retention.ms", "old_value": None,
-         "new_value": "86400000", "who": "config.lua:1"}],
+         "new_value": "86400000", "who": "config.lua:1"},
+        {"topic": "orders", "name": "serializers"}],
     "Who deleted a topic?": [
         {"name": "gone", "partitions": 1, "by_client_id": "it"}],
     "Which group rebalances most, and why?": [
@@ -94,16 +97,21 @@ ANSWERS = {
 
 
 def test_the_questions_of_the_page_have_these_answers(start_broker, tmp_path):
+    """The topics have plugins, and so internal topics."""
     assert set(QUESTIONS) == set(ANSWERS)
     (tmp_path / "config.lua").write_text(
-        "topics = { orders = { partitions = 3,"
-        " config = { ['retention.ms'] = '1d' } } }\n")
+        "topics = { orders = { partitions = 3, serializers = { 'same' },"
+        " config = { ['retention.ms'] = '1d' } },\n"
+        " gone = { partitioner = 'first' } }\n")
+    (tmp_path / "plugins").mkdir()
+    (tmp_path / "plugins/first.lua").write_text("return function() return 0 end")
+    (tmp_path / "plugins/same.lua").write_text(
+        "return { api = 1, kind = 'serializer', on_produce = function() end }")
     broker = start_broker(CONFIG=str(tmp_path / "config.lua"), **{
         "coordinator.initial_rebalance_delay": "0s"})
     folder = broker.dir()
     with Connection(broker.bootstrap, client_id="it") as raw:
         create(raw, "users", **{"retention.ms": "5"})
-        create(raw, "gone")
         delete(raw, "gone")
         append(raw, "orders", batch([b"x"] * 5))
         append(raw, "orders", batch([b"x"]), partition=1)
@@ -115,6 +123,7 @@ def test_the_questions_of_the_page_have_these_answers(start_broker, tmp_path):
         wait_rows(folder, "select 1 from members where assignment is not null")
         wait_rows(folder, "select 1 from lag where group_id = 'readers' "
                   "group by group_id having sum(lag) = 0")
+        assert rows(folder, "select 1 from topics where name = '__lanes.orders'")
         for question, query in QUESTIONS.items():
             text = ask(folder, query, "--json").replace(f"{tmp_path}/", "")
             found = [json.loads(line) for line in text.splitlines()]
@@ -213,7 +222,8 @@ def test_a_mistake_is_shown_where_it_is(folder):
 def test_without_a_broker_it_says_so(tmp_path):
     assert ask(str(tmp_path), "select 1", code=1) == (
         f'tidemark: no broker runs with the data folder "{tmp_path}": '
-        "start it, or name another folder with --data\n")
+        "start it, or name another folder with --data, or a running broker "
+        "with --server HOST:PORT\n")
 
 
 def test_queries_come_from_a_pipe(folder):
@@ -224,11 +234,14 @@ def test_queries_come_from_a_pipe(folder):
 class Terminal:
     """The prompt, as somebody types into it."""
 
-    def __init__(self, folder, home):
+    def __init__(self, folder, home, **locale):
         self.said = ""
+        self.decoder = codecs.getincrementaldecoder("utf-8")()
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
-            os.environ.update(HOME=str(home), TERM="xterm")
+            for name in ("LANG", "LC_ALL", "LC_CTYPE"):
+                os.environ.pop(name, None)
+            os.environ.update(HOME=str(home), TERM="xterm", **locale)
             os.execv(clients.PROGRAM, ["tidemark", "sql", "--data", folder])
 
     def wait(self, text):
@@ -237,7 +250,7 @@ class Terminal:
         while text not in self.said:
             assert time.monotonic() < deadline, (text, self.said)
             if select.select([self.fd], [], [], 1)[0]:
-                self.said += os.read(self.fd, 65536).decode()
+                self.said += self.decoder.decode(os.read(self.fd, 65536))
         before, self.said = self.said.split(text, 1)
         return before
 
@@ -266,14 +279,18 @@ def test_the_prompt(folder, tmp_path):
     terminal = Terminal(folder, tmp_path)
     try:
         terminal.wait("sql> ")
-        terminal.type(".tab\t\n")
+        terminal.type(".tab\t")
+        terminal.wait("les")
+        terminal.type("\n")
         assert "connections" in terminal.wait("sql> ")
-        terminal.type("select na\tfrom mig\t\n")  # "name" has no row there
+        terminal.type("select 'üüüüüü', name from mig\t")
+        terminal.wait("rations")
+        terminal.type("\n")
         terminal.wait("there is no column \"name\"")
         terminal.wait("sql> ")
         terminal.type("select 40 +\n")
         terminal.wait("...> ")
-        terminal.type("2\n")
+        terminal.type("2;\n")
         terminal.wait("\n     42\r\n")
         terminal.wait("sql> ")
         terminal.type(NUMBERS.format("") + "select count(*) from a\n")
@@ -293,3 +310,69 @@ def test_the_prompt(folder, tmp_path):
         if terminal:
             terminal.close()
     assert "select" in (tmp_path / ".tidemark_history").read_text()
+
+
+@pytest.mark.parametrize("locale", [
+    {}, {"LANG": "C"}, {"LC_ALL": "POSIX"}, {"LANG": "C.UTF-8"},
+    {"LANG": "xx_XX.UTF-8"}], ids=str)
+def test_the_prompt_keeps_every_character(folder, tmp_path, locale):
+    with contextlib.closing(Terminal(folder, tmp_path, **locale)) as terminal:
+        terminal.wait("sql> ")
+        text = "Müller\t東京 é🙂"
+        terminal.type(f"select\thex('{text}')\tas\tna\tfrom\tcluster\n")
+        terminal.wait(f"\nna\r\n{text.encode().hex().upper()}\r\n")
+
+
+def test_a_query_of_several_lines_waits_for_its_end(folder, tmp_path):
+    with contextlib.closing(Terminal(folder, tmp_path)) as terminal:
+        terminal.wait("sql> ")
+        for line in ("select now() > 0 as a, one + 40 as b", "from cluster",
+                     "where 'x;", "' != ''"):
+            terminal.type(line + "\n")
+            assert "sql> " not in terminal.wait("...> ")
+        terminal.type("order by 1; -- the end\n")
+        terminal.wait("\n1  41\r\n")
+        terminal.wait("sql> ")
+        terminal.type("select 6 * 7 as n from cluster\n\nwhere one = 1\n\n")
+        assert "tidemark:" not in terminal.wait("\n42\r\n")
+        terminal.wait("sql> ")
+        terminal.type("exit\n")
+        assert "syntax" not in terminal.wait(".quit or Ctrl-D")
+
+
+def test_a_query_may_begin_with_a_comment(folder):
+    for comment in ("-- How many?", "--a=b", "--"):
+        assert rows(folder, f"{comment}\nselect 1 as n;") == [{"n": 1}]
+    assert "unknown option --jsn" in ask(folder, "select 1", "--jsn", code=2)
+
+
+def test_times_compare_with_dates_and_print_as_dates(start_broker):
+    broker = start_broker()
+    folder = broker.dir()
+    with Connection(broker.bootstrap) as raw:
+        create(raw, "t")
+        append(raw, "t", batch([b'{"id":1}', b"oops", b'{"id":2}']))
+        assert commit(raw, "g", "t", 2) == 0
+    assert re.fullmatch(r"max\(committed_at\)\n20.*T.*Z\n",
+                        ask(folder, "select max(committed_at) from lag"))
+
+    def reset(condition):
+        return subprocess.run(
+            [clients.PROGRAM, "group", "reset", "--yes", "--data", folder,
+             "--from-sql", "select group_id, topic, partition, 0 as offset"
+             f" from offsets where committed_at {condition}"],
+            text=True, capture_output=True, timeout=100, check=False)
+
+    assert "'last week' is not a time" in reset("< 'last week'").stderr
+    reset("< '2020-01-01'")
+    assert rows(folder, "select offset from offsets") == [{"offset": 2}]
+    assert reset("> datetime('now', '-1 day')").returncode == 0
+    assert rows(folder, "select offset from offsets") == [{"offset": 0}]
+
+    records = "select * from records where topic = 't'"
+    for query in (f"select value ->> 'id' from ({records})",
+                  f"with r as materialized ({records})"
+                  " select json_extract(value, '$.id') from r"):
+        said = ask(folder, query, code=1)
+        assert 'topic "t", partition 0, offset 1 is not JSON' in said
+        assert "json_valid" in said

@@ -137,9 +137,16 @@ static void records_say_what_a_query_lacks(void **state)
         {"select * from records where partition = 3", "add where topic"},
         {"select * from records where topic = 'order'",
          "there is no topic \"order\""},
-        {"select * from records where topic = 'orders' and timestamp > "
-         "'2026-01-31'",
-         "write timestamp >= ago('1h')"},
+        {"select * from records where topic = 'orders' and offset > 'x'",
+         "records.offset is a number, and \"x\" is not"},
+        {"select count(*) from records where topic is 'orders'", "5"},
+        {"select count(*) from records where topic = cast('orders' as blob)",
+         "0"},
+        {"select count(*) from records where topic = 'orders' || char(0)", "0"},
+        {"select count(*) from (select '1' t union select 'x') cross join "
+         "records on "
+         "offset <= t where topic = 'orders'",
+         "7"},
         {"select count(*) from records where topic = null", "0"},
         {"select count(*) from records where topic in ('orders', 'order')",
          "5"},

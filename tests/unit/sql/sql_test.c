@@ -349,6 +349,17 @@ static void a_mistake_has_its_place_and_a_remedy(void **state)
          "there is no table \"zzzzzzzzzzzz\"; `tidemark sql .tables` lists "
          "all"},
         {"selct 1", 0, "near \"selct\": syntax error"},
+        {"show tables;", 0,
+         "this is not a query; .tables lists the tables, and "
+         ".schema TABLE explains the columns of a table"},
+        {"DESCRIBE lag", 0,
+         "this is not a query; .schema lag explains the columns "
+         "of this table, and select * from lag shows its rows"},
+        {"select 1; select 1 from lag where committed_at > 2026-01-31", 49,
+         "a time is compared with a number that only looks like a date; write "
+         "a UTC time "
+         "such as '2026-01-31' or '2026-01-31 12:00', ago('1h'), or "
+         "milliseconds since 1970"},
         {"select ago('1 parsec')", SIZE_MAX,
          "ago() takes a duration, such as ago('10m') or ago('7d')"},
         {"select * from connections", SIZE_MAX, "the broker went away"},
@@ -362,12 +373,108 @@ static void a_mistake_has_its_place_and_a_remedy(void **state)
     }
 }
 
+/* All offsets were committed 5 ms after the start of 1970. */
+static void a_time_compares_with_a_date(void **state)
+{
+    static const char *const holding[] = {
+        "committed_at < '1970-01-02' and not committed_at < '1970-01-01'",
+        "'1970-01-01T00:00:00.005Z' = o.COMMITTED_AT",
+        "committed_at > '1970-01-01 00:00:00.0045'",
+        "committed_at = '1970-01-01 01:00:00.005+01:00'",
+        "committed_at between '1969-12-31' and date('now')",
+        "not committed_at < datetime(0, 'unixepoch')",
+        "committed_at in (1, '1970-01-01 00:00:00.005')",
+        "committed_at in (select committed_at from readable_offsets)",
+        "'1970-01-01 00:00:00.005' in (select committed_at from lag)",
+        "committed_at + 2000 < unixepoch('1970-01-01 00:00:03')",
+        "(committed_at + 2000) / 1000 < strftime('%s', '1970-01-01 00:00:03')",
+        "committed_at / 1000 >= '1970-01-01'",
+        "committed_at - '1970-01-01' = 5",
+        "ifnull(expire_at, committed_at) > '1970-01-01'",
+        "ifnull(expire_at, 'never') = 'never'",
+        "ifnull(expire_at, '1971-01-01') > '1970-06-01 00:00Z'",
+        "max(committed_at, '1970-01-01') = 5",
+        "(select max(committed_at) from lag) > '1970-01-01'",
+        "(select min(joined_at) over () from members) > '1970-01-01'",
+        "exists (select max(committed_at) m from lag having m > '1970-01-01')",
+        "exists (with b as (select * from a), a(x) as (select committed_at "
+        "from "
+        "lag) select 1 from b, (select '1970-01-01' d) where x > d)",
+        "exists (with recursive d(x) as (values ('1970-01-01') union all "
+        "select "
+        "date(x, '+1 day') from d limit 3) select 1 from d where x < "
+        "committed_at)",
+        "exists (select 1 from readable_offsets r where r.committed_at = "
+        "o.committed_at and r.committed_at < ago('1d') and r.committed_at > "
+        "'1970' "
+        "and r.committed_at < '1970-01-01 00:01')",
+        "date(committed_at) = '1970-01-01'",
+        "datetime(committed_at, 'unixepoch') = '1970-01-01 00:00:00'",
+        "datetime(committed_at / 1000, 'unixepoch') like '1970-01-01 00%'",
+        "datetime(committed_at) >= '1970-01-01T00:00:00Z'",
+        "strftime('%Y %f', committed_at) = '1970 00.005'",
+        "date(ago('1d')) < date('now')",
+        /* These are unchanged. */
+        "committed_at = 5 and committed_at = '5' and committed_at like '5%'",
+        "(select created_at = 'x' from (select 'x' as created_at))",
+        "topic > '2026-01-01' and typeof(committed_at) = 'integer'",
+        "not exists (select 1 from topics where name = committed_at)",
+    };
+    char query[400];
+
+    for (size_t i = 0; i < ARRAY_COUNT(holding); i++) {
+        snprintf(query, sizeof(query),
+                 "select count(*) from offsets o where %s", holding[i]);
+        check(*state, query, "3\n");
+    }
+}
+
+static void a_time_refuses_what_is_not_a_time(void **state)
+{
+    static const char *const conditions[] = {
+        "committed_at < 'yesterday'",
+        "committed_at = '31.01.2026'",
+        "committed_at < '2026-02-30'",
+        "committed_at < '2026-01'",
+        "committed_at < '2026'",
+        "committed_at < '20260131'",
+        "committed_at > 2026-01-31",
+        "committed_at > current_date - 1",
+        "committed_at > cast('2026-01-31' as date)",
+        "committed_at > julianday('now')",
+        "committed_at > now() - '1 day'",
+        "committed_at > time('now')",
+        "committed_at < topic",
+        "committed_at like '1970-01%'",
+        "now() - committed_at > '1h'",
+        "substr(committed_at, 1, 10) = '1970-01-01'",
+        "(committed_at, 1) in (values ('1970-01-01', 1))",
+        "exists (select 1 from lag join readable_offsets using (committed_at))",
+        "exists (select 1 from readable_topics where created_at < 'today')",
+    };
+    struct world *w = *state;
+    char query[200];
+
+    for (size_t i = 0; i < ARRAY_COUNT(conditions); i++) {
+        snprintf(query, sizeof(query), "select 1 from offsets where %s",
+                 conditions[i]);
+        if (ask(w, query) != ERR_INVALID ||
+            strstr(w->mistake.why.text, " time") == NULL) {
+            fail_msg("%s: %s", query, w->mistake.why.text);
+        }
+    }
+}
+
 static void a_text_may_go_on_in_the_next_line(void **state)
 {
     assert_true(sql_is_unfinished(STR_LIT("select *")));
     assert_true(sql_is_unfinished(STR_LIT("select group_id, lag\n")));
     assert_true(sql_is_unfinished(STR_LIT("select 1; select max(1,")));
     assert_true(sql_is_unfinished(STR_LIT("select * from lag where")));
+    assert_true(sql_is_unfinished(STR_LIT("select ago('1d'), lag")));
+    assert_true(sql_is_unfinished(STR_LIT("select count(*)")));
+    assert_true(sql_is_unfinished(STR_LIT("select 'a;")));
+    assert_false(sql_is_unfinished(STR_LIT("select now()")));
     assert_false(sql_is_unfinished(STR_LIT("select * from lag")));
     assert_false(sql_is_unfinished(STR_LIT("select * from;")));
     assert_false(sql_is_unfinished(STR_LIT("selct 1")));
@@ -423,6 +530,8 @@ int main(void)
         TEST(large_values_and_results_are_refused),
         TEST(a_mistake_has_its_place_and_a_remedy),
         cmocka_unit_test(a_text_may_go_on_in_the_next_line),
+        TEST(a_time_compares_with_a_date),
+        TEST(a_time_refuses_what_is_not_a_time),
         TEST(every_live_column_is_documented),
     };
 

@@ -1,0 +1,515 @@
+/* rewrite_times.c - which expressions are times, and how their operands are
+ * converted. */
+#include "sql/rewrite_private.h"
+
+#include "base/date.h"
+#include "sql/time_functions.h"
+
+#include <sqlite3.h>
+#include <stdlib.h>
+
+enum { TYPE_SECOND_MS = 1000 };
+
+static const char type_use_a_date[] = "a time is compared with a number that "
+                                      "only looks like a date; " TIME_REMEDY;
+
+static struct type type_of(enum type_kind kind)
+{
+    return (struct type){.kind = kind};
+}
+
+static struct type type_time(double unit_ms)
+{
+    return (struct type){.kind = TYPE_TIME, .unit_ms = unit_ms};
+}
+
+static bool type_is_time(struct type type)
+{
+    return type.kind == TYPE_TIME || type.kind == TYPE_STAMP;
+}
+
+static bool type_is_string(struct type type)
+{
+    return type.kind == TYPE_DATE || type.kind == TYPE_TEXT;
+}
+
+bool sql_is_time_name(struct str name)
+{
+    return str_eq(name, STR_LIT("at")) || str_eq(name, STR_LIT("timestamp")) ||
+           (name.len > 3 && memcmp(name.ptr + name.len - 3, "_at", 3) == 0);
+}
+
+struct type type_of_column(const char *table, const char *name,
+                           const char *declared)
+{
+    bool is_text = sqlite3_stricmp(declared, "text") == 0 ||
+                   sqlite3_strnicmp(table, "readable_", 9) == 0;
+    struct type type = type_time(1);
+
+    if (name == NULL || !sql_is_time_name(str_of(name))) {
+        return type_of(sqlite3_stricmp(declared, "integer") == 0
+                           ? TYPE_NUMBER
+                           : TYPE_UNKNOWN);
+    }
+    type.is_column = true;
+    return is_text ? type_of(TYPE_STAMP) : type;
+}
+
+struct type type_of_string(struct str value)
+{
+    struct date date;
+    int64_t number;
+    char *end;
+
+    if (date_parse(value.ptr, &date)) {
+        return type_of(TYPE_DATE);
+    }
+    /* '2026' and '20260131' are meant as dates, not as early 1970. */
+    if (str_to_i64(value, &number) &&
+        ((number >= 1900 && number < 2200) ||
+         (number >= 19000101 && number < 22000101))) {
+        return (struct type){.kind = TYPE_MISTAKEN, .is_mixed = true};
+    }
+    (void)strtod(value.ptr, &end);
+    return type_of(*end == '\0' ? TYPE_UNKNOWN : TYPE_TEXT);
+}
+
+struct type type_either(struct type a, struct type b)
+{
+    if (a.kind == TYPE_NULL || b.kind == TYPE_NULL) {
+        return a.kind == TYPE_NULL ? b : a;
+    }
+    if (b.kind != a.kind && a.kind != TYPE_TIME && type_is_time(b)) {
+        return type_either(b, a);
+    }
+    if (a.kind == TYPE_TIME && b.kind == TYPE_TIME && a.unit_ms != b.unit_ms) {
+        return type_of(TYPE_DERIVED);
+    }
+    if (a.kind != b.kind && !type_is_time(a)) {
+        if (a.kind == TYPE_DERIVED || b.kind == TYPE_DERIVED) {
+            return type_of(TYPE_DIGITS);
+        }
+        return type_of(type_is_string(a) && type_is_string(b) ? TYPE_TEXT
+                                                              : TYPE_UNKNOWN);
+    }
+    a.is_mixed |=
+        b.is_mixed ||
+        (a.kind != b.kind && (a.kind == TYPE_STAMP || b.kind != TYPE_NUMBER));
+    a.is_made |= b.is_made;
+    a.is_column &= b.is_column;
+    return a;
+}
+
+/* ---- conversions ---- */
+
+/* The text of a call that converts an expression. */
+struct conversion {
+    const char *before; /* NULL: the expression needs no conversion */
+    const char *after;
+};
+
+/* Whether text that is not a time is an error. Where it only fails to be equal,
+ * as in a join, "no match" is the right answer. */
+static bool type_is_strict(struct type from, struct type to, bool is_ordered)
+{
+    return !(type_is_time(from) && from.is_mixed) &&
+           (is_ordered || (from.kind == TYPE_TEXT && !to.is_mixed));
+}
+
+/* to: of TYPE_TIME. */
+static struct conversion type_to_number(struct rewrite *r, size_t at,
+                                        struct type from, struct type to,
+                                        bool is_ordered)
+{
+    if (from.kind == TYPE_MISTAKEN || from.kind == TYPE_JULIAN) {
+        rewrite_fail(r, at, type_use_a_date);
+    }
+    if (from.kind == TYPE_TIME && from.is_made && !to.is_made) {
+        /* unixepoch() counts seconds, and strftime('%s') gives them as text. */
+        bool is_scaled = from.unit_ms == TYPE_SECOND_MS && to.unit_ms == 1;
+
+        return (struct conversion){"((", is_scaled ? ") * 1000)" : ") + 0)"};
+    }
+    if (from.kind == TYPE_NULL || from.kind == TYPE_NUMBER ||
+        from.kind == TYPE_DERIVED ||
+        (from.kind == TYPE_TIME && !from.is_mixed)) {
+        return (struct conversion){0};
+    }
+    return (struct conversion){
+        "time_number(", arena_printf(r->arena, ", %.17g, %d)", to.unit_ms,
+                                     type_is_strict(from, to, is_ordered))
+                            .ptr};
+}
+
+/* to: of TYPE_STAMP. */
+static struct conversion type_to_stamp(struct rewrite *r, size_t at,
+                                       struct type from, struct type to,
+                                       bool is_ordered)
+{
+    /* A year in quotes is the start of a time as text, and compares well. */
+    if ((from.kind == TYPE_MISTAKEN && !from.is_mixed) ||
+        from.kind == TYPE_JULIAN) {
+        rewrite_fail(r, at, type_use_a_date);
+    }
+    if (from.kind == TYPE_TIME) {
+        return (struct conversion){
+            "time_text((",
+            arena_printf(r->arena, ") * %.17g, 0)", from.unit_ms).ptr};
+    }
+    if (from.kind == TYPE_NULL ||
+        (from.kind == TYPE_STAMP && !from.is_made && !from.is_mixed)) {
+        return (struct conversion){0};
+    }
+    return (struct conversion){
+        "time_text(", type_is_strict(from, to, is_ordered) ? ", 1)" : ", 0)"};
+}
+
+/* How to convert a value that is compared with a value of the type `to`. Fails
+ * at the token if that is not possible. */
+static struct conversion type_convert(struct rewrite *r, size_t at,
+                                      struct type from, struct type to,
+                                      bool is_ordered)
+{
+    if (to.kind == TYPE_TIME && !to.is_made) {
+        return type_to_number(r, at, from, to, is_ordered);
+    }
+    if (to.kind == TYPE_STAMP) {
+        return type_to_stamp(r, at, from, to, is_ordered);
+    }
+    if ((to.kind == TYPE_DERIVED &&
+         (type_is_string(from) || from.kind == TYPE_STAMP)) ||
+        (to.kind == TYPE_DIGITS && from.kind == TYPE_DATE)) {
+        rewrite_fail(r, at,
+                     "this text is compared with a value that is computed from "
+                     "milliseconds; compare the time itself, as in at > "
+                     "'2026-01-31' or at > ago('1h')");
+    }
+    return (struct conversion){0};
+}
+
+static void type_apply(struct rewrite *r, const struct term *term,
+                       struct type to, bool is_ordered)
+{
+    struct conversion call =
+        type_convert(r, term->first, term->type, to, is_ordered);
+
+    if (call.before != NULL) {
+        rewrite_wrap(r, term, call.before, call.after);
+    }
+}
+
+/* Of two operands, the one with the higher rank keeps its form. */
+static int type_rank(struct type type)
+{
+    switch (type.kind) {
+    case TYPE_TIME:
+        return type.is_made ? 0 : 4;
+    case TYPE_STAMP:
+        return 3;
+    case TYPE_DERIVED:
+        return 2;
+    default:
+        return type.kind == TYPE_DIGITS;
+    }
+}
+
+static struct type type_target(struct type a, struct type b)
+{
+    return type_rank(b) > type_rank(a) ? b : a;
+}
+
+void type_require_alike(struct rewrite *r, size_t at, struct type a,
+                        struct type b)
+{
+    struct type to = type_target(a, b);
+
+    if (a.kind != b.kind && a.kind != TYPE_UNKNOWN && b.kind != TYPE_UNKNOWN &&
+        (type_convert(r, at, a, to, false).before != NULL ||
+         type_convert(r, at, b, to, false).before != NULL)) {
+        rewrite_fail(r, at,
+                     "this compares a time with a value of another form; "
+                     "compare these two columns with = in an ON or WHERE "
+                     "clause, which converts them");
+    }
+}
+
+/* ---- comparisons ---- */
+
+static bool type_is_row(const struct term *term)
+{
+    return term->items != NULL && term->items->next != NULL;
+}
+
+/* Compares rows column by column, by taking their items. */
+static void type_compare_rows(struct rewrite *r, struct term *rows,
+                              bool is_ordered)
+{
+    while (rows->items != NULL) {
+        struct type to = rows->items->type;
+
+        for (struct term *at = rows; at && at->items; at = at->next) {
+            to = type_target(to, at->items->type);
+        }
+        for (struct term *at = rows; at && at->items; at = at->next) {
+            if (at->is_query) {
+                type_require_alike(r, at->first, at->items->type, to);
+            } else {
+                type_apply(r, at->items, to, is_ordered);
+            }
+            at->items = at->items->next;
+        }
+    }
+}
+
+void type_compare(struct rewrite *r, struct term *operands, bool is_ordered)
+{
+    struct type to = {0};
+
+    if (operands != NULL && type_is_row(operands)) {
+        type_compare_rows(r, operands, is_ordered);
+        return;
+    }
+    for (const struct term *at = operands; at != NULL; at = at->next) {
+        to = type_target(to, at->type);
+    }
+    for (const struct term *at = operands; at != NULL; at = at->next) {
+        type_apply(r, at, to, is_ordered);
+    }
+}
+
+void type_compare_in(struct rewrite *r, struct term *left, struct term *set)
+{
+    struct conversion call;
+    struct type to;
+
+    if (!set->is_query || type_is_row(left) || set->items == NULL) {
+        left->next = set->is_query ? set : set->items;
+        type_compare(r, left, false);
+        return;
+    }
+    to = type_target(left->type, set->items->type);
+    type_apply(r, left, to, false);
+    call = type_convert(r, set->first, set->items->type, to, false);
+    if (call.before != NULL) {
+        rewrite_wrap(r, set, "(with \"in \"(v) as (select * from ",
+                     arena_printf(r->arena, ") select %sv%s from \"in \")",
+                                  call.before, call.after)
+                         .ptr);
+    }
+}
+
+void type_match(struct rewrite *r, const struct term *left,
+                const struct term *pattern)
+{
+    struct token token = rewrite_token(r, pattern->first);
+    const char *text = token_value(token, r->arena).ptr;
+
+    if (left->type.kind == TYPE_TIME && !left->type.is_made &&
+        (pattern->first != pattern->last || token.kind != TOKEN_STRING ||
+         sqlite3_strglob("*[0-9%_*?]-[0-9][0-9]*", text) == 0 ||
+         sqlite3_strglob("*[:T]*", text) == 0 ||
+         sqlite3_strglob("*20[0-9][0-9][-%*]*", text) == 0)) {
+        rewrite_fail(r, pattern->first,
+                     "a time is a number, which a pattern of a date never "
+                     "matches; write date(at) = '2026-01-31', or "
+                     "datetime(at) like '2026-01%'");
+    }
+}
+
+/* ---- operators and functions ---- */
+
+/* The value of a number that stands alone; 0 for other expressions. */
+static double type_constant(const struct rewrite *r, const struct term *term)
+{
+    struct token token = rewrite_token(r, term->first);
+
+    return term->first == term->last && token.kind == TOKEN_NUMBER
+               ? strtod(token_value(token, r->arena).ptr, NULL)
+               : 0;
+}
+
+/* Whether the tokens are a date without quotes: 2026-01-31. */
+static bool type_lacks_quotes(const struct rewrite *r, size_t first,
+                              size_t last)
+{
+    const char *begin = rewrite_token(r, first).text.ptr;
+    struct str end = rewrite_token(r, last).text;
+    struct date date;
+
+    return last == first + 4 &&
+           date_parse(
+               arena_str(r->arena,
+                         str_sub(begin, (size_t)(end.ptr + end.len - begin)))
+                   .ptr,
+               &date);
+}
+
+static struct type type_of_sum(struct rewrite *r, struct term *left,
+                               struct term *right)
+{
+    struct type to = type_target(left->type, right->type);
+    struct type a = left->type;
+    struct type b = right->type;
+
+    if (to.kind == TYPE_TIME && !to.is_made &&
+        (type_is_string(a) || type_is_string(b))) {
+        type_apply(r, type_is_string(a) ? left : right, to, true);
+        return type_of(TYPE_DERIVED);
+    }
+    if (a.kind == TYPE_DATE || a.kind == TYPE_STAMP ||
+        (a.kind == TYPE_MISTAKEN && !a.is_mixed) ||
+        type_lacks_quotes(r, left->first, right->last)) {
+        return type_of(TYPE_MISTAKEN);
+    }
+    if (a.kind == TYPE_TIME && b.kind == TYPE_TIME) {
+        return type_of(TYPE_DERIVED);
+    }
+    if (a.kind == TYPE_TIME || b.kind == TYPE_TIME) {
+        to = a.kind == TYPE_TIME ? a : b;
+        to.is_column = to.is_mixed = false;
+        return to;
+    }
+    if (a.kind == TYPE_JULIAN && b.kind != TYPE_JULIAN) {
+        return a;
+    }
+    return type_of(type_rank(to) > 0 ? TYPE_DERIVED : TYPE_NUMBER);
+}
+
+struct type type_of_operator(struct rewrite *r, struct term *left,
+                             struct token sign, struct term *right)
+{
+    struct type to = type_target(left->type, right->type);
+    double factor = type_constant(r, right);
+
+    if (token_is(sign, "+ -")) {
+        return type_of_sum(r, left, right);
+    }
+    if (token_is(sign, "|| -> ->>")) {
+        return type_of(TYPE_UNKNOWN);
+    }
+    if (left->type.kind == TYPE_TIME && factor > 0 && factor < 1e15 &&
+        token_is(sign, "* /")) {
+        double unit_ms = token_is(sign, "/") ? left->type.unit_ms * factor
+                                             : left->type.unit_ms / factor;
+
+        if (unit_ms > 1e-15 && unit_ms < 1e15) {
+            return type_time(unit_ms);
+        }
+    }
+    return type_of(type_rank(to) > 0 ? TYPE_DERIVED : TYPE_NUMBER);
+}
+
+struct type type_of_cast(struct type from, struct token to)
+{
+    if (token_is(to, "text varchar char clob blob")) {
+        return from.kind == TYPE_TIME || from.kind == TYPE_DERIVED
+                   ? type_of(TYPE_DIGITS)
+               : from.kind == TYPE_STAMP || type_is_string(from)
+                   ? from
+                   : type_of(TYPE_UNKNOWN);
+    }
+    /* SQLite has no type for dates: cast('2026-01-31' as date) is 2026. */
+    if (token_is(to, "date datetime timestamp") && from.kind == TYPE_TIME) {
+        return type_of(TYPE_DERIVED);
+    }
+    if (from.kind == TYPE_DATE || from.kind == TYPE_STAMP) {
+        return type_of(TYPE_MISTAKEN);
+    }
+    from.is_column = from.is_mixed = false;
+    return from.kind == TYPE_TIME || from.kind == TYPE_DERIVED
+               ? from
+               : type_of(TYPE_NUMBER);
+}
+
+static bool type_is_literal(const struct rewrite *r, const struct term *term,
+                            const char *text)
+{
+    struct token token = rewrite_token(r, term == NULL ? 0 : term->first);
+
+    return term != NULL && token.kind == TOKEN_STRING &&
+           sqlite3_stricmp(token_value(token, r->arena).ptr, text) == 0;
+}
+
+/* Lets a date function read a time, which it would take for a Julian day. */
+static void type_date_argument(struct rewrite *r, const struct term *time)
+{
+    double unit_ms = time->type.unit_ms;
+
+    if (time->type.kind != TYPE_TIME || time->type.is_made) {
+        return;
+    }
+    if (type_is_literal(r, time->next, "unixepoch") ||
+        type_is_literal(r, time->next, "auto")) {
+        if (unit_ms == 1) {
+            rewrite_wrap(r, time, "(", ") / 1000.0");
+        }
+    } else if (unit_ms == 1 || unit_ms == TYPE_SECOND_MS) {
+        rewrite_wrap(r, time, "time_text((",
+                     unit_ms == 1 ? "), 0)" : ") * 1000, 0)");
+    }
+}
+
+static struct type type_of_date_call(struct rewrite *r, struct token function,
+                                     const struct term *arguments)
+{
+    const struct term *format =
+        token_is(function, "strftime") ? arguments : NULL;
+    const struct term *time = format == NULL ? arguments : format->next;
+    bool is_of_column = time != NULL && type_rank(time->type) > 0;
+    struct type seconds = type_time(TYPE_SECOND_MS);
+
+    if (time != NULL) {
+        type_date_argument(r, time);
+    }
+    if (token_is(function, "unixepoch") || type_is_literal(r, format, "%s")) {
+        seconds.is_made = !is_of_column;
+        seconds.is_mixed = is_of_column && format != NULL;
+        return seconds;
+    }
+    if (token_is(function, "julianday")) {
+        return type_of(is_of_column ? TYPE_DERIVED : TYPE_JULIAN);
+    }
+    if (token_is(function, "date datetime")) {
+        return (struct type){.kind = is_of_column ? TYPE_STAMP : TYPE_DATE,
+                             .is_made = true};
+    }
+    return type_of(TYPE_UNKNOWN);
+}
+
+struct type type_of_call(struct rewrite *r, struct token function,
+                         struct term *arguments)
+{
+    struct type all = type_of(TYPE_NULL);
+
+    if (token_is(function, "now ago record_time live_newest_at "
+                           "live_last_read_at")) {
+        return type_time(1);
+    }
+    if (token_is(function, "date time datetime julianday unixepoch strftime")) {
+        return type_of_date_call(r, function, arguments);
+    }
+    if (token_is(function, "count length exists") || arguments == NULL) {
+        return type_of(TYPE_NUMBER);
+    }
+    for (const struct term *at = token_is(function, "iif") ? arguments->next
+                                                           : arguments;
+         at != NULL; at = at->next) {
+        all = type_either(all, at->type);
+    }
+    if (token_is(function, "min max nullif") && arguments->next != NULL) {
+        type_compare(r, arguments, !token_is(function, "nullif"));
+    }
+    if (token_is(function, "min max nullif coalesce ifnull iif")) {
+        return all;
+    }
+    if (token_is(function, "avg abs round floor ceil ceiling trunc lag lead "
+                           "first_value last_value nth_value likely unlikely "
+                           "likelihood")) {
+        return arguments->type;
+    }
+    if (token_is(function, "sum total")) {
+        return type_of(type_rank(all) > 0 ? TYPE_DERIVED : TYPE_NUMBER);
+    }
+    return type_of(all.kind == TYPE_TIME && !all.is_made ? TYPE_DIGITS
+                                                         : TYPE_UNKNOWN);
+}

@@ -1,0 +1,23 @@
+/* time_functions.h - the SQL functions that rewrite.h inserts into queries.
+ *
+ *   time_number(value, unit_ms, is_strict)
+ *       A date becomes the number of units since 1970. Text that is a number
+ *       becomes that number.
+ *   time_text(value, is_strict)
+ *       A date or a number of milliseconds becomes 2026-01-31T12:00:00.000Z.
+ *       The start of such a text, such as 2026-01, stays.
+ *
+ * Other text is an error if is_strict, and is unchanged otherwise. */
+#ifndef SQL_TIME_FUNCTIONS_H
+#define SQL_TIME_FUNCTIONS_H
+
+struct sqlite3;
+
+#define TIME_REMEDY                                                            \
+    "write a UTC time such as '2026-01-31' or '2026-01-31 12:00', ago('1h'), " \
+    "or milliseconds since 1970"
+
+/* Gives the connection both functions. */
+void time_functions_register(struct sqlite3 *db);
+
+#endif
