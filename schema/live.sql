@@ -120,7 +120,7 @@ select group_id, topic, partition, "offset", end_offset,
         else max(now() - record_time(topic, partition, next), 0)
     end as integer) as behind_ms,
     committed_at,
-    cast(max(log_start - max(next, 0), 0) as integer) as lost,
+    cast(iif(next < 0, 0, max(log_start - next, 0)) as integer) as lost,
     cast(produced as real) as produced_per_second,
     cast(consumed as real) as consumed_per_second,
     cast(produced - consumed as real) as growth_per_second,
@@ -141,18 +141,17 @@ from (
         select group_id, topic, partition, "offset", committed_at
         from main.offsets
         union all
-        select u.group_id, u.topic, u.partition, o."offset", o.committed_at
-        from (
-            select distinct g.group_id, p.topic, p.partition
-            from main.groups g
-            cross join main.group_members m on m.group_id = g.group_id
-            cross join json_each(assigned_partitions(m.assignment)) t
-            cross join json_each(t.value) i
-            cross join main.partitions p
-                on p.topic = t.key and p.partition = i.value
-            where g.protocol_type = 'consumer') u
-        left join main.offsets o using (group_id, topic, partition)
-        where o.group_id is null));
+        select distinct g.group_id, p.topic, p.partition,
+            cast(null as integer), cast(null as integer)
+        from main.groups g
+        cross join main.group_members m on m.group_id = g.group_id
+        cross join json_each(assigned_partitions(m.assignment)) t
+        cross join json_each(t.value) i
+        cross join main.partitions p
+            on p.topic = t.key and p.partition = i.value
+        where g.protocol_type = 'consumer' and not exists (
+            select 1 from main.offsets o where o.group_id = g.group_id
+                and o.topic = t.key and o.partition = i.value)));
 
 -- A group may only have commits, or be in its first rebalance.
 create temp view groups as

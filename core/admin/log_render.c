@@ -5,13 +5,12 @@
 #include "admin/live.h"
 
 #include "attach/plugin_manager.h"
-#include "base/base64.h"
 #include "route/render.h"
 
 enum {
     LOG_RENDER_BYTES_MAX = 1 << 20,     /* that a request may ask for */
     LOG_RENDER_MEMORY_BYTES = 64 << 20, /* ends a call after a huge batch */
-    LOG_RENDER_ROW_BYTES = 192 << 10,
+    LOG_RENDER_ROW_BYTES = 64 << 10,
 };
 
 struct log_render {
@@ -31,10 +30,11 @@ static bool log_render_row(struct admin_call *call)
     if (bytes == 0) {
         return false;
     }
-    fputs("{\"base64\":\"", call->out);
-    base64_write(call->out, str_sub(rest->ptr, bytes));
-    fputs("\"}", call->out);
+    live_number(call, "{\"attached\":", (int64_t)bytes);
+    fputc('}', call->out);
     admin_end_row(call);
+    fwrite(rest->ptr, 1, bytes, call->out);
+    (void)admin_send_rows(call);
     *rest = str_sub(rest->ptr + bytes, rest->len - bytes);
     return true;
 }

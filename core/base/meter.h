@@ -38,6 +38,7 @@ static inline void meter_start(struct meter *meter, int64_t now_ms)
     atomic_store_explicit(&meter->started_ms, now_ms, memory_order_relaxed);
 }
 
+/* Counts more events. */
 static inline void meter_add(struct meter *meter, int64_t now_ms, uint64_t more)
 {
     int64_t second = now_ms / METER_SLOT_MS;

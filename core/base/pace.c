@@ -36,6 +36,7 @@ struct pace_rate pace_rate(const struct pace *pace, int64_t idle_ms)
     int64_t late_ms = MAX(idle_ms - pace->interval_ms, (int64_t)0);
     int64_t ms = pace->newer.ms;
     int64_t distance = pace->newer.distance;
+    double fade = 1;
 
     if (idle_ms > patience_ms) {
         return (struct pace_rate){0, INT64_MAX};
@@ -48,6 +49,10 @@ struct pace_rate pace_rate(const struct pace *pace, int64_t idle_ms)
     if (ms == 0 || ms + late_ms < PACE_MEASURED_MS_MIN) {
         return (struct pace_rate){-1, INT64_MAX};
     }
-    return (struct pace_rate){(double)distance * 1000 / (double)(ms + late_ms),
+    if (late_ms > 0) {
+        fade -= (double)late_ms / (double)(patience_ms - pace->interval_ms);
+    }
+    return (struct pace_rate){fade * (double)distance * 1000 /
+                                  (double)(ms + late_ms),
                               ms + MAX(idle_ms, (int64_t)0)};
 }

@@ -16,15 +16,18 @@ static void sql_answer_row(void *arg, const struct jsontree *row,
 {
     static bool has_warned;
     const struct sql_answer *answer = arg;
+    struct jsontree own = *row;
 
-    (void)text;
+    if (jsontree_number(row, "attached") >= 0) {
+        own.text = text;
+    }
     if (!has_warned && jsontree_member(row, "stale")->whole != 0) {
         has_warned = true;
         fputs("tidemark: the tables may be out of date; " ADMIN_NO_CONTROLLER
               "\n",
               stderr);
     }
-    answer->row(answer->arg, row);
+    answer->row(answer->arg, &own);
 }
 
 /* struct sql_source's ask */

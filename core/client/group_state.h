@@ -40,6 +40,7 @@ struct group_topics {
     struct map by_name;
 };
 
+/* Frees all that it holds. */
 void group_topics_fini(struct group_topics *topics);
 
 /* out: in the arena.

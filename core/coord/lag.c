@@ -282,11 +282,21 @@ static struct pace_rate lag_consumed(const struct stored_group *stored,
     return rate;
 }
 
+/* How far back the produced rate looks: as far as the consumed rate. Without
+ * one, a backlog that was there before the members does not count as growth. */
+static int64_t lag_span_ms(const struct stored_group *stored,
+                           struct pace_rate consumed, int64_t wall_ms)
+{
+    return consumed.span_ms == INT64_MAX && stored != NULL &&
+                   stored->members_count > 0
+               ? wall_ms - stored->saved_at_ms
+               : consumed.span_ms;
+}
+
 bool lag_walk_next_rates(struct lag_walk *walk, struct lag_rates *out)
 {
     int64_t wall_ms = env_wall_ms(lag_env(walk));
     struct lag_partition p;
-    struct pace_rate consumed;
 
     if (!lag_walk_on(walk)) {
         return false;
@@ -298,13 +308,15 @@ bool lag_walk_next_rates(struct lag_walk *walk, struct lag_rates *out)
     out->partition = walk->places[walk->place].partition;
     p = lag_take_place(walk, wall_ms);
     if (p.topic != NULL && p.replica != NULL) {
-        consumed =
-            lag_consumed(groups_find(&lag_state(walk)->groups, out->group_id),
-                         p.offset, wall_ms);
+        const struct stored_group *stored =
+            groups_find(&lag_state(walk)->groups, out->group_id);
+        struct pace_rate consumed = lag_consumed(stored, p.offset, wall_ms);
+
         out->topic = p.topic->name;
         out->consumed = consumed.per_second;
-        out->produced = replica_rate_within(
-            p.replica, env_now_ms(lag_env(walk)), consumed.span_ms);
+        out->produced =
+            replica_rate_within(p.replica, env_now_ms(lag_env(walk)),
+                                lag_span_ms(stored, consumed, wall_ms));
     }
     return true;
 }

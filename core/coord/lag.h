@@ -57,6 +57,7 @@ void lag_walk_sort(struct lag_walk *walk);
 MUST_USE bool lag_walk_next(struct lag_walk *walk, struct lag *out);
 /* The same for the next partition. */
 MUST_USE bool lag_walk_next_rates(struct lag_walk *walk, struct lag_rates *out);
+/* Frees the walk's own memory; also before its end. */
 void lag_walk_end(struct lag_walk *walk);
 
 #endif

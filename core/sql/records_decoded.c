@@ -2,13 +2,13 @@
  * a scan moves forward, it asks for twice as much each time. */
 #include "sql/records_decoded.h"
 
-#include "base/base64.h"
 #include "base/jsonscan.h"
 #include "base/mem.h"
 #include "base/registry.h"
 #include "wire/batch.h"
 #include "wire/record.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 enum {
@@ -26,20 +26,16 @@ struct records_decoded_value {
 static void decoded_take_row(void *arg, const struct jsontree *row)
 {
     struct records_decoded *decoded = arg;
-    struct arena arena = {0};
-    struct str part;
+    struct str part = row->text;
 
     if (jsontree_member(row, "as_stored")->whole != 0) {
         decoded->is_as_stored = true;
-    } else if (base64_read(jsontree_member(row, "base64")->text, &arena,
-                           &part) &&
-               part.len > 0) {
+    } else if (part.len > 0) {
         decoded->batches =
             mem_realloc(decoded->batches, decoded->bytes + part.len);
         memcpy(decoded->batches + decoded->bytes, part.ptr, part.len);
         decoded->bytes += part.len;
     }
-    arena_reset(&arena);
 }
 
 /* more: further members. The name of a topic needs no JSON escapes. */

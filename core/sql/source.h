@@ -12,6 +12,7 @@ struct sql_source {
     const char *data_folder; /* of the broker; borrowed */
     /* Sends a request, a JSON object such as {"verb":"live.partitions"}, and
      * calls row for each row of the answer, which is valid until row returns.
+     * The raw bytes behind a row with "attached" are that row's text.
      * Errors: no broker runs with this folder, or it refuses; why says so. */
     enum err (*ask)(void *arg, struct str request,
                     void (*row)(void *row_arg, const struct jsontree *row),

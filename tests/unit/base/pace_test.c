@@ -42,7 +42,7 @@ static void it_falls_to_zero_when_steps_end(void **state)
 
     assert_int_equal(rate(&pace, 15001), 0);
     pace_step(&pace, 5000, 500);
-    assert_int_equal(rate(&pace, 10000), 50);
+    assert_int_equal(rate(&pace, 10000), 25);
     assert_int_equal(rate(&pace, 15001), 0);
 }
 
