@@ -154,6 +154,13 @@ void log_render(struct admin_call *call)
         admin_end_row(call);
         admin_done(call);
     } else if (admin_member(call, "partition") == NULL) {
+        const struct state *state = controller_state(call->options->controller);
+
+        /* Other brokers may not know this verb yet. */
+        if (state->schema_version < STATE_SCHEMA_OF_FEATURES) {
+            fputs("{\"only_local\":true}", call->out);
+            admin_end_row(call);
+        }
         admin_done(call);
     } else {
         log_render_read(call, topic);

@@ -30,6 +30,8 @@ static void decoded_take_row(void *arg, const struct jsontree *row)
 
     if (jsontree_member(row, "as_stored")->whole != 0) {
         decoded->is_as_stored = true;
+    } else if (jsontree_member(row, "only_local")->whole != 0) {
+        decoded->is_only_local = true;
     } else if (part.len > 0) {
         decoded->batches =
             mem_realloc(decoded->batches, decoded->bytes + part.len);
@@ -66,6 +68,13 @@ static enum err decoded_load(struct records_decoded *decoded,
     char more[160];
     enum err err;
 
+    if (place->broker_id >= 0 && decoded->is_only_local) {
+        return why_set(why, ERR_INVALID,
+                       "this broker lacks the record, and the cluster is below "
+                       "feature level 8: ask broker %" PRId64
+                       ", or finish the upgrade",
+                       place->broker_id);
+    }
     decoded->asked_bytes =
         goes_on
             ? MIN(MAX(2 * decoded->asked_bytes, (size_t)DECODED_ASK_BYTES_MIN),

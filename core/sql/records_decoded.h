@@ -12,6 +12,7 @@
 struct records_decoded {
     char *topic; /* private, all; NULL: none was asked about */
     bool is_as_stored;
+    bool is_only_local; /* other brokers cannot be asked */
     int64_t partition;
     int64_t first; /* the kept batches cover the offsets from here */
     int64_t end;   /* to below here */
