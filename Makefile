@@ -64,6 +64,9 @@ build/gen/meta/schema.c: scripts/embed.lua $(wildcard schema/meta/*.sql)
 	@mkdir -p $(@D) && $(LUA) $< schema_migrations meta/schema.h $@ $(filter %.sql,$^)
 build/gen/sql/texts.c: scripts/embed.lua core/docs/sql.md schema/live.sql
 	@mkdir -p $(@D) && $(LUA) $< sql_texts sql/texts.h $@ $(filter-out $<,$^)
+build/gen/plugin/shipped.c: scripts/embed.lua $(filter-out %_test.lua,$(wildcard plugins/*.lua plugins/lib/*.lua))
+	@mkdir -p $(@D) && $(LUA) $< --paths plugin_shipped_texts plugin/plugin_shipped.h $@ $(filter-out $<,$^)
+GEN_plugin := build/gen/plugin/shipped.c
 GEN_base := build/gen/base/errors.c
 GEN_meta := build/gen/meta/schema.c
 GEN_sql := build/gen/sql/texts.c

@@ -60,7 +60,8 @@ static const char *shown_folders(const struct shown *shown,
 {
     const char *text = "";
 
-    for (size_t i = 0; i < folders->count; i++) {
+    /* The built-in plugins come last, and have no path. */
+    for (size_t i = 0; i < folders->count && folders->items[i].path; i++) {
         text = arena_printf(shown->arena, "%s%s%s", text, i == 0 ? "" : ",",
                             folders->items[i].path)
                    .ptr;
@@ -293,7 +294,8 @@ size_t shown_settings(const struct settings *settings,
         arena_array(arena, settings_scalar_count + topic_config_count() + 2,
                     sizeof(*shown.items));
     for (size_t i = 0; i < settings_scalar_count; i++) {
-        if (settings_scalars[i].type != SETTING_CONFIG) {
+        if (settings_scalars[i].type != SETTING_CONFIG &&
+            settings_scalars[i].type != SETTING_TABLE) {
             shown_add_setting(&shown, &settings_scalars[i]);
         }
     }

@@ -5,6 +5,7 @@
 #include "cli_plugin/kit.h"
 #include "cli_plugin/option_json.h"
 #include "plugin/message.h"
+#include "plugin/plugin_shipped.h"
 #include "run/installed.h"
 #include <stdio.h>
 
@@ -51,7 +52,8 @@ enum err kit_find(struct kit *kit, const char *operand, struct why *why)
 {
     const char *slash = strrchr(operand, '/');
     struct str file = str_of(slash == NULL ? operand : slash + 1);
-    struct plugin_folder folder;
+    struct plugin_folder folders[] = {{0}, plugin_shipped_folder(&kit->arena)};
+    bool is_name = slash == NULL && strchr(operand, '.') == NULL;
 
     kit->name = kit_without_end(file, STR_LIT(".lua"));
     if (slash != NULL) {
@@ -63,10 +65,10 @@ enum err kit_find(struct kit *kit, const char *operand, struct why *why)
     }
     kit->folder = arena_str(&kit->arena, kit->folder);
     kit->name = arena_str(&kit->arena, kit->name);
-    folder.name = kit->folder.ptr;
-    folder.path = kit->folder.len == 0 ? "/" : kit->folder.ptr;
-    return plugin_files_find(disk_real(), &folder, 1, kit->name, &kit->arena,
-                             &kit->files, why);
+    folders[0].name = kit->folder.ptr;
+    folders[0].path = kit->folder.len == 0 ? "/" : kit->folder.ptr;
+    return plugin_files_find(disk_real(), folders, is_name ? 2 : 1, kit->name,
+                             &kit->arena, &kit->files, why);
 }
 
 enum err kit_load(struct kit *kit, struct str options, int32_t partitions,

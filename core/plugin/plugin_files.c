@@ -44,8 +44,17 @@ static enum err files_not_found(struct disk *disk,
 
     names->arena = arena;
     for (size_t i = 0; i < folder_count; i++) {
-        bool is_there = disk_exists(disk, folders[i].path);
+        bool is_there;
 
+        for (size_t j = 0; j < folders[i].files_count; j++) {
+            const char *file = folders[i].files[j].name.ptr;
+
+            files_add_name(names, file, strchr(file, '/') != NULL);
+        }
+        if (folders[i].path == NULL) {
+            continue;
+        }
+        is_there = disk_exists(disk, folders[i].path);
         where = arena_printf(arena, "%.*s%s%s%s", STR_ARG(where),
                              i == 0 ? "" : ", ", folders[i].path,
                              is_there ? "" : " (which does not exist)");
@@ -63,8 +72,7 @@ static enum err files_not_found(struct disk *disk,
                    nearest == NULL ? "" : nearest);
 }
 
-/* Whether a name, or a part of one, can be that of a file everywhere. */
-static bool files_is_name(struct str name)
+bool plugin_files_is_name(struct str name)
 {
     for (size_t i = 0; i < name.len; i++) {
         if (!isalnum((unsigned char)name.ptr[i]) && name.ptr[i] != '-' &&
@@ -75,8 +83,7 @@ static bool files_is_name(struct str name)
     return name.len > 0 && name.len <= 100;
 }
 
-/* "lib.geo" as "lib/geo.lua"; null: it is no name in lib. */
-static struct str files_path_of(struct arena *arena, struct str module)
+struct str plugin_files_path_of(struct arena *arena, struct str module)
 {
     struct str path = arena_printf(arena, "%.*s.lua", STR_ARG(module));
     char *at = (char *)(uintptr_t)path.ptr;
@@ -87,7 +94,7 @@ static struct str files_path_of(struct arena *arena, struct str module)
     }
     for (size_t i = 0; i <= module.len; i++) {
         if (i == module.len || module.ptr[i] == '.') {
-            if (!files_is_name(str_sub(module.ptr + begin, i - begin))) {
+            if (!plugin_files_is_name(str_sub(module.ptr + begin, i - begin))) {
                 return STR_NULL;
             }
             begin = i + 1;
@@ -149,6 +156,27 @@ static enum err files_check_strings(const struct plugin_file *file,
     return ERR_NONE;
 }
 
+/* path: inside the folder. Errors: those of source_read(). */
+static enum err files_read(struct disk *disk,
+                           const struct plugin_folder *folder, struct str path,
+                           struct arena *arena, struct str *out,
+                           struct why *why)
+{
+    if (folder->path != NULL) {
+        return source_read(
+            disk,
+            arena_printf(arena, "%s/%.*s", folder->path, STR_ARG(path)).ptr,
+            PLUGIN_FILE_BYTES_MAX, arena, out, why);
+    }
+    for (size_t i = 0; i < folder->files_count; i++) {
+        if (str_eq(folder->files[i].name, path)) {
+            *out = arena_str(arena, folder->files[i].text);
+            return ERR_NONE;
+        }
+    }
+    return why_set(why, ERR_NOT_FOUND, "no such file");
+}
+
 /* Adds what the file at index requires. */
 static enum err files_add_required(struct disk *disk,
                                    const struct plugin_folder *folder,
@@ -162,7 +190,7 @@ static enum err files_add_required(struct disk *disk,
     lexer_init(&lexer, file->text);
     lexer_next(&lexer);
     while (files_next_module(&lexer, &module)) {
-        struct str path = files_path_of(arena, module);
+        struct str path = plugin_files_path_of(arena, module);
         struct plugin_file found = {.name = STR_NULL};
         enum err err;
 
@@ -179,10 +207,7 @@ static enum err files_add_required(struct disk *disk,
                            "%.*s:%d: a plugin has at most %d files",
                            STR_ARG(file->name), lexer.line, PLUGIN_FILES_MAX);
         }
-        err = source_read(
-            disk,
-            arena_printf(arena, "%s/%.*s", folder->path, STR_ARG(path)).ptr,
-            PLUGIN_FILE_BYTES_MAX, arena, &found.text, why);
+        err = files_read(disk, folder, path, arena, &found.text, why);
         if (err) {
             return why_wrap(why, err, "%.*s:%d: require \"%.*s\": %.*s",
                             STR_ARG(file->name), lexer.line, STR_ARG(module),
@@ -219,7 +244,7 @@ enum err plugin_files_find(struct disk *disk,
                            struct arena *arena, struct plugin_files *out,
                            struct why *why)
 {
-    if (!files_is_name(name)) {
+    if (!plugin_files_is_name(name)) {
         return why_set(
             why, ERR_INVALID,
             "\"%.*s\" is not the name of a plugin: write \"by-country\" "
@@ -230,11 +255,9 @@ enum err plugin_files_find(struct disk *disk,
         struct plugin_file file = {.name = arena_printf(arena, "%s/%.*s.lua",
                                                         folders[i].name,
                                                         STR_ARG(name))};
-        enum err err = source_read(
-            disk,
-            arena_printf(arena, "%s/%.*s.lua", folders[i].path, STR_ARG(name))
-                .ptr,
-            PLUGIN_FILE_BYTES_MAX, arena, &file.text, why);
+        enum err err = files_read(
+            disk, &folders[i], arena_printf(arena, "%.*s.lua", STR_ARG(name)),
+            arena, &file.text, why);
 
         if (err == ERR_NONE) {
             return plugin_files_of_text(disk, &folders[i], file, arena, out,

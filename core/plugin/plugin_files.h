@@ -17,16 +17,24 @@ enum {
 
 /* A folder for plugins. */
 struct plugin_folder {
-    const char *path;
+    const char *path; /* NULL: its files are in memory */
     /* What its files are called in messages and where they are stored, without
      * the place where it is on this machine: "plugins". */
     const char *name;
+    const struct plugin_file *files; /* in memory: "a.lua", "lib/geo.lua" */
+    size_t files_count;
 };
 
 struct plugin_files {
     struct plugin_file *items; /* the plugin, then what it requires */
     int32_t count;
 };
+
+/* Whether a plugin, or a part of the path of a library, can have this name. */
+bool plugin_files_is_name(struct str name);
+/* "lib.geo" as "lib/geo.lua", in the arena; null: it is not a library's name.
+ */
+struct str plugin_files_path_of(struct arena *arena, struct str module);
 
 /* Finds a plugin by its name, in the first of the folders that has it. out: in
  * the arena.

@@ -84,12 +84,12 @@ struct value_place evaluate_place(lua_State *lua, int level)
 
 /* A file's text into the arena; raises where it cannot be read. The first file
  * has no line that could be blamed. */
-static struct str evaluate_read(lua_State *lua, const char *path)
+static struct str evaluate_read(lua_State *lua, const char *path, size_t limit)
 {
     struct evaluate *e = evaluate_of(lua);
     struct why why = {{0}};
     struct str source;
-    enum err err = source_read(e->input->disk, path, EVALUATE_FILE_BYTES_MAX,
+    enum err err = source_read(e->input->disk, path, limit,
                                e->complaints->arena, &source, &why);
 
     if ((err == ERR_NOT_FOUND || err == ERR_TOO_LARGE) && e->file_count > 0) {
@@ -127,7 +127,7 @@ static void evaluate_count_data(lua_State *lua, struct str text)
 
 bool evaluate_is_lua(lua_State *lua, const char *path)
 {
-    struct str source = evaluate_read(lua, path);
+    struct str source = evaluate_read(lua, path, EVALUATE_FILE_BYTES_MAX);
     bool compiles =
         luaL_loadbufferx(lua, source.ptr, source.len, path, "t") == LUA_OK;
     struct lexer lexer;
@@ -158,7 +158,7 @@ void evaluate_data(lua_State *lua, const char *path)
 
 void evaluate_json(lua_State *lua, const char *path)
 {
-    struct str text = evaluate_read(lua, path);
+    struct str text = evaluate_read(lua, path, EVALUATE_FILE_BYTES_MAX);
     struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
     struct jsonscan_value value;
     size_t good_bytes = text_utf8(text);
@@ -183,7 +183,7 @@ void evaluate_chunk(lua_State *lua, const char *path)
 {
     struct evaluate *e = evaluate_of(lua);
     int number = e->file_count;
-    struct str source = evaluate_read(lua, path);
+    struct str source = evaluate_read(lua, path, EVALUATE_CODE_BYTES_MAX);
     struct evaluate_file *file;
     char chunk[16];
 

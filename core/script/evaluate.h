@@ -28,7 +28,8 @@
 enum {
     EVALUATE_MS = 1000,
     EVALUATE_MEMORY_BYTES = 32 << 20,
-    EVALUATE_FILE_BYTES_MAX = 1 << 20,
+    EVALUATE_CODE_BYTES_MAX = 8 << 20, /* an export is a single file */
+    EVALUATE_FILE_BYTES_MAX = 1 << 20, /* of other included files */
     EVALUATE_FILES_MAX = 1000,
     EVALUATE_VALUES_MAX = 200000,       /* of the result ... */
     EVALUATE_TEXT_BYTES_MAX = 16 << 20, /* ... and their text */

@@ -57,7 +57,9 @@ static enum err secret_read(struct arena *arena, const char *where,
                    : ERR_NONE;
     }
     if (strncmp(where, "file:/", 6) != 0) {
-        return why_set(why, ERR_INVALID, "write an absolute path");
+        return why_set(
+            why, ERR_INVALID,
+            "its folder does not exist, or the path is not absolute");
     }
     err = disk_read_all(disk_real(), where + 5, SECRET_BYTES_MAX, &bytes,
                         &count, why);

@@ -143,8 +143,8 @@ static void settings_report_doubts(struct settings_work *work)
     if (work->out->strict && work->complaints.count == 0) {
         complaint_add_all(&work->complaints, &work->doubts);
     }
-    work->doubts.are_warnings = true;
-    report = complaint_report(&work->doubts);
+    complaint_add_all(&work->warnings, &work->doubts);
+    report = complaint_report(&work->warnings);
     work->out->warnings = arena_str(&work->out->arena, str_of(report)).ptr;
     mem_free(report);
 }
@@ -163,6 +163,8 @@ enum err settings_load(const struct settings_input *input,
     work->complaints.arena = &scratch;
     work->of_plugins.arena = &scratch;
     work->doubts.arena = &scratch;
+    work->warnings.arena = &scratch;
+    work->warnings.are_warnings = true;
     if (settings_read_file(work)) {
         for (size_t i = 0; i < input->set_count; i++) {
             settings_take_set(work, input->sets[i]);

@@ -202,7 +202,7 @@ struct settings {
     const struct settings_skipped *skipped;
     const char *skipped_report; /* why plugins were skipped; "": none was */
 
-    const char *warnings; /* lines about mistakes that `strict` would refuse */
+    const char *warnings; /* lines about mistakes that are not errors */
 
     const struct settings_origin *origins; /* of what was given */
     size_t origin_count;

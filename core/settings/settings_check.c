@@ -380,6 +380,7 @@ void settings_check(struct settings_work *work)
     settings_check_guard(work);
     settings_check_configs(work);
     settings_check_folders(work);
+    settings_check_sources(work);
     settings_check_listeners(work);
     settings_check_cluster(work);
     settings_check_replication(work);

@@ -1,8 +1,8 @@
 /* settings_folders.c - where plugins are: in the folders of the settings, and
- * last, for an installed program, those that come with it. */
+ * last those that come with the program. */
 #include "settings/settings_private.h"
 
-#include "run/installed.h"
+#include "plugin/plugin_shipped.h"
 #include "script/evaluate.h"
 
 enum { FOLDERS_MAX = 16 };
@@ -60,7 +60,6 @@ void settings_check_folders(struct settings_work *work)
                                          .text = {"plugins", 7}};
     struct setting_given given = *settings_given(work, "plugins.path");
     struct settings_folders *out = &work->out->plugins;
-    const struct installed *installed = installed_find();
     const struct value *items;
     size_t count = 1;
     struct plugin_folder *folders;
@@ -82,9 +81,6 @@ void settings_check_folders(struct settings_work *work)
             out->count++;
         }
     }
-    if (installed != NULL) {
-        folders[out->count++] = (struct plugin_folder){
-            .path = installed->plugins, .name = installed->plugins};
-    }
+    folders[out->count++] = plugin_shipped_folder(&work->out->arena);
     out->items = folders;
 }

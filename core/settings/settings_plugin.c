@@ -206,8 +206,10 @@ static void plugin_take_options(struct plugin_taken *p)
 {
     struct arena *arena = p->work->complaints.arena;
     const struct value *refused;
-    struct str options = value_json(arena, &p->options, &refused);
+    struct str options;
 
+    settings_secret_anchor(p->work, &p->options);
+    options = value_json(arena, &p->options, &refused);
     if (refused == NULL) {
         p->out->spec.options = arena_str(&p->work->out->arena, options);
         return;

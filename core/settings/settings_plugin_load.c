@@ -6,6 +6,7 @@
 
 /* A plugin whose files were read. */
 struct settings_source {
+    struct str key; /* as the config names it */
     const struct settings_plugin *plugin;
     struct settings_source *next;
 };
@@ -65,21 +66,27 @@ static enum err load_read(struct plugin_taken *p, struct why *why)
     if (p->plugin->kind == VALUE_INLINE) {
         err = load_read_inline(p, &files, why);
     } else {
-        p->out->spec.plugin = arena_str(&out->arena, p->plugin->text);
+        struct str key = p->plugin->text;
+        const struct value *entry = settings_find_source(p->work, key);
+
+        p->out->spec.plugin = arena_str(
+            &out->arena, entry == NULL ? key : settings_source_name(key));
         for (const struct settings_source *at = p->work->sources; at != NULL;
              at = at->next) {
             const struct settings_plugin *other = at->plugin;
 
-            if (str_eq(other->spec.plugin, p->out->spec.plugin)) {
+            if (str_eq(at->key, key)) {
                 p->out->files = other->files;
                 p->out->spec.files = other->spec.files;
                 p->out->spec.files_count = other->spec.files_count;
                 return ERR_NONE;
             }
         }
-        err = plugin_files_find(disk_real(), out->plugins.items,
-                                out->plugins.count, p->plugin->text,
-                                &out->arena, &files, why);
+        err = entry != NULL
+                  ? settings_read_source(p->work, key, entry, &files, why)
+                  : plugin_files_find(disk_real(), out->plugins.items,
+                                      out->plugins.count, key, &out->arena,
+                                      &files, why);
     }
     if (!err) {
         load_keep_files(p, &files);
@@ -88,7 +95,8 @@ static enum err load_read(struct plugin_taken *p, struct why *why)
         struct settings_source *source =
             ARENA_NEW(p->work->complaints.arena, struct settings_source);
 
-        *source = (struct settings_source){p->out, p->work->sources};
+        *source =
+            (struct settings_source){p->plugin->text, p->out, p->work->sources};
         p->work->sources = source;
     }
     return err;

@@ -142,6 +142,7 @@ struct settings_work {
     const char *(*env)(const char *name); /* never NULL */
     struct complaints complaints;
     struct complaints of_plugins; /* that are skipped */
+    struct complaints warnings;   /* that are never errors */
     struct complaints doubts;     /* warnings, or errors with strict = true */
     struct setting_given scalars[SETTINGS_SCALARS_MAX];
     struct setting_config_given *configs; /* defaults.config */
@@ -234,11 +235,29 @@ struct str settings_secret_read(struct settings_work *work,
 /* settings_guard.c: checks the form of cluster.id. */
 void settings_check_guard(struct settings_work *work);
 
+/* Makes each relative "file:" of a secret in the value absolute. */
+void settings_secret_anchor(struct settings_work *work, struct value *value);
+
 /* settings_origins.c: remembers where settings were given. */
 void settings_keep_origins(struct settings_work *work);
 
 /* settings_folders.c: the folders for plugins */
 void settings_check_folders(struct settings_work *work);
+
+/* settings_sources.c: checks plugins.sources; after the folders. */
+void settings_check_sources(struct settings_work *work);
+/* The entry of plugins.sources with this key; NULL: there is none. */
+const struct value *settings_find_source(const struct settings_work *work,
+                                         struct str key);
+/* The plugin's name in a key: "mine" of "mine@3". */
+struct str settings_source_name(struct str key);
+/* The files of an entry, in the settings' arena.
+ * Errors: those of plugin_files_of_text(). */
+MUST_USE enum err settings_read_source(struct settings_work *work,
+                                       struct str key,
+                                       const struct value *entry,
+                                       struct plugin_files *out,
+                                       struct why *why);
 
 /* A plugin on its way. The caller sets the first five fields, and out->stage.
  */

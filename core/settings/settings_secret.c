@@ -5,6 +5,8 @@
 #include "base/mem.h"
 #include "script/evaluate.h"
 
+#include <stdlib.h>
+
 /* A recorded handshake lets an attacker try guesses offline. */
 enum { SECRET_BYTES_MIN = 16, SECRET_BYTES_MAX = 4096 };
 
@@ -40,6 +42,39 @@ static const char *secret_path(struct settings_work *work,
         return path;
     }
     return arena_printf(arena, "%.*s/%s", (int)(slash - file), file, path).ptr;
+}
+
+/* Brokers run in other folders, so the cluster stores the whole path. A link at
+ * its end stays, because tools replace such links to change a secret. */
+static struct str secret_anchor_file(struct settings_work *work,
+                                     struct str reference)
+{
+    const struct setting_given given = {.source = SETTING_FROM_FILE};
+    struct arena *arena = work->complaints.arena;
+    const char *path =
+        secret_path(work, &given, reference.ptr + strlen("file:"));
+    const char *slash = strrchr(path, '/');
+    const char *name = slash == NULL ? path : slash + 1;
+    char *folder = realpath(
+        arena_printf(arena, "%.*s.", (int)(name - path), path).ptr, NULL);
+    struct str whole = folder == NULL
+                           ? arena_printf(arena, "file:%s", path)
+                           : arena_printf(arena, "file:%s/%s", folder, name);
+
+    free(folder);
+    return whole;
+}
+
+void settings_secret_anchor(struct settings_work *work, struct value *value)
+{
+    if (value->kind == VALUE_SECRET &&
+        strncmp(value->text.ptr, "file:", strlen("file:")) == 0 &&
+        value->text.ptr[strlen("file:")] != '/') {
+        value->text = secret_anchor_file(work, value->text);
+    }
+    for (size_t i = 0; value_is_table(value) && i < value->table.count; i++) {
+        settings_secret_anchor(work, &value->table.items[i]);
+    }
 }
 
 static struct str secret_from_file(struct settings_work *work,

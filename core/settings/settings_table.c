@@ -219,8 +219,14 @@ const struct setting settings_scalars[] = {
      .example = "my-plugins",
      .about = "Folder for plugins, or a list of folders. A relative path "
               "starts at the folder of the config file, and with --set at the "
-              "current folder. An installed broker also finds the plugins that "
-              "come with it."},
+              "current folder. The plugins that come with Tidemark are "
+              "always found."},
+    {.path = "plugins.sources",
+     .type = SETTING_TABLE,
+     .initial = "",
+     .example = "{ one = \"return function(key, all) return all[1] end\" }",
+     .about = "Plugins whose source is in the config, as `tidemark export` "
+              "prints them. They take precedence over files of the same name."},
 
     SETTING("coordinator.initial_rebalance_delay", DURATION,
             coordinator.initial_rebalance_delay_ms, "3s", 0, HOUR,

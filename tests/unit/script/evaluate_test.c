@@ -343,12 +343,12 @@ static void includes_run_in_order_and_never_in_a_circle(void **state)
 
 static void a_file_too_large_or_absent_is_told(void **state)
 {
-    char *big = mem_alloc((1 << 20) + 1);
+    char *big = mem_alloc((8 << 20) + 1);
     struct value root;
     char *report;
 
-    memset(big, ' ', (1 << 20) + 1);
-    refuses_bytes(big, (1 << 20) + 1, "config.lua: larger than 1024 KiB\n");
+    memset(big, ' ', (8 << 20) + 1);
+    refuses_bytes(big, (8 << 20) + 1, "config.lua: larger than 8192 KiB\n");
     mem_free(big);
     assert_int_equal(unlink("config.lua"), 0);
     assert_int_equal(evaluate(&root, &report), ERR_INVALID);

@@ -39,7 +39,8 @@ static void every_setting_is_named_when_it_changes(void **state)
         char told[200] = "";
         struct settings *after;
 
-        if (setting->type == SETTING_FOLDERS) {
+        if (setting->type == SETTING_FOLDERS ||
+            setting->type == SETTING_TABLE) {
             continue; /* a running broker obeys it */
         }
         if (strcmp(setting->path, "strict") == 0 ||
