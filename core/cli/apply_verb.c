@@ -122,13 +122,11 @@ static int apply_end(const struct apply *apply, struct arena *arena)
     return ARGS_FAILED;
 }
 
-static int apply_run(const struct planned *planned, struct apply *apply,
-                     struct arena *arena)
+static int apply_run(const char *folder, const struct plan *plan,
+                     struct apply *apply, struct arena *arena)
 {
-    struct apply_send send = {.folder = planned->folder,
-                              .plan = planned->plan,
-                              .told = apply_told,
-                              .arg = apply};
+    struct apply_send send = {
+        .folder = folder, .plan = plan, .told = apply_told, .arg = apply};
     struct why why = {{0}};
 
     apply->has_terminal = isatty(STDERR_FILENO) != 0;
@@ -182,9 +180,48 @@ static int apply_planned(const struct args *args, const struct planned *planned)
         fputs("nothing was applied\n", stderr);
         code = ARGS_FAILED;
     } else if (apply.count > 0) {
-        code = apply_run(planned, &apply, &arena);
+        code = apply_run(planned->folder, planned->plan, &apply, &arena);
     }
     arena_reset(&arena);
+    return code;
+}
+
+/* The plan was reviewed, so there is no question. */
+static int apply_saved(const struct args *args, const struct plan_file *file)
+{
+    struct apply apply = {.count = file->plan.count,
+                          .is_json = args_has(args, "json")};
+    struct planned planned;
+    int code = ARGS_DONE;
+
+    if (file->blocked > 0 &&
+        (args_has(args, "allow-delete") || args_has(args, "force"))) {
+        return args_misused(args->command,
+                            "a flag cannot add a change to a saved plan: give "
+                            "the flag to `tidemark plan`, and save it again");
+    }
+    if (!planned_open_saved(args, file, &planned)) {
+        fputs("nothing was applied\n", stderr);
+        return ARGS_FAILED;
+    }
+    printf("%.*s", STR_ARG(apply.is_json ? file->json : file->text));
+    fflush(stdout);
+    if (apply.count > 0) {
+        code = apply_run(planned.folder, &file->plan, &apply, args->arena);
+    }
+    planned_close(&planned);
+    return code;
+}
+
+static int apply_file(const struct args *args, const char *path)
+{
+    struct why why = {""};
+    struct plan_file file;
+    int code = plan_file_read(path, &file, &why) == ERR_NONE
+                   ? apply_saved(args, &file)
+                   : cli_failed(&why);
+
+    plan_file_close(&file);
     return code;
 }
 
@@ -193,6 +230,9 @@ int apply_verb(const struct args *args)
     struct planned planned;
     int code;
 
+    if (args->operand_count > 0) {
+        return apply_file(args, args->operands[0]);
+    }
     if (!args_has(args, "yes") && !cli_can_ask()) {
         return args_misused(args->command, "there is no terminal to ask on: "
                                            "say --yes");

@@ -36,6 +36,7 @@ int produce_verb(const struct args *args);
 int consume_verb(const struct args *args);
 int plan_verb(const struct args *args);
 int apply_verb(const struct args *args);
+int export_verb(const struct args *args);
 int sql_verb(const struct args *args);
 
 #endif

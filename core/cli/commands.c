@@ -127,12 +127,23 @@ static const struct args_option cli_consume_options[] = {
 
 static const struct args_option cli_plan_options[] = {
     CLI_PLAN,
+    {"out", "FILE", "save the plan, for `tidemark apply FILE`"},
     CLI_JSON,
 };
 
 static const struct args_option cli_apply_options[] = {
     {"yes", NULL, "do not ask; required where there is no terminal"},
     CLI_PLAN,
+    CLI_JSON,
+};
+
+static const struct args_option cli_export_options[] = {
+    {"server", "HOST:PORT",
+     "a broker of Tidemark or Apache Kafka, or several\nwith commas"},
+    {"data", "FOLDER",
+     "the data folder of a broker on this machine\n(default: that of the "
+     "config)"},
+    {"config", "FILE", "its config file; by default that of `tidemark serve`"},
     CLI_JSON,
 };
 
@@ -302,15 +313,31 @@ static const struct args_command cli_table[] = {
      .run = plan_verb,
      .misuse_fails = true},
     {.name = "apply",
-     .about = "Makes the topics of the cluster what a config declares. Prints "
-              "the plan and\nasks first. What `tidemark plan` does not show is "
-              "never changed: where\nsomebody has changed a topic since, its "
-              "change is refused.\n\n"
-              "Exits with 0 if all was applied or there is nothing to do, 1 on "
-              "errors.",
+     .operands = "[FILE]",
+     .operands_max = 1,
+     .about =
+         "Makes the topics of the cluster what a config declares. Prints "
+         "the plan and\nasks first. What `tidemark plan` does not show is "
+         "never changed: where\nsomebody has changed a topic since, its "
+         "change is refused.\n\n"
+         "With a FILE from `tidemark plan --out`, it applies exactly that "
+         "plan and does\nnot ask. It refuses another cluster, or one whose "
+         "topics have changed since.\n\n"
+         "Exits with 0 if all was applied or there is nothing to do, 1 on "
+         "errors.",
      .example = "tidemark apply --config /etc/tidemark/config.lua --yes",
      OPTIONS(cli_apply_options),
      .run = apply_verb},
+    {.name = "export",
+     .about = "Prints the cluster as a config whose plan is empty. It has the "
+              "topics with\ntheir configs and plugins, the assignors, and the "
+              "source of your own plugins.\n\n"
+              "From Apache Kafka, or from a broker on another machine, it "
+              "reads only topics\nand configs. Configs that Tidemark does not "
+              "support become comments.",
+     .example = "tidemark export --server kafka1:9092 > topics.lua",
+     OPTIONS(cli_export_options),
+     .run = export_verb},
     {.name = "sql",
      .operands = "[QUERY]",
      .operands_max = ARGS_ANY, /* the verb says that quotes are missing */

@@ -4,6 +4,21 @@
 
 enum { PLAN_VERB_PENDING = 2 };
 
+/* False: the plan was not saved, and stderr says why. */
+static bool plan_verb_save(const struct planned *planned, const char *path)
+{
+    struct why why = {""};
+
+    if (planned->plan->kinds[PLAN_ERROR] > 0) {
+        (void)why_set(&why, ERR_INVALID, "it has errors");
+    } else if (planned_save(planned, path, &why) == ERR_NONE) {
+        return true;
+    }
+    (void)why_wrap(&why, ERR_INVALID, "the plan was not saved");
+    (void)cli_failed(&why);
+    return false;
+}
+
 int plan_verb(const struct args *args)
 {
     struct planned planned;
@@ -19,6 +34,10 @@ int plan_verb(const struct args *args)
         code = ARGS_FAILED;
     } else if (plan->count > plan->kinds[PLAN_UNMANAGED] || plan->strays > 0) {
         code = PLAN_VERB_PENDING;
+    }
+    if (args_has(args, "out") &&
+        !plan_verb_save(&planned, args_value(args, "out"))) {
+        code = ARGS_FAILED;
     }
     planned_close(&planned);
     return code;

@@ -68,13 +68,12 @@ static int64_t planned_now_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-static enum err planned_compare(const struct args *args, struct planned *out,
-                                struct why *why)
+static enum err planned_compare(struct planned *out, struct why *why)
 {
     struct plan_input input = {.settings = out->settings,
                                .state = &out->look.state,
-                               .allow_delete = args_has(args, "allow-delete"),
-                               .force = args_has(args, "force"),
+                               .allow_delete = out->input.allow_delete,
+                               .force = out->input.force,
                                .now_ms = planned_now_ms(),
                                .look = plan_look_at,
                                .arg = &out->look};
@@ -94,6 +93,7 @@ static enum err planned_compare(const struct args *args, struct planned *out,
         plan_look_close(&out->look);
         return err;
     }
+    out->input = input;
     out->plan = plan_new(&input);
     return ERR_NONE;
 }
@@ -105,7 +105,9 @@ bool planned_open(const struct args *args, struct planned *out)
     struct why why = {{0}};
     enum err err;
 
-    *out = (struct planned){0};
+    *out = (struct planned){
+        .input = {.allow_delete = args_has(args, "allow-delete"),
+                  .force = args_has(args, "force")}};
     if (settings_open(&input, "nothing was compared", &out->settings)) {
         return false;
     }
@@ -115,12 +117,11 @@ bool planned_open(const struct args *args, struct planned *out)
                       "name it with --config FILE");
     } else if (data == NULL && args_has(args, "server")) {
         out->folder = folder_of_server(args_value(args, "server"), &why);
-        err = out->folder == NULL ? ERR_NOT_FOUND
-                                  : planned_compare(args, out, &why);
+        err = out->folder == NULL ? ERR_NOT_FOUND : planned_compare(out, &why);
     } else {
         out->folder =
             mem_dupz(data != NULL ? data : out->settings->node.data_dir);
-        err = planned_compare(args, out, &why);
+        err = planned_compare(out, &why);
     }
     if (err != ERR_NONE) {
         mem_free(out->folder);
@@ -128,6 +129,78 @@ bool planned_open(const struct args *args, struct planned *out)
         cli_failed(&why);
     }
     return err == ERR_NONE;
+}
+
+/* Settings that declare only the deletions of a saved plan. */
+static struct settings *planned_declare_deletions(const struct plan *saved)
+{
+    struct settings *settings;
+    char *report;
+
+    must(settings_load(&(struct settings_input){.machine_bytes = UINT32_MAX},
+                       &settings, &report) == ERR_NONE);
+    mem_free(report);
+    settings->topics = arena_array(&settings->arena, saved->kinds[PLAN_DELETE],
+                                   sizeof(settings->topics[0]));
+    for (size_t i = 0; i < saved->count; i++) {
+        if (saved->items[i].kind == PLAN_DELETE) {
+            settings->topics[settings->topic_count++] = (struct settings_topic){
+                .name = saved->items[i].topic.ptr, .absent = true};
+        }
+    }
+    return settings;
+}
+
+/* A topic may have got readers since the plan was saved. */
+static enum err planned_check_deletions(const struct plan *now, struct why *why)
+{
+    for (size_t i = 0; i < now->count; i++) {
+        if (now->items[i].kind == PLAN_DELETE && now->items[i].needs != NULL) {
+            return why_set(
+                why, ERR_INVALID,
+                "the saved plan is stale: it deletes topic \"%.*s\", "
+                "which may have been read since; run `tidemark plan "
+                "--out` again",
+                STR_ARG(now->items[i].topic));
+        }
+    }
+    return ERR_NONE;
+}
+
+bool planned_open_saved(const struct args *args, const struct plan_file *file,
+                        struct planned *out)
+{
+    struct why why = {{0}};
+
+    *out = (struct planned){
+        .folder = folder_find(args),
+        .input = {.allow_delete = true, .force = file->is_forced}};
+    if (out->folder == NULL) {
+        return false;
+    }
+    out->settings = planned_declare_deletions(&file->plan);
+    if (planned_compare(out, &why) != ERR_NONE) {
+        mem_free(out->folder);
+        settings_free(out->settings);
+    } else if (plan_file_check(file, &out->look.state, &why) ||
+               planned_check_deletions(out->plan, &why)) {
+        planned_close(out);
+    } else {
+        return true;
+    }
+    (void)cli_failed(&why);
+    return false;
+}
+
+enum err planned_save(const struct planned *planned, const char *path,
+                      struct why *why)
+{
+    struct arena arena = {0};
+    enum err err = plan_file_write(path, planned->plan, &planned->input,
+                                   planned_title(planned, &arena), why);
+
+    arena_reset(&arena);
+    return err;
 }
 
 void planned_close(struct planned *planned)

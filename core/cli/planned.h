@@ -4,6 +4,7 @@
 #define CLI_PLANNED_H
 
 #include "base/args.h"
+#include "plan/plan_file.h"
 #include "plan/plan_look.h"
 
 struct planned {
@@ -11,6 +12,7 @@ struct planned {
     char *folder;              /* of the broker's data: for admin/ask.h */
     struct settings *settings; /* private from here on */
     struct plan_look look;
+    struct plan_input input;
 };
 
 /* Reads the config, asks the broker of its data folder to store all changes,
@@ -18,6 +20,14 @@ struct planned {
  * On success ends with planned_close(). False: it has said on stderr what is
  * wrong. */
 MUST_USE bool planned_open(const struct args *args, struct planned *out);
+/* The same for a saved plan: finds the broker, and checks that the plan still
+ * fits its cluster. Only out->folder is of use. */
+MUST_USE bool planned_open_saved(const struct args *args,
+                                 const struct plan_file *file,
+                                 struct planned *out);
+/* Errors: those of plan_file_write(). */
+MUST_USE enum err planned_save(const struct planned *planned, const char *path,
+                               struct why *why);
 void planned_close(struct planned *planned);
 
 /* The first line of the plan, which names the cluster and the file. */

@@ -25,35 +25,44 @@ bool configs_parse(const struct args *args, const char *text,
     return true;
 }
 
-enum err configs_ask(struct client *client, struct str topic,
-                     struct arena *arena,
-                     struct describe_configs_response_result *out,
-                     struct why *why)
+enum err configs_ask_all(struct client *client, const struct str *topics,
+                         size_t count, struct arena *arena,
+                         struct describe_configs_response *out, struct why *why)
 {
-    struct describe_configs_request_resource resource;
-    struct describe_configs_response response;
     struct describe_configs_request request;
     struct exchange x = {.arena = arena};
     enum err err =
         client_exchange(client, CLIENT_ANY, &x, API_DESCRIBE_CONFIGS, 4, why);
 
-    describe_configs_response_result_init(out);
     if (err) {
-        return err == ERR_UNSUPPORTED ? ERR_NONE : err;
+        return err;
     }
-    describe_configs_request_resource_init(&resource);
-    resource.resource_type = CONFIGS_RESOURCE_TOPIC;
-    resource.resource_name = topic;
-    resource.configuration_keys_count = -1;
     describe_configs_request_init(&request);
-    request.resources = &resource;
-    request.resources_count = 1;
-    err = EXCHANGE_ASK(describe_configs, &x, &request, &response, why);
+    request.resources = arena_array(arena, count, sizeof(*request.resources));
+    request.resources_count = (int32_t)count;
+    for (size_t i = 0; i < count; i++) {
+        describe_configs_request_resource_init(&request.resources[i]);
+        request.resources[i].resource_type = CONFIGS_RESOURCE_TOPIC;
+        request.resources[i].resource_name = topics[i];
+        request.resources[i].configuration_keys_count = -1;
+    }
+    return EXCHANGE_ASK(describe_configs, &x, &request, out, why);
+}
+
+enum err configs_ask(struct client *client, struct str topic,
+                     struct arena *arena,
+                     struct describe_configs_response_result *out,
+                     struct why *why)
+{
+    struct describe_configs_response response;
+    enum err err = configs_ask_all(client, &topic, 1, arena, &response, why);
+
+    describe_configs_response_result_init(out);
     if (!err && response.results_count == 1 &&
         response.results[0].error_code == 0) {
         *out = response.results[0];
     }
-    return err;
+    return err == ERR_UNSUPPORTED ? ERR_NONE : err;
 }
 
 struct str configs_value(const struct describe_configs_response_result *configs,

@@ -24,6 +24,13 @@ MUST_USE enum err configs_ask(struct client *client, struct str topic,
                               struct describe_configs_response_result *out,
                               struct why *why);
 
+/* The broker's answer about several topics, in the arena. */
+MUST_USE enum err configs_ask_all(struct client *client,
+                                  const struct str *topics, size_t count,
+                                  struct arena *arena,
+                                  struct describe_configs_response *out,
+                                  struct why *why);
+
 /* The value of one of them; null: it is not there. */
 struct str configs_value(const struct describe_configs_response_result *configs,
                          struct str name);

@@ -96,6 +96,7 @@ struct plan_item {
     /* Apply leaves the item out until these flags are given; NULL: it does not.
      */
     const char *needs;
+    struct str saved_step; /* its JSON, if it comes from a saved plan */
     struct str why; /* the cause of an error and its remedy; may be empty */
 };
 

@@ -138,6 +138,10 @@ bool plan_step_write(const struct plan_item *item, FILE *out)
 {
     const struct settings_topic *wanted = item->wanted;
 
+    if (!str_is_null(item->saved_step)) {
+        fwrite(item->saved_step.ptr, 1, item->saved_step.len, out);
+        return true;
+    }
     if (reconcile_select(RECONCILE_APPLY, item->kind, false,
                          RECONCILE_OUTDATED) != RECONCILE_RUN ||
         item->needs != NULL) {

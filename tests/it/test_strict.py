@@ -49,14 +49,15 @@ def test_the_word_default_takes_a_config_back(site):
 def test_a_strict_file_takes_back_what_a_file_set_and_nothing_else(site):
     write(site, "strict = true\ngroups = { g = { assignor = 'deal' } }\n"
           "topics = { gone = {}, a = { partitioner = 'first', serializers = "
-          "{ 'check' }, config = { ['segment.ms'] = '1h' } } }\n")
+          "{ 'check' }, shadow_partitioner = 'by-key',\n"
+          "config = { ['segment.ms'] = '1h' } } }\n")
     site.apply()
     alter(site.raw, "a", "flush.ms", "5")
     site.declare("{ a = {} }")
-    assert "Nothing to do: 5 unmanaged." in site.run("plan")[0]
+    assert "Nothing to do: 6 unmanaged." in site.run("plan")[0]
 
     write(site, "strict = true\ntopics = { a = {} }\n")
-    assert "Applied 4 changes." in site.apply("--allow-delete", "--force")[0]
+    assert "Applied 5 changes." in site.apply("--allow-delete", "--force")[0]
     assert overrides(site) == ["a,flush.ms,5"]
     out, _ = site.run("plan", code=2)
     assert re.findall(r"^  (.) topic (\w+)", out, re.M) == [

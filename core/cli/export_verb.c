@@ -1,0 +1,109 @@
+/* export_verb.c - export: prints the cluster as a config file.
+ *
+ * A broker on this machine is read through its files, which have the plugins.
+ * Any other --server is asked with Kafka's protocol. */
+#include "admin/ask.h"
+#include "base/mem.h"
+#include "cli/cli_private.h"
+#include "cli/folder.h"
+#include "export/export.h"
+#include "meta/db.h"
+
+/* Says on stderr what the output lacks, because it often goes into a file. */
+static void export_verb_warn(const struct export *export)
+{
+    size_t configs = 0;
+    size_t topics = 0;
+
+    for (size_t i = 0; i < export->count; i++) {
+        const struct export_topic *topic = &export->topics[i];
+
+        topics += topic->unread.len > 0;
+        for (size_t j = 0; j < topic->configs.count; j++) {
+            configs += !str_is_null(topic->configs.items[j].why);
+        }
+    }
+    if (configs > 0) {
+        fprintf(stderr,
+                "warning: %zu config%s cannot be set in Tidemark: search the "
+                "Lua output for \"left out\"\n",
+                configs, configs == 1 ? "" : "s");
+    }
+    if (topics > 0) {
+        fprintf(stderr,
+                "warning: the plugins of %zu topic%s are left out: run export "
+                "on the machine of a broker, as root or the broker's user\n",
+                topics, topics == 1 ? "" : "s");
+    }
+    if (export->defaults.count > 0) {
+        fputs("warning: the brokers give all topics other defaults than "
+              "Tidemark's: see the top of the Lua output\n",
+              stderr);
+    }
+}
+
+static void export_verb_print(const struct args *args,
+                              const struct export *export)
+{
+    if (args_has(args, "json")) {
+        export_write_json(export, stdout);
+    } else {
+        export_write_lua(export, stdout);
+    }
+    fflush(stdout);
+    export_verb_warn(export);
+}
+
+static int export_verb_local(const struct args *args, const char *folder)
+{
+    const char *path = arena_printf(args->arena, "%s/meta.db", folder).ptr;
+    struct export export = {0};
+    struct why why = {""};
+    struct state state;
+
+    if (ask_sync(folder, &why) || db_read_state(path, &state, &why)) {
+        return cli_failed(&why);
+    }
+    export_read_state(&export, &state);
+    export_verb_print(args, &export);
+    arena_reset(&export.arena);
+    state_fini(&state);
+    return ARGS_DONE;
+}
+
+static int export_verb_server(const struct args *args)
+{
+    struct export export = {0};
+    struct why why = {""};
+    struct client *client;
+    int code = ARGS_DONE;
+
+    if (!cli_connect(args, &client, &code)) {
+        return code;
+    }
+    if (export_read_server(&export, client, &why) == ERR_NONE) {
+        export_verb_print(args, &export);
+    } else {
+        code = cli_failed(&why);
+    }
+    client_close(client);
+    arena_reset(&export.arena);
+    return code;
+}
+
+int export_verb(const struct args *args)
+{
+    bool has_server = args_has(args, "server") && !args_has(args, "data");
+    struct why why = {""};
+    char *folder = has_server
+                       ? folder_of_server(args_value(args, "server"), &why)
+                       : folder_find(args);
+    int code;
+
+    if (folder == NULL) {
+        return has_server ? export_verb_server(args) : ARGS_FAILED;
+    }
+    code = export_verb_local(args, folder);
+    mem_free(folder);
+    return code;
+}

@@ -1,0 +1,65 @@
+/* export.h - the topics and plugins of a cluster, as a config declares them.
+ *
+ * Start with a zeroed struct export, fill it from one source, and write it.
+ * Blocks; for the command line. */
+#ifndef EXPORT_EXPORT_H
+#define EXPORT_EXPORT_H
+
+#include "client/client.h"
+#include "meta/state_core.h"
+
+#include <stdio.h>
+
+struct export_config {
+    struct str name;
+    struct str value; /* as Kafka writes it */
+    struct str why;   /* why a config file cannot set it; null: it can */
+};
+
+struct export_configs {
+    struct export_config *items; /* sorted by name */
+    size_t count;
+};
+
+struct export_topic {
+    struct str name;
+    int32_t partitions; /* 0: the broker decides */
+    int32_t replicas;   /* 0: likewise, or they differ between partitions */
+    struct export_configs configs;
+    const struct attachment *partitioner; /* NULL: none */
+    const struct attachment *shadow;      /* NULL: none */
+    const struct lineup *serializers;     /* NULL: none */
+    struct str unread; /* names of plugins that Kafka's protocol cannot read */
+};
+
+struct export
+{
+    struct str cluster_id;       /* may be null */
+    struct export_topic *topics; /* sorted by name */
+    size_t count;
+    /* What the brokers set for all topics; known only by Kafka's protocol. */
+    struct export_configs defaults;
+    const struct state *state; /* borrowed; NULL: read by Kafka's protocol */
+    struct arena arena;        /* holds the above; the caller resets it */
+};
+
+/* Takes everything from the metadata, which must outlive the export. */
+void export_read_state(struct export *export, const struct state *state);
+/* Asks any Kafka broker for its topics and their configs. Errors: those of the
+ * client; ERR_INVALID (the broker does not describe a topic). */
+MUST_USE enum err export_read_server(struct export *export,
+                                     struct client *client, struct why *why);
+
+/* Writes a config file whose plan against this cluster is empty. */
+void export_write_lua(const struct export *export, FILE *out);
+/* Writes an object for each topic and each assignor, without sources. */
+void export_write_json(const struct export *export, FILE *out);
+
+/* For the readers: the config in its usual spelling, or why it cannot be set.
+ */
+struct export_config export_config_of(struct str name, struct str value,
+                                      struct arena *arena);
+/* For the readers: sorts topics and configs. */
+void export_sort(struct export *export);
+
+#endif

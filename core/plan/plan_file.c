@@ -1,0 +1,432 @@
+/* plan_file.c - a line with the format and a checksum, then one JSON object:
+ *
+ *   tidemark plan 1 SHA256
+ *   {"cluster":"...","text":"...","json":"...","blocked":0,"force":false,
+ *    "seen":{"TOPIC":"SHA256"},"steps":[{"kind":0,"topic":"a","part":null,
+ *    "file":"config.lua","line":3,"step":"{\"do\":...}"}]}
+ *
+ * The checksum finds damage. It does not stop somebody who may write the file.
+ */
+#include "plan/plan_file.h"
+
+#include "base/digest.h"
+#include "base/jsonscan.h"
+#include "base/jsonwrite.h"
+#include "base/mem.h"
+#include "base/memtext.h"
+#include "base/text.h"
+#include "plan/plan_json.h"
+#include "plan/plan_print.h"
+#include "plan/plan_steps.h"
+#include "plan/plan_text.h"
+
+#include <inttypes.h>
+#include <sys/stat.h>
+
+#define FILE_MARK   "tidemark plan "
+#define FILE_FORMAT FILE_MARK "1 "
+
+enum {
+    FILE_BYTES_MAX = 256 << 20,
+    FILE_HASH_BYTES = 2 * DIGEST_SHA256_BYTES + 1,
+};
+
+static_assert(PLAN_DELETE == 7, "the file stores kinds: raise FILE_FORMAT");
+
+static void file_hash(struct str text, char hash[FILE_HASH_BYTES])
+{
+    uint8_t digest[DIGEST_SHA256_BYTES];
+
+    digest_sha256(text, digest);
+    for (size_t i = 0; i < sizeof(digest); i++) {
+        snprintf(&hash[2 * i], 3, "%02x", digest[i]);
+    }
+}
+
+/* Hashes all that a config can declare about a topic; "": the assignors.
+ * Leaders, records and offsets do not count. */
+static void file_hash_topic(const struct state *state, struct str name,
+                            char hash[FILE_HASH_BYTES])
+{
+    const struct topic *topic = topics_find(&state->topics, name);
+    struct memtext text;
+    FILE *out = memtext_open(&text);
+
+    fprintf(out, "%" PRIu64 "\n",
+            lineup_index(topics_find_lineup(&state->topics, name)));
+    if (topic != NULL) {
+        fwrite(topic->id.bytes, 1, sizeof(topic->id.bytes), out);
+        fprintf(out, "%" PRIu64 "\n",
+                topic->partitioner == NULL ? 0 : topic->partitioner->index);
+        fprintf(out, "%" PRIu64 "\n",
+                topic->shadow == NULL ? 0 : topic->shadow->index);
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            fprintf(out, "%d,",
+                    (int)topic_partition_target_count(&topic->partitions[i]));
+        }
+        for (int32_t i = 0; i < topic->overrides_count; i++) {
+            fprintf(out, "\n%.*s=%.*s", STR_ARG(topic->overrides[i].name),
+                    STR_ARG(topic->overrides[i].value));
+        }
+    }
+    file_hash(memtext_get(&text), hash);
+    memtext_free(&text);
+}
+
+static bool file_starts(struct str text, struct str start)
+{
+    return text.len >= start.len && memcmp(text.ptr, start.ptr, start.len) == 0;
+}
+
+/* --- secrets --- */
+
+/* Whether the value has a text that is not the reference to a secret. */
+static bool file_has_text(const struct jsonscan_value *value)
+{
+    bool is_object = value->kind == JSONSCAN_OBJECT;
+    struct jsonscan scan = {.at = value->text.ptr,
+                            .end = value->text.ptr + value->text.len};
+    struct jsonscan_value key;
+    struct jsonscan_value member;
+
+    if (!is_object && value->kind != JSONSCAN_ARRAY) {
+        return value->kind == JSONSCAN_TEXT;
+    }
+    while (jsonscan_next(&scan, is_object ? &key : NULL, &member)) {
+        if (!(is_object && str_eq(key.text, STR_LIT("$secret"))) &&
+            file_has_text(&member)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err file_check_plugin(const struct settings_plugin *plugin,
+                                  struct why *why)
+{
+    for (int32_t i = 0; i < plugin->secrets_count; i++) {
+        struct jsonscan_value value;
+        bool failed = false;
+
+        if (jsonscan_find(plugin->spec.options, plugin->secrets[i], &value,
+                          &failed) &&
+            file_has_text(&value)) {
+            return why_set(
+                why, ERR_INVALID,
+                "%.*s:%d: the option %.*s of %.*s is a secret, and "
+                "a saved plan would hold its value: write secret "
+                "\"env:NAME\" or secret \"file:PATH\"",
+                STR_ARG(plugin->spec.by.file), (int)plugin->spec.by.line,
+                STR_ARG(plugin->secrets[i]), STR_ARG(plugin->spec.plugin));
+        }
+    }
+    return ERR_NONE;
+}
+
+static enum err file_check_secrets(const struct plan *plan, struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    for (size_t i = 0; i < plan->count && !err; i++) {
+        const struct plan_item *item = &plan->items[i];
+
+        for (size_t j = 0; j < item->chain_count && !err; j++) {
+            if (item->chain[j].wanted != NULL) {
+                err = file_check_plugin(item->chain[j].wanted, why);
+            }
+        }
+    }
+    return err;
+}
+
+/* --- writing --- */
+
+/* Writes the text as the value of a member, and frees it. */
+static void file_write_member(FILE *out, const char *name, struct memtext *text)
+{
+    fprintf(out, ",\"%s\":", name);
+    jsonwrite_text(out, memtext_get(text));
+    memtext_free(text);
+}
+
+static void file_write_printed(FILE *out, const struct plan *plan,
+                               const char *title)
+{
+    struct arena arena = {0};
+    struct memtext text;
+
+    fprintf(memtext_open(&text), "%s\n", title);
+    plan_print(plan, false, text.out);
+    fprintf(text.out, "%s\n", plan_summary(plan, &arena).ptr);
+    file_write_member(out, "text", &text);
+    (void)memtext_open(&text);
+    for (size_t i = 0; i < plan->count; i++) {
+        plan_json_write(&plan->items[i], text.out);
+        fputc('\n', text.out);
+    }
+    file_write_member(out, "json", &text);
+    arena_reset(&arena);
+}
+
+static void file_write_seen(FILE *out, const struct plan_input *input)
+{
+    const struct settings *settings = input->settings;
+    size_t count = settings->topic_count + (settings->assignors != NULL);
+    char hash[FILE_HASH_BYTES];
+
+    fputs(",\n\"seen\":{", out);
+    for (size_t i = 0; i < count; i++) {
+        struct str name =
+            str_of(i < settings->topic_count ? settings->topics[i].name : "");
+
+        file_hash_topic(input->state, name, hash);
+        fputs(i == 0 ? "\n" : ",\n", out);
+        jsonwrite_text(out, name);
+        fprintf(out, ":\"%s\"", hash);
+    }
+    fputc('}', out);
+}
+
+static void file_write_steps(FILE *out, const struct plan *plan)
+{
+    const char *comma = "";
+
+    fputs(",\n\"steps\":[", out);
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct plan_item *item = &plan->items[i];
+        const struct settings_topic *wanted = item->wanted;
+        struct memtext step;
+
+        if (!plan_step_write(item, memtext_open(&step))) {
+            memtext_free(&step);
+            continue;
+        }
+        fprintf(out, "%s\n{\"kind\":%d,\"topic\":", comma, (int)item->kind);
+        jsonwrite_text(out, item->topic);
+        fputs(",\"part\":", out);
+        jsonwrite_text(out, str_of(item->part));
+        fputs(",\"file\":", out);
+        jsonwrite_text(
+            out, str_of(wanted == NULL ? item->lineup->file : wanted->file));
+        fprintf(out, ",\"line\":%d",
+                wanted == NULL ? item->lineup->line : wanted->line);
+        file_write_member(out, "step", &step);
+        fputc('}', out);
+        comma = ",";
+    }
+    fputc(']', out);
+}
+
+/* A slip such as --out config.lua must not destroy that file. */
+static enum err file_check_target(const char *path, struct why *why)
+{
+    char start[sizeof(FILE_MARK)] = "";
+    struct stat info;
+    FILE *old;
+
+    if (stat(path, &info) != 0 ||
+        (S_ISREG(info.st_mode) && info.st_size == 0)) {
+        return ERR_NONE;
+    }
+    old = S_ISREG(info.st_mode) ? fopen(path, "re") : NULL;
+    if (old != NULL) {
+        (void)!fread(start, 1, sizeof(start) - 1, old);
+        (void)fclose(old);
+    }
+    return strcmp(start, FILE_MARK) == 0
+               ? ERR_NONE
+               : why_set(why, ERR_INVALID,
+                         "%s exists and is not a saved plan: choose another "
+                         "name, or remove it",
+                         path);
+}
+
+enum err plan_file_write(const char *path, const struct plan *plan,
+                         const struct plan_input *input, const char *title,
+                         struct why *why)
+{
+    char hash[FILE_HASH_BYTES];
+    struct memtext body;
+    char *whole;
+    enum err err = file_check_secrets(plan, why);
+
+    err = err ? err : file_check_target(path, why);
+    if (err) {
+        return err;
+    }
+    fprintf(memtext_open(&body),
+            "{\"cluster\":\"%s\",\"blocked\":%zu,\"force\":%s",
+            input->state->cluster_id, plan->blocked,
+            input->force ? "true" : "false");
+    file_write_printed(body.out, plan, title);
+    file_write_seen(body.out, input);
+    file_write_steps(body.out, plan);
+    fputc('}', body.out);
+    file_hash(memtext_get(&body), hash);
+    whole = mem_printf(FILE_FORMAT "%s\n%s\n", hash, body.text);
+    err = disk_replace(disk_real(), path, whole, strlen(whole), why);
+    mem_free(whole);
+    memtext_free(&body);
+    return err;
+}
+
+/* --- reading --- */
+
+/* The file's text without line ends at its end. Git and editors may have
+ * changed its encoding and its line ends. */
+static enum err file_read_text(const char *path, struct arena *arena,
+                               struct str *out, struct why *why)
+{
+    struct text text = {.cr_ends_line = true};
+    char *decoded;
+    char *bytes;
+    size_t count;
+    size_t size;
+    enum err err =
+        disk_read_all(disk_real(), path, FILE_BYTES_MAX, &bytes, &count, why);
+
+    if (err) {
+        return err;
+    }
+    decoded = arena_raw(arena, TEXT_ROOM(count) + TEXT_ROOM(0));
+    size = text_decode(&text, bytes, count, decoded);
+    size += text_decode_end(&text, decoded + size);
+    mem_free(bytes);
+    while (size > 0 && decoded[size - 1] == '\n') {
+        size--;
+    }
+    *out = str_sub(decoded, size);
+    return ERR_NONE;
+}
+
+/* False: the object is not a step. */
+static bool file_read_step(const struct jsontree *step, struct arena *arena,
+                           struct plan_item *out)
+{
+    struct settings_topic *wanted = ARENA_NEW(arena, struct settings_topic);
+    struct settings_lineup *lineup = ARENA_NEW(arena, struct settings_lineup);
+    int64_t kind = jsontree_number(step, "kind");
+
+    *out = (struct plan_item){
+        .kind = (enum plan_kind)kind,
+        .topic = arena_str(arena, jsontree_member(step, "topic")->text),
+        .part = arena_str(arena, jsontree_member(step, "part")->text).ptr,
+        .saved_step = jsontree_member(step, "step")->text,
+        .lineup = lineup};
+    wanted->name = out->topic.ptr;
+    wanted->file = arena_str(arena, jsontree_member(step, "file")->text).ptr;
+    wanted->line = (int)jsontree_number(step, "line");
+    lineup->file = wanted->file;
+    lineup->line = wanted->line;
+    out->wanted = out->topic.len > 0 ? wanted : NULL;
+    return kind >= 0 && kind <= PLAN_DELETE && !str_is_null(out->topic) &&
+           wanted->file != NULL && !str_is_null(out->saved_step);
+}
+
+static bool file_read_body(struct str body, struct plan_file *out)
+{
+    struct arena *arena = &out->plan.arena;
+    const struct jsontree *steps;
+    struct plan_item *items;
+    struct jsontree *root;
+    struct why why;
+    size_t count = 0;
+
+    if (jsontree_parse(body, arena, &root, &why) != ERR_NONE) {
+        return false;
+    }
+    out->cluster_id = jsontree_member(root, "cluster")->text;
+    out->text = jsontree_member(root, "text")->text;
+    out->json = jsontree_member(root, "json")->text;
+    out->blocked = (size_t)jsontree_number(root, "blocked");
+    out->is_forced = jsontree_member(root, "force")->whole != 0;
+    out->seen = jsontree_member(root, "seen");
+    steps = jsontree_member(root, "steps");
+    for (const struct jsontree *at = steps->first; at != NULL; at = at->next) {
+        count++;
+    }
+    items = arena_array(arena, count, sizeof(*items));
+    out->plan.items = items;
+    for (const struct jsontree *at = steps->first; at != NULL; at = at->next) {
+        if (!file_read_step(at, arena, &items[out->plan.count])) {
+            return false;
+        }
+        out->plan.kinds[items[out->plan.count++].kind]++;
+    }
+    return !str_is_null(out->cluster_id) && !str_is_null(out->text) &&
+           !str_is_null(out->json) && out->seen->kind == JSONTREE_OBJECT;
+}
+
+enum err plan_file_read(const char *path, struct plan_file *out,
+                        struct why *why)
+{
+    size_t head = strlen(FILE_FORMAT) + FILE_HASH_BYTES;
+    char hash[FILE_HASH_BYTES];
+    struct str text;
+    struct str body;
+    enum err err;
+
+    *out = (struct plan_file){0};
+    err = file_read_text(path, &out->plan.arena, &text, why);
+    if (err) {
+        return err;
+    }
+    if (!file_starts(text, STR_LIT(FILE_MARK))) {
+        return why_set(why, ERR_INVALID,
+                       "%s is not a saved plan: make one with `tidemark plan "
+                       "--out FILE`, or name a config with --config",
+                       path);
+    }
+    if (text.len > head && !file_starts(text, STR_LIT(FILE_FORMAT))) {
+        return why_set(why, ERR_INVALID,
+                       "%s was saved by another version of Tidemark: run "
+                       "`tidemark plan --out` again",
+                       path);
+    }
+    body =
+        str_sub(text.ptr + MIN(head, text.len), text.len - MIN(head, text.len));
+    file_hash(body, hash);
+    if (body.len == 0 ||
+        memcmp(hash, text.ptr + strlen(FILE_FORMAT), strlen(hash)) != 0 ||
+        !file_read_body(body, out)) {
+        return why_set(why, ERR_DAMAGED,
+                       "%s is damaged or was edited: run `tidemark plan --out` "
+                       "again",
+                       path);
+    }
+    return ERR_NONE;
+}
+
+enum err plan_file_check(const struct plan_file *file,
+                         const struct state *state, struct why *why)
+{
+    char hash[FILE_HASH_BYTES];
+
+    if (!str_eq(file->cluster_id, str_of(state->cluster_id))) {
+        return why_set(why, ERR_INVALID,
+                       "the saved plan is for the cluster %.*s, but the broker "
+                       "belongs to the cluster %s: name the right broker with "
+                       "--server or --data",
+                       STR_ARG(file->cluster_id), state->cluster_id);
+    }
+    for (const struct jsontree *at = file->seen->first; at; at = at->next) {
+        file_hash_topic(state, at->name, hash);
+        if (!str_eq(at->text, str_of(hash))) {
+            return why_set(why, ERR_INVALID,
+                           at->name.len == 0
+                               ? "the saved plan is stale: %.*sthe assignors "
+                                 "have changed since; run `tidemark plan "
+                                 "--out` again"
+                               : "the saved plan is stale: topic \"%.*s\" has "
+                                 "changed since; run `tidemark plan --out` "
+                                 "again",
+                           STR_ARG(at->name));
+        }
+    }
+    return ERR_NONE;
+}
+
+void plan_file_close(struct plan_file *file)
+{
+    arena_reset(&file->plan.arena);
+}

@@ -1,0 +1,41 @@
+/* plan_file.h - a saved plan: `plan --out FILE` and `apply FILE`.
+ *
+ * The file holds the steps themselves, so later edits of the config do not
+ * change it. It also holds the cluster's id, and a hash of each declared topic
+ * as the plan saw it. Blocks. */
+#ifndef PLAN_PLAN_FILE_H
+#define PLAN_PLAN_FILE_H
+
+#include "base/jsontree.h"
+#include "plan/plan.h"
+
+struct plan_file {
+    struct str cluster_id;
+    struct str text; /* the plan as it was printed */
+    struct str json; /* the same with --json */
+    size_t blocked;  /* changes that it lacks, because a flag was not given */
+    bool is_forced;  /* it was made with --force */
+    struct plan
+        plan; /* of steps, with only their kind, topic, part and place */
+    const struct jsontree *seen; /* private */
+};
+
+/* Saves a plan without errors. title: its first line.
+ * Errors: ERR_INVALID (an option holds a secret as text; another kind of file
+ *         is at the path), and those of disk_replace(). */
+MUST_USE enum err plan_file_write(const char *path, const struct plan *plan,
+                                  const struct plan_input *input,
+                                  const char *title, struct why *why);
+
+/* Ends with plan_file_close(), also after an error.
+ * Errors: ERR_INVALID (not a saved plan, or one of another version),
+ *         ERR_DAMAGED, and those of disk_read_all(). */
+MUST_USE enum err plan_file_read(const char *path, struct plan_file *out,
+                                 struct why *why);
+/* Whether this is the plan's cluster, and no declared topic has changed.
+ * Errors: ERR_INVALID. */
+MUST_USE enum err plan_file_check(const struct plan_file *file,
+                                  const struct state *state, struct why *why);
+void plan_file_close(struct plan_file *file);
+
+#endif
