@@ -192,7 +192,7 @@ static void group_take_rates(void *arg, const struct jsontree *row)
     struct group_facts *group =
         group_find_or_add(live, jsontree_member(row, "group_id")->text);
     struct group_rates *rates;
-    struct group_key key;
+    struct group_key key = {{0}};
 
     if (!group->has_rates) {
         rates = ARENA_NEW(&live->arena, struct group_rates);
@@ -235,7 +235,7 @@ static void group_call_rate(sqlite3_context *context, sqlite3_value **values,
         group_find_or_add(live, group_argument(values[0]));
     const struct group_rates *rates;
     struct why why = {{0}};
-    struct group_key key;
+    struct group_key key = {{0}};
     int64_t rate;
 
     if (group_ask_rates(live, group, &why) != ERR_NONE) {
