@@ -143,7 +143,7 @@ static const struct args_option cli_export_options[] = {
     {"data", "FOLDER",
      "the data folder of a broker on this machine\n(default: that of the "
      "config)"},
-    {"config", "FILE", "its config file; by default that of `tidemark serve`"},
+    {"config", "FILE", "its config file (default: that of\n`tidemark serve`)"},
     CLI_JSON,
 };
 

@@ -54,6 +54,21 @@ static void export_verb_print(const struct args *args,
     export_verb_warn(export);
 }
 
+/* A row of live.settings. */
+static void export_verb_take_setting(void *arg, const struct jsontree *row,
+                                     struct str text)
+{
+    struct export *export = arg;
+
+    (void)text;
+    if (str_eq(jsontree_member(row, "name")->text,
+               STR_LIT("limits.plugin_memory")) &&
+        !str_eq(jsontree_member(row, "source")->text, STR_LIT("default"))) {
+        (void)!str_to_i64(jsontree_member(row, "value")->text,
+                          &export->plugin_memory_bytes);
+    }
+}
+
 static int export_verb_local(const struct args *args, const char *folder)
 {
     const char *path = arena_printf(args->arena, "%s/meta.db", folder).ptr;
@@ -61,7 +76,10 @@ static int export_verb_local(const struct args *args, const char *folder)
     struct why why = {""};
     struct state state;
 
-    if (ask_sync(folder, &why) || db_read_state(path, &state, &why)) {
+    if (ask_sync(folder, &why) ||
+        ask(folder, STR_LIT("{\"verb\":\"live.settings\"}"),
+            export_verb_take_setting, &export, &why) ||
+        db_read_state(path, &state, &why)) {
         return cli_failed(&why);
     }
     export_read_state(&export, &state);

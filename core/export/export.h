@@ -39,8 +39,9 @@ struct export
     size_t count;
     /* What the brokers set for all topics; known only by Kafka's protocol. */
     struct export_configs defaults;
-    const struct state *state; /* borrowed; NULL: read by Kafka's protocol */
-    struct arena arena;        /* holds the above; the caller resets it */
+    int64_t plugin_memory_bytes; /* the broker's limit, if it was set; else 0 */
+    const struct state *state;   /* borrowed; NULL: read by Kafka's protocol */
+    struct arena arena;          /* holds the above; the caller resets it */
 };
 
 /* Takes everything from the metadata, which must outlive the export. */

@@ -207,6 +207,13 @@ static void file_write_head(struct file_writer *w, const struct export *export)
         file_write_configs(w, &export->defaults, "--   ");
         fputs("-- } }\n", w->out);
     }
+    if (export->plugin_memory_bytes > 0 && export->state != NULL &&
+        export->state->plugins != NULL) {
+        fprintf(w->out,
+                "\n-- The plugins may need the broker's limit to load.\n"
+                "limits = { plugin_memory = \"%s\" }\n",
+                units_size_text(&w->arena, export->plugin_memory_bytes));
+    }
     for (size_t i = 0; i < export->count; i++) {
         partitions = MAX(partitions, export->topics[i].partitions);
     }

@@ -21,7 +21,8 @@ ANY = """return { api = 1, kind = 'partitioner',
 ODD = (b"-- ]] ]=] ]==] \\ \" \t caf\xe9 \x1b[31m \xe2\x80\xae \xc2\xa0\n"
        b"local geo = require 'lib.lib.geo'\nreturn geo -- ]")
 CONFIG = r"""
-local odd = { 'a\0b', ']]\n]=]', '\nx\n]', '\r\n', '\u{202e}"\\', '\u{feff}\u{a0}é\n',
+local odd = { 'a\0b', ']]\n]=]', '\nx\n]', '\r\n', '\u{202e}"\\',
+  '\u{feff}\u{a0}é\n',
   '', {}, true, false, 0.1, 10.1250, -1.2500, 1e300, 1 / 3, 2^53 + 2, -0.5e-7,
   math.mininteger, math.maxinteger, { [10] = 1, [9] = 2, [-1] = 3, [0] = 4 },
   { 'a', ['0'] = 'b', ['end'] = 1, ['a b\n'] = 2, [''] = 3 }, { [2] = 1 },
@@ -38,11 +39,13 @@ topics = {
       { 'check', mode = 'shadow', allow_key_change = true },
       inline [[ return { api = 1, kind = 'serializer',
         on_produce = function() end } ]], 'flip' } },
-  ['a.b-c.dlq'] = { serializers = { { 'redact', mask = { 'x' }, on = 'fetch' } } },
+  ['a.b-c.dlq'] = {
+    serializers = { { 'redact', mask = { 'x' }, on = 'fetch' } } },
   tried = { shadow_partitioner = inline [[return function() return 0 end]] },
   same = { partitioner = 'murmur2', shadow_partitioner = 'first',
     serializers = { { 'json-schema', schema = big } } },
-  short = { partitioner = inline [[return function(k, all) return all[1] end]] },
+  short = {
+    partitioner = inline [[return function(k, all) return all[1] end]] },
   needs = { partitioner = inline [[return require 'lib.lib.geo']] },
   old = { partitioner = 'first' }, older = { partitioner = 'crc32' },
   %s
@@ -50,7 +53,8 @@ topics = {
 groups = { ['a "b"*'] = { assignor = { 'deal', allow_unassigned = true } },
   ['a "b" c'] = { assignor = false }, ['7'] = { assignor = 'lag-aware' },
   ['x@1'] = { assignor = inline [[ local _ = require 'lib.lib.geo'
-    return { api = 1, kind = 'assignor', assign = function() return {} end } ]] } }
+    return { api = 1, kind = 'assignor',
+      assign = function() return {} end } ]] } }
 """
 
 
@@ -79,7 +83,8 @@ def fill(site):
     # Now two versions of "first" run, and the shipped crc32 beside another one.
     (plugins / "first.lua").write_text("-- new\n" + PLUGINS["first"])
     (plugins / "crc32.lua").unlink()
-    site.declare("{ x = { partitioner = 'first' }, y = { partitioner = 'crc32' } }")
+    site.declare("{ x = { partitioner = 'first' },"
+                 " y = { partitioner = 'crc32' } }")
     site.apply()
     calls.create(site.raw, "client", **{"retention.bytes": " 1000000"})
     calls.commit(site.raw, "g", "client", 0)
@@ -96,6 +101,7 @@ def test_an_export_has_an_empty_plan_and_copies_the_cluster(
                  f'key = secret "file:{site.path.resolve()}/pii.key"'):
         assert part in text
     assert text.count("long long") == 150 and "hunter2" not in text
+    assert "limits" not in text
     assert "__lanes" not in text and "\x1b" not in text
     assert good(tmp_path, "export", "--server",
                 site.broker.bootstrap).stdout == text
@@ -115,6 +121,18 @@ def test_an_export_has_an_empty_plan_and_copies_the_cluster(
     assert (end["partitions"], end["configs"]["retention.ms"]) == (
         3, "129600000")
     assert {"groups": 'a "b" c', "assignor": None} in rows
+
+
+def test_an_export_has_the_memory_that_its_plugins_need(start_broker, tmp_path):
+    site = Site(tmp_path, start_broker(**{"limits.plugin_memory": "32MiB"}))
+    config = tmp_path / "config.lua"
+    config.write_text("""limits = { plugin_memory = '32MiB' }
+        topics = { a = { partitioner = inline [[
+          local large = string.rep('x', 5 << 20)
+          return function(key, all) return all[#large % #all + 1] end ]] } }""")
+    site.apply()
+    config.write_text(site.run("export")[0] + "strict = true")
+    site.run("plan")
 
 
 def export_remotely(broker, folder):

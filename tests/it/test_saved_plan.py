@@ -37,7 +37,8 @@ def test_a_saved_plan_applies_what_was_reviewed_and_only_once(site):
     (site.path / "plugins").rename(site.path / "away")
     calls.create(site.raw, "unrelated")
     saved = site.path / "p"
-    saved.write_bytes(b"\xef\xbb\xbf" + saved.read_bytes().replace(b"\n", b"\r\n"))
+    saved.write_bytes(
+        b"\xef\xbb\xbf" + saved.read_bytes().replace(b"\n", b"\r\n"))
 
     assert site.run("apply", "p")[0] == shown + "Applied 5 changes.\n"
     assert names(site) == ["a", "unrelated"]

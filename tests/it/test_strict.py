@@ -27,7 +27,7 @@ def write(site, text):
 
 def overrides(site):
     out, _ = site.run("sql", "--csv", "select topic, name, value from "
-                      "topic_configs where topic not like '\\_\\_%' escape '\\' "
+                      "topic_configs where topic not glob '__*' "
                       "order by 1, 2")
     return out.splitlines()[1:]
 
@@ -72,7 +72,8 @@ def test_a_strict_file_takes_back_what_a_file_set_and_nothing_else(site):
 def cluster_of(site):
     site.declare("{}")
     title = site.run("plan")[0].splitlines()[0]
-    found = re.fullmatch(r"Cluster (\S{22}) \(1 broker, \S+\), file (.*)", title)
+    found = re.fullmatch(r"Cluster (\S{22}) \(1 broker, \S+\), file (.*)",
+                         title)
     assert found[2] == str((site.path / "config.lua").resolve())
     return found[1]
 
