@@ -5,6 +5,7 @@
 #include "cli/cli_private.h"
 #include "cli/group_change.h"
 #include "cli/offset_list.h"
+#include "cli/print.h"
 #include "client/place.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -260,6 +261,24 @@ static enum err reset_has_group(void *arg, struct str name, bool *exists,
     return err;
 }
 
+/* Says what the preview does not show: a name that was changed by accident
+ * looks like any group without commits. */
+static void reset_tell_notes(const struct reset *reset,
+                             const struct offset_list *list)
+{
+    for (const struct group_changed *g = reset->change.groups; g; g = g->next) {
+        if (!g->exists) {
+            fputs("note: the group \"", stderr);
+            print_field(stderr, g->name);
+            fputs("\" does not exist, so the reset creates it\n", stderr);
+        }
+    }
+    if (list->skipped > 0) {
+        fprintf(stderr, "note: skipped %" PRId64 " row%s without an offset\n",
+                list->skipped, list->skipped == 1 ? "" : "s");
+    }
+}
+
 /* --from-file and --from-sql */
 static enum err reset_plan_list(struct reset *reset, struct why *why)
 {
@@ -282,9 +301,8 @@ static enum err reset_plan_list(struct reset *reset, struct why *why)
         }
         err = reset_plan_group(reset, &list, &list.items[at], end - at, why);
     }
-    if (!err && list.skipped > 0) {
-        fprintf(stderr, "note: skipped %" PRId64 " row%s without an offset\n",
-                list.skipped, list.skipped == 1 ? "" : "s");
+    if (!err) {
+        reset_tell_notes(reset, &list);
     }
     offset_list_free(&list);
     return err;

@@ -142,6 +142,13 @@ def test_a_reset_reads_our_csv_back(start_broker, tmp_path):
         file.write_bytes(run("sql", *style, query, *data))
         check("--from-file", file)
 
+    done = subprocess.run(
+        [clients.PROGRAM, "group", "reset", "--from-file", "/dev/stdin",
+         "--dry-run", *data], input=b"topic,partition,offset,group\n"
+        b"-t,0,1,Muller\n-t,1,,Muller\n", capture_output=True, check=True)
+    assert b'"Muller" does not exist' in done.stderr
+    assert b"skipped 1 row without an offset" in done.stderr
+
     # As Excel saves "Unicode Text", after somebody moved the columns.
     rows = list(csv.reader(io.StringIO(file.read_bytes().decode("utf-8-sig"),
                                        newline="")))
