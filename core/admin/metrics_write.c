@@ -13,10 +13,12 @@ enum {
     /* Of a set. Who stores these pages has each series of each page. */
     METRICS_ROWS_MAX = 10000,
     METRICS_LINES_A_TURN = 2000,
+    METRICS_BYTE_ROOM = 5, /* for one byte of a label: \\xff */
 };
 
 /* Writes the value of a label; gives its end. A reader gives up the whole page
- * for bytes that are not UTF-8, or are zero. */
+ * for bytes that are not UTF-8, or are zero. These are written as \xNN, so that
+ * two groups never give the same series. */
 static char *metrics_put_value(char *at, struct str value)
 {
     for (size_t i = 0; i < value.len;) {
@@ -24,7 +26,8 @@ static char *metrics_put_value(char *at, struct str value)
         size_t bytes = text_character(rest);
 
         if (bytes == 0 || *rest.ptr == '\0') {
-            at = stpcpy(at, "\xef\xbf\xbd"); /* U+FFFD */
+            at += snprintf(at, METRICS_BYTE_ROOM + 1, "\\\\x%02x",
+                           (uint8_t)*rest.ptr);
             i++;
             continue;
         }
@@ -51,7 +54,8 @@ const char *metrics_labels(struct metrics *m,
     char *at;
 
     for (size_t i = 0; i < count; i++) {
-        bytes += strlen(labels[i].name) + 4 + 3 * labels[i].value.len;
+        bytes += strlen(labels[i].name) + 4 +
+                 METRICS_BYTE_ROOM * labels[i].value.len;
     }
     text = at = arena_raw(&m->arena, bytes);
     for (size_t i = 0; i < count; i++) {

@@ -5,6 +5,7 @@
 #include "tm/tm.h"
 
 #include "base/must.h"
+#include "base/text.h"
 #include "tm/luajson.h"
 #include "tm/tm_shared.h"
 #include <ctype.h>
@@ -26,6 +27,50 @@ static bool tm_metric_is_name(struct str name)
     return is_good;
 }
 
+/* Pushes the value with U+FFFD for each NUL and each byte that is not UTF-8.
+ * /metrics cannot show these, so values that differ only in them must count as
+ * one series. MAY_LJMP. */
+static struct str tm_metric_clean(lua_State *lua, struct str value)
+{
+    luaL_Buffer clean;
+
+    luaL_buffinit(lua, &clean);
+    for (size_t i = 0; i < MIN(value.len, TM_LABELS_BYTES_MAX);) {
+        size_t bytes = text_character(str_sub(value.ptr + i, value.len - i));
+
+        if (bytes == 0 || value.ptr[i] == '\0') {
+            luaL_addstring(&clean, "\xef\xbf\xbd");
+        } else {
+            luaL_addlstring(&clean, value.ptr + i, bytes);
+        }
+        i += MAX(bytes, 1);
+    }
+    luaL_pushresult(&clean);
+    return tm_check_str(lua, -1);
+}
+
+/* Adds a label to the output. Prometheus takes an empty label for no label, so
+ * that is left out. MAY_LJMP. */
+static void tm_metric_add_label(lua_State *lua, struct str name)
+{
+    int top = lua_gettop(lua);
+    struct str value;
+
+    lua_pushlstring(lua, name.ptr, name.len);
+    lua_rawget(lua, 3);
+    value = tm_check_str(lua, -1);
+    if (!text_is_utf8(value) || memchr(value.ptr, '\0', value.len) != NULL) {
+        value = tm_metric_clean(lua, value);
+    }
+    if (value.len > 0) {
+        tm_out_add(lua, str_of(tm_host_of(lua)->out.bytes == 0 ? "{" : ","));
+        tm_out_add(lua, name);
+        tm_out_add(lua, STR_LIT("="));
+        luajson_encode_text(lua, value);
+    }
+    lua_settop(lua, top);
+}
+
 /* The table of labels at 3 as {region="eu"}, in the output of tm; "": none.
  * MAY_LJMP. */
 static struct str tm_metric_labels(lua_State *lua)
@@ -42,15 +87,9 @@ static struct str tm_metric_labels(lua_State *lua)
     for (size_t i = 0; i < count; i++) {
         luaL_argcheck(lua, tm_metric_is_name(names[i]), 3,
                       "a label has letters, digits and \"_\"");
-        tm_out_add(lua, i == 0 ? STR_LIT("{") : STR_LIT(","));
-        tm_out_add(lua, names[i]);
-        tm_out_add(lua, STR_LIT("="));
-        lua_pushlstring(lua, names[i].ptr, names[i].len);
-        lua_rawget(lua, 3);
-        luajson_encode_text(lua, tm_check_str(lua, -1));
-        lua_pop(lua, 1);
+        tm_metric_add_label(lua, names[i]);
     }
-    tm_out_add(lua, count > 0 ? STR_LIT("}") : STR_LIT(""));
+    tm_out_add(lua, str_of(tm_host_of(lua)->out.bytes > 0 ? "}" : ""));
     if (tm_host_of(lua)->out.bytes > TM_LABELS_BYTES_MAX) {
         return TM_LABELS_OTHER;
     }

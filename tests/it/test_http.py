@@ -175,6 +175,11 @@ def test_what_plugins_do_and_count(tmp_path, start_broker):
     folder = Folder(tmp_path, start_broker)
     folder.plugin("odd", """return function(key, all)
       tm.metric.count("seen", 1, { topic = key, city = 'a"\\t\\\\b\\n' })
+      for _, bytes in ipairs { "\\xff", "\\xfe", "\\0" } do
+        tm.metric.count("raw", 1, { of = bytes })
+      end
+      tm.metric.count("bare", 1, { of = "" })
+      tm.metric.count("bare")
       tm.metric.gauge("last", 2.5)
       tm.metric.observe("size", #key)
       return 1
@@ -192,6 +197,9 @@ def test_what_plugins_do_and_count(tmp_path, start_broker):
     assert value(metrics, "plugin_parts_total", **both) == 0
     assert value(metrics, "plugin_counter_total", metric="seen", **both,
                  label_topic="k", label_city='a"\t\\b\n') == 2
+    assert value(metrics, "plugin_counter_total", metric="raw", **both,
+                 label_of="\ufffd") == 6
+    assert value(metrics, "plugin_counter_total", metric="bare", **both) == 4
     assert value(metrics, "plugin_gauge", metric="last", **both) == 2.5
     assert value(metrics, "plugin_summary_sum", metric="size", **both) == 2
     assert value(metrics, "plugin_summary_count", metric="size", **both) == 2
