@@ -50,6 +50,13 @@ alter_resources_refuse_broker(struct api_request *r,
     const struct api_setting *setting =
         configs_find_setting(r->api, config->name);
 
+    if (setting != NULL && setting->path == NULL) {
+        alter_resources_refuse(item, ERR_INVALID_REQUEST,
+                               arena_printf(r->arena,
+                                            "%s cannot be changed. %s",
+                                            setting->name, setting->about));
+        return;
+    }
     alter_resources_refuse(
         item, ERR_INVALID_REQUEST,
         setting != NULL

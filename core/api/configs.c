@@ -1,6 +1,9 @@
 /* configs.c - builds the entries of DescribeConfigs. */
 #include "api/configs.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+
 enum { CONFIGS_SYNONYMS_MAX = 3 };
 
 /* The settings are sorted by name. */
@@ -55,6 +58,45 @@ static void configs_add(const struct configs_ask *ask, struct arena *arena,
     }
 }
 
+/* Writes a number from 0 to 1 as Java does, since tools compare the texts:
+ * 0.5, 1.0, 1.0E-4. */
+static struct str configs_java_ratio(struct str text, struct arena *arena)
+{
+    char digits[32];
+    double ratio = strtod(arena_printf(arena, "%.*s", STR_ARG(text)).ptr, NULL);
+    char *exponent;
+
+    if (ratio <= 0 || ratio >= 1) {
+        return ratio <= 0 ? STR_LIT("0.0") : STR_LIT("1.0");
+    }
+    for (int more = 1; more <= 20; more++) {
+        snprintf(digits, sizeof(digits), ratio < 1e-3 ? "%.*E" : "%.*f", more,
+                 ratio);
+        if (strtod(digits, NULL) == ratio) {
+            break;
+        }
+    }
+    exponent = strstr(digits, "E-0");
+    if (exponent != NULL) {
+        memmove(exponent + 2, exponent + 3, strlen(exponent + 2));
+    }
+    return arena_str(arena, str_of(digits));
+}
+
+/* A value of the setting, as this client gets it. */
+static struct str configs_setting_text(const struct configs_ask *ask,
+                                       const struct api_setting *setting,
+                                       const char *text, struct arena *arena)
+{
+    if (setting->type == TOPIC_CONFIG_BOOLEAN &&
+        strcmp(text, "loopback") == 0) {
+        return ask->is_local ? STR_LIT("true") : STR_LIT("false");
+    }
+    return setting->type == TOPIC_CONFIG_DOUBLE
+               ? configs_java_ratio(str_of(text), arena)
+               : str_of(text);
+}
+
 static void configs_add_setting(const struct configs_ask *ask,
                                 const struct api_setting *setting,
                                 struct arena *arena,
@@ -64,14 +106,16 @@ static void configs_add_setting(const struct configs_ask *ask,
         configs_add(ask, arena,
                     (struct describe_configs_response_synonym){
                         .name = str_of(setting->given),
-                        .value = str_of(setting->value),
+                        .value = configs_setting_text(ask, setting,
+                                                      setting->value, arena),
                         .source = CONFIGS_FROM_BROKER},
                     out);
     }
     configs_add(ask, arena,
                 (struct describe_configs_response_synonym){
                     .name = str_of(setting->name),
-                    .value = str_of(setting->initial),
+                    .value = configs_setting_text(ask, setting,
+                                                  setting->initial, arena),
                     .source = CONFIGS_FROM_DEFAULT},
                 out);
 }
@@ -126,12 +170,16 @@ int32_t configs_show_broker(const struct api *api,
         }
         describe_configs_response_resource_init(config);
         config->name = str_of(setting->name);
-        config->value = str_of(setting->value);
+        config->value =
+            configs_setting_text(ask, setting, setting->value, arena);
         config->read_only = true;
         config->config_type = (int8_t)setting->type;
         if (ask->documentation) {
-            config->documentation = arena_printf(arena, "%s In config.lua: %s.",
-                                                 setting->about, setting->path);
+            config->documentation =
+                setting->path == NULL
+                    ? str_of(setting->about)
+                    : arena_printf(arena, "%s In config.lua: %s.",
+                                   setting->about, setting->path);
         }
         configs_add_setting(ask, setting, arena, config);
         count++;
@@ -151,7 +199,8 @@ static struct str configs_override(const struct configs_topic *topic,
     return STR_NULL;
 }
 
-/* The value of a config; *is_own: whether it was set for the topic. */
+/* The value of a config; *is_own: whether it was set for the topic. Plugins
+ * never count as set: tools copy such configs, and clients cannot set these. */
 static struct str configs_value(const struct configs_topic *topic,
                                 const struct topic_config *config,
                                 struct arena *arena, bool *is_own)
@@ -159,15 +208,19 @@ static struct str configs_value(const struct configs_topic *topic,
     struct str own = configs_override(topic, str_of(config->name));
     struct str plugins =
         topic_show_plugins(topic->topic, str_of(config->name), arena);
+    struct str text;
 
+    *is_own = !str_is_null(own) && str_is_null(plugins);
     if (!str_is_null(plugins)) {
-        *is_own = plugins.len > 0;
         return plugins;
     }
-    *is_own = !str_is_null(own);
-    return *is_own && config->type == TOPIC_CONFIG_LIST
-               ? own /* with its items in the order given */
-               : topic_config_text(config, topic->settings, arena);
+    if (*is_own && config->type == TOPIC_CONFIG_LIST) {
+        return own; /* with its items in the order given */
+    }
+    text = topic_config_text(config, topic->settings, arena);
+    return config->type == TOPIC_CONFIG_DOUBLE
+               ? configs_java_ratio(*is_own ? own : text, arena)
+               : text;
 }
 
 static void configs_show_config(const struct api *api,

@@ -26,11 +26,18 @@ enum {
     CONFIGS_FROM_DEFAULT = 5,
 };
 
-/* A setting of this broker. All texts are constant while it runs. */
+/* Limits that Kafka has as configs, with these defaults. */
+enum {
+    CONFIGS_FETCH_BYTES_MAX = 55 << 20, /* fetch.max.bytes */
+    CONFIGS_PAGE_PARTITIONS_MAX = 2000, /* max.request.partition.size.limit */
+};
+
+/* A setting of this broker. All texts are constant while it runs. A boolean
+ * with the value "loopback" is true only for clients on this machine. */
 struct api_setting {
     const char *name;    /* Kafka's, else "tidemark." and its path */
-    const char *path;    /* in config.lua: "limits.frame" */
-    const char *value;   /* in Kafka's units */
+    const char *path;    /* in config.lua: "limits.frame"; NULL: fixed */
+    const char *value;   /* in Kafka's units; may be NULL */
     const char *initial; /* its default, the same way */
     const char *given;   /* "config.lua:12 limits.frame"; NULL: not set */
     const char *about;
@@ -43,6 +50,7 @@ struct configs_ask {
     int32_t names_count; /* 0, or -1: all of them */
     bool synonyms;
     bool documentation;
+    bool is_local; /* the client is on this machine */
 };
 
 /* NULL: the broker has no such setting. */

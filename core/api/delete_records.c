@@ -109,7 +109,7 @@ static enum err delete_records_check(const struct delete_records_item *item,
 {
     int64_t end = replica_high_watermark(found->replica);
 
-    if ((found->topic->settings.cleanup_policy & TOPIC_CLEANUP_DELETE) == 0) {
+    if (found->topic->settings.cleanup_policy == TOPIC_CLEANUP_COMPACT) {
         return ERR_POLICY_VIOLATION;
     }
     return item->offset < DELETE_TO_HIGH_WATERMARK || item->offset > end

@@ -3,7 +3,8 @@
  * Answers with the configs of topics and the settings of this broker. The name
  * "" stands for defaults of all brokers that clients have set; there are none,
  * because brokers are configured by config.lua. A resource that the request
- * names twice is answered once, which bounds the size of the answer.
+ * names twice is answered once, which bounds the size of the answer. Groups,
+ * loggers and client metrics have no configs here, so their lists are empty.
  *
  * Source: KIP-133, KIP-226 (sources), KIP-569 (types, documentation). */
 #include "api/configs.h"
@@ -48,29 +49,37 @@ static void describe_configs_topic(struct api_request *r,
         configs_show_topic(r->api, &shown, ask, r->arena, &out->configs);
 }
 
-static void
-describe_configs_broker(struct api_request *r, const struct configs_ask *ask,
-                        struct describe_configs_response_result *out)
+/* Whether the resource names this broker. If not, it is refused. */
+static bool
+describe_configs_is_self(struct api_request *r,
+                         struct describe_configs_response_result *out)
 {
     int32_t node_id = r->api->options.node_id;
     int64_t id;
 
-    if (out->resource_name.len == 0) {
-        return;
-    }
     if (!str_to_i64(out->resource_name, &id)) {
         describe_configs_refuse(
             out, ERR_INVALID_REQUEST,
             arena_printf(r->arena,
                          "the id of a broker is a number, not \"%.*s\"",
                          STR_ARG(out->resource_name)));
-    } else if (id != node_id) {
+        return false;
+    }
+    if (id != node_id) {
         describe_configs_refuse(
             out, ERR_INVALID_REQUEST,
             arena_printf(r->arena,
                          "this is broker %d: ask broker %lld for its settings",
                          (int)node_id, (long long)id));
-    } else {
+    }
+    return id == node_id;
+}
+
+static void
+describe_configs_broker(struct api_request *r, const struct configs_ask *ask,
+                        struct describe_configs_response_result *out)
+{
+    if (out->resource_name.len > 0 && describe_configs_is_self(r, out)) {
         out->configs_count =
             configs_show_broker(r->api, ask, r->arena, &out->configs);
     }
@@ -82,11 +91,12 @@ describe_configs_answer(struct api_request *r,
                         const struct describe_configs_request_resource *in,
                         struct describe_configs_response_result *out)
 {
-    const struct configs_ask ask = {.names = in->configuration_keys,
-                                    .names_count = in->configuration_keys_count,
-                                    .synonyms = body->include_synonyms,
-                                    .documentation =
-                                        body->include_documentation};
+    const struct configs_ask ask = {
+        .names = in->configuration_keys,
+        .names_count = in->configuration_keys_count,
+        .synonyms = body->include_synonyms,
+        .documentation = body->include_documentation,
+        .is_local = conn_is_local(r->request->conn)};
 
     describe_configs_response_result_init(out);
     out->resource_type = in->resource_type;
@@ -96,13 +106,20 @@ describe_configs_answer(struct api_request *r,
         describe_configs_topic(r, &ask, out);
     } else if (in->resource_type == CONFIGS_OF_BROKER) {
         describe_configs_broker(r, &ask, out);
-    } else {
+    } else if (in->resource_type != CONFIGS_OF_GROUP &&
+               in->resource_type != CONFIGS_OF_BROKER_LOGGER &&
+               in->resource_type != CONFIGS_OF_CLIENT_METRICS) {
         describe_configs_refuse(
             out, ERR_INVALID_REQUEST,
             arena_printf(r->arena,
                          "resource type %d is not supported: use 2 (topic) or "
                          "4 (broker)",
                          in->resource_type));
+    } else if (in->resource_name.len == 0) {
+        describe_configs_refuse(out, ERR_INVALID_REQUEST,
+                                STR_LIT("the name of the resource is empty"));
+    } else if (in->resource_type == CONFIGS_OF_BROKER_LOGGER) {
+        (void)describe_configs_is_self(r, out);
     }
 }
 

@@ -67,9 +67,6 @@ describe_groups_fill(const struct describe_groups *d,
     out->protocol_type = group->protocol_type;
     out->protocol_data = group->protocol;
     describe_groups_members(arena, group, out);
-    if (d->body.include_authorized_operations) {
-        out->authorized_operations = GROUP_OPERATIONS_ALL;
-    }
     if (d->body.include_rebalance_reason) {
         out->rebalance_reason = str_of(group->reason);
         out->assignor = group->assignor;
@@ -88,7 +85,13 @@ static void describe_groups_done(struct coordinator_ask *ask)
     response.groups = arena_array(d->r->arena, (size_t)response.groups_count,
                                   sizeof(*response.groups));
     for (int32_t i = 0; i < response.groups_count; i++) {
-        describe_groups_fill(d, &d->describe.groups[i], &response.groups[i]);
+        struct describe_groups_response_described_group *out =
+            &response.groups[i];
+
+        describe_groups_fill(d, &d->describe.groups[i], out);
+        if (d->body.include_authorized_operations && out->error_code == 0) {
+            out->authorized_operations = GROUP_OPERATIONS_ALL;
+        }
     }
     describe_groups_response_encode(api_answer_begin(d->r, 512), d->r->version,
                                     &response);

@@ -8,6 +8,7 @@
  * whenever there are twice as many as a page can take.
  *
  * Source: KIP-966. */
+#include "api/configs.h"
 #include "api/directory.h"
 #include "api/dispatch.h"
 #include "api/lookup.h"
@@ -16,7 +17,7 @@
 #include <stdlib.h>
 
 enum {
-    PAGE_PARTITIONS_MAX = 2000, /* max.request.partition.size.limit */
+    PAGE_PARTITIONS_MAX = CONFIGS_PAGE_PARTITIONS_MAX,
     PAGE_TOPICS_MAX = PAGE_PARTITIONS_MAX,
     PAGE_CANDIDATES_MAX = 2 * (PAGE_TOPICS_MAX + 1),
 };

@@ -15,6 +15,7 @@
  *
  * Source: protocol guide, "Fetch"; KIP-74 (max_bytes), KIP-227 (sessions),
  *         KIP-320 (leader epochs), KIP-516 (topic ids). */
+#include "api/configs.h"
 #include "api/dispatch.h"
 #include "api/fetch_private.h"
 #include "api/handover.h"
@@ -22,7 +23,7 @@
 
 enum {
     /* No answer is larger, whatever a client asks for (but for one batch). */
-    FETCH_BYTES_MAX = 55 << 20,
+    FETCH_BYTES_MAX = CONFIGS_FETCH_BYTES_MAX,
     /* Nor waits longer: an empty answer before its time is none the worse. */
     FETCH_WAIT_MS_MAX = 300000,
 };

@@ -162,7 +162,7 @@ static void broker_apply_config(struct server *server)
     reload_apply(server->reload, broker_plugins_ready, server);
 }
 
-/* Lists the settings of this broker for DescribeConfigs, and for admin.sock. */
+/* Lists the settings of this broker for admin.sock. */
 static void broker_show_settings(struct server *server)
 {
     struct settings_input nothing = {.machine_bytes =
@@ -189,6 +189,13 @@ static void broker_await_auto_create(void *arg, struct str topic,
 static void broker_open_api(struct server *server)
 {
     const struct settings *settings = server->settings;
+    struct shown_running running = {.log_folder =
+                                        folder_log_path(server->folder),
+                                    .ports = server->ports,
+                                    .loops = loops_count(server->loops)};
+    struct api_setting *shown;
+    size_t shown_count = shown_for_clients(settings, server->initial, &running,
+                                           &server->shown, &shown);
     struct api_options options = {
         .loops = server->loops,
         .controller = server->controller,
@@ -196,7 +203,7 @@ static void broker_open_api(struct server *server)
         .coordinator = server->coordinator,
         .route = server->route,
         .node_id = settings->node.id,
-        .log_folder = folder_log_path(server->folder),
+        .log_folder = running.log_folder,
         .listeners = server->api_listeners,
         .auto_create = settings->auto_create == AUTO_CREATE_ON,
         .auto_create_local = settings->auto_create == AUTO_CREATE_LOOPBACK,
@@ -207,8 +214,8 @@ static void broker_open_api(struct server *server)
         .await_auto_create = broker_await_auto_create,
         .arg = server,
         .settings = settings,
-        .broker_settings = server->shown_items,
-        .broker_settings_count = server->shown_count,
+        .broker_settings = shown,
+        .broker_settings_count = shown_count,
         .producer_id_block = PRODUCER_ID_BLOCK,
         .counts = server->counts,
         .slow_request_ms = settings->limits.slow_request_ms};

@@ -281,6 +281,11 @@ static int shown_compare(const void *a, const void *b)
                   ((const struct api_setting *)b)->name);
 }
 
+void shown_sort(struct api_setting *items, size_t count)
+{
+    qsort(items, count, sizeof(*items), shown_compare);
+}
+
 size_t shown_settings(const struct settings *settings,
                       const struct settings *initial, struct arena *arena,
                       struct api_setting **out)
@@ -306,7 +311,7 @@ size_t shown_settings(const struct settings *settings,
                         "Addresses that the broker listens on.");
     shown_add_listeners(&shown, "advertised.listeners", true,
                         "Addresses that clients are told to connect to.");
-    qsort(shown.items, shown.count, sizeof(*shown.items), shown_compare);
+    shown_sort(shown.items, shown.count);
     *out = shown.items;
     return shown.count;
 }

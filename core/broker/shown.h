@@ -20,4 +20,20 @@ const struct admin_setting *shown_for_admin(const struct settings *settings,
                                             const struct api_setting *shown,
                                             size_t count, struct arena *arena);
 
+/* What the broker chose at its start. All borrowed. */
+struct shown_running {
+    const char *log_folder; /* absolute */
+    const uint16_t *ports;  /* of each listener; 0: not bound */
+    uint32_t loops;
+};
+
+/* The list for DescribeConfigs: as shown_settings(), but with Kafka's types,
+ * the values in use, and further configs that Kafka's tools read. */
+size_t shown_for_clients(const struct settings *settings,
+                         const struct settings *initial,
+                         const struct shown_running *running,
+                         struct arena *arena, struct api_setting **out);
+/* Sorts by name, as configs_find_setting() needs it. */
+void shown_sort(struct api_setting *items, size_t count);
+
 #endif

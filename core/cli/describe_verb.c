@@ -50,6 +50,18 @@ static void describe_json_part(const struct describe *d, int32_t i,
     fputc('}', stdout);
 }
 
+/* Where the value comes from. The broker reports a topic's plugins as defaults,
+ * so that tools do not copy them; they are the topic's own all the same. */
+static int8_t
+describe_source(const struct describe_configs_response_resource *config)
+{
+    bool is_plugin = str_eq(config->name, STR_LIT("tidemark.partitioner")) ||
+                     str_eq(config->name, STR_LIT("tidemark.serializers"));
+
+    return is_plugin && config->value.len > 0 ? CONFIGS_SOURCE_TOPIC
+                                              : config->config_source;
+}
+
 /* The configs that were set there, as an object. */
 static void
 describe_json_configs(const struct describe_configs_response_result *configs,
@@ -59,7 +71,7 @@ describe_json_configs(const struct describe_configs_response_result *configs,
 
     fputc('{', stdout);
     for (int32_t i = 0; i < configs->configs_count; i++) {
-        if (configs->configs[i].config_source == source) {
+        if (describe_source(&configs->configs[i]) == source) {
             fputs(comma, stdout);
             print_json_text(stdout, configs->configs[i].name);
             fputc(':', stdout);
@@ -137,7 +149,7 @@ static void describe_table(const struct describe *d, struct arena *arena)
     print_field(stdout, d->topic->name);
     printf("\", id %s\n", id);
     for (int32_t i = 0; i < d->configs.configs_count; i++) {
-        int8_t source = d->configs.configs[i].config_source;
+        int8_t source = describe_source(&d->configs.configs[i]);
 
         if (source == CONFIGS_SOURCE_TOPIC || source == CONFIGS_SOURCE_BROKER) {
             describe_config(&d->configs.configs[i], arena);

@@ -106,8 +106,8 @@ static enum err topic_alter_plugins(const struct topic *topic,
 /* The new value of one config; null: its default. */
 static enum err topic_alter_value(const struct topic *topic,
                                   const struct topic_alter_config *in,
-                                  struct arena *arena, struct str *out,
-                                  struct why *why)
+                                  const struct topic_config_change *how,
+                                  struct str *out, struct why *why)
 {
     enum err err;
 
@@ -126,12 +126,15 @@ static enum err topic_alter_value(const struct topic *topic,
                        STR_ARG(in->name));
     }
     if (in->operation != TOPIC_ALTER_SET) {
-        err = topic_alter_list(topic, in, arena, out, why);
+        err = topic_alter_list(topic, in, how->arena, out, why);
         if (err != ERR_NONE) {
             return err;
         }
     }
-    return topic_config_set(NULL, in->name, *out, why);
+    /* A tool may send back the value that the topic has. */
+    return str_eq(*out, topic_find_override(topic, in->name))
+               ? topic_config_set(NULL, in->name, *out, why)
+               : topic_config_admit(how, in->name, out, why);
 }
 
 static const struct command_alter_topic_config *
@@ -155,11 +158,16 @@ static void topic_alter_put(struct command_alter_topic *command,
 /* The configs that the spec names, and those that it resets because it replaces
  * all. */
 static enum err topic_alter_configs(const struct topic_alter *alter,
+                                    const struct state *state,
                                     const struct topic *topic,
                                     struct command_alter_topic *command,
                                     struct arena *arena, struct why *why)
 {
     const struct topic_alter_spec *spec = alter->spec;
+    const struct topic_config_change how = {
+        .is_by_client = strcmp(spec->source, "client") == 0,
+        .has_older_brokers = state->schema_version < STATE_SCHEMA_OF_FEATURES,
+        .arena = arena};
     int32_t named = 0;
     enum err err = ERR_NONE;
 
@@ -186,7 +194,7 @@ static enum err topic_alter_configs(const struct topic_alter *alter,
             err = topic_alter_plugins(topic, in, value, why);
             continue;
         }
-        err = topic_alter_value(topic, in, arena, &value, why);
+        err = topic_alter_value(topic, in, &how, &value, why);
         topic_alter_put(command, in->name, value);
     }
     named = command->configs_count;
@@ -263,7 +271,8 @@ static enum err topic_alter_prepare(struct controller_change *change,
                        "there is no topic \"%.*s\"", STR_ARG(spec->topic));
     }
     change->command.type = COMMAND_ALTER_TOPIC;
-    err = topic_alter_configs(alter, topic, command, &change->arena, why);
+    err =
+        topic_alter_configs(alter, state, topic, command, &change->arena, why);
     if (err == ERR_NONE) {
         err = topic_alter_settle(state, topic, command, spec->is_by_key,
                                  &changes, why);

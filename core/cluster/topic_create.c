@@ -194,10 +194,15 @@ static void topic_create_put_config(struct command_create_topic *command,
 /* Checks each config by itself, and takes over those that were given: a default
  * is never stored, so that it can follow the cluster. */
 static enum err topic_create_configs(struct topic_create *create,
+                                     const struct state *state,
                                      struct command_create_topic *command,
                                      struct why *why)
 {
     const struct topic_create_spec *spec = create->spec;
+    const struct topic_config_change how = {
+        .is_by_client = strcmp(spec->source, "client") == 0,
+        .has_older_brokers = state->schema_version < STATE_SCHEMA_OF_FEATURES,
+        .arena = &create->change.arena};
 
     command->configs =
         arena_array(&create->change.arena, (size_t)spec->configs_count,
@@ -208,12 +213,13 @@ static enum err topic_create_configs(struct topic_create *create,
     }
     for (int32_t i = 0; i < spec->configs_count; i++) {
         const struct topic_override *config = &spec->configs[i];
-        enum err err = topic_config_set(NULL, config->name, config->value, why);
+        struct str value = config->value;
+        enum err err = topic_config_admit(&how, config->name, &value, why);
 
         if (err != ERR_NONE) {
             return err;
         }
-        topic_create_put_config(command, config->name, config->value);
+        topic_create_put_config(command, config->name, value);
     }
     return ERR_NONE;
 }
@@ -255,7 +261,7 @@ static enum err topic_create_prepare(struct controller_change *change,
                   : topic_create_place(create, state->brokers, command, why);
     }
     if (err == ERR_NONE) {
-        err = topic_create_configs(create, command, why);
+        err = topic_create_configs(create, state, command, why);
     }
     if (err != ERR_NONE) {
         return err;

@@ -337,7 +337,7 @@ static enum err topic_config_fixed(const struct topic_config *config,
     return topic_config_later(config, value, config->fixed_text, why);
 }
 
-/* The policies of a list, in any order. */
+/* The policies of a list, in any order. Without any, all records stay. */
 static enum err topic_config_cleanup(const struct topic_config *config,
                                      struct str value, int64_t *out,
                                      struct why *why)
@@ -345,7 +345,7 @@ static enum err topic_config_cleanup(const struct topic_config *config,
     size_t at = 0;
 
     *out = 0;
-    while (at <= value.len) {
+    while (value.len > 0 && at <= value.len) {
         const char *comma = memchr(value.ptr + at, ',', value.len - at);
         size_t end = comma == NULL ? value.len : (size_t)(comma - value.ptr);
         struct str name = topic_config_trim(str_sub(value.ptr + at, end - at));
@@ -395,16 +395,19 @@ static enum err topic_config_word(const struct topic_config *config,
     return err;
 }
 
+/* The number without a "+" in front. */
+static struct str topic_config_unsigned(struct str number)
+{
+    return number.len > 1 && number.ptr[0] == '+' && number.ptr[1] != '-'
+               ? str_sub(number.ptr + 1, number.len - 1)
+               : number;
+}
+
 static enum err topic_config_number(const struct topic_config *config,
                                     struct str value, int64_t *out,
                                     struct why *why)
 {
-    struct str digits = value;
-
-    if (digits.len > 1 && digits.ptr[0] == '+' && digits.ptr[1] != '-') {
-        digits = str_sub(digits.ptr + 1, digits.len - 1);
-    }
-    if (!str_to_i64(digits, out)) {
+    if (!str_to_i64(topic_config_unsigned(value), out)) {
         return why_set(why, ERR_INVALID_CONFIG,
                        "%s=%.*s: must be a whole number", config->name,
                        STR_ARG(value));
@@ -421,32 +424,56 @@ static enum err topic_config_number(const struct topic_config *config,
     return ERR_NONE;
 }
 
+/* Cuts Java's "E-4", and its suffix "d" or "f", off a number. False: the
+ * exponent is not a small whole number. */
+static bool topic_config_exponent(struct str *value, int64_t *exponent)
+{
+    size_t at = 0;
+    struct str digits;
+
+    if (value->len > 0 && memchr("dDfF", value->ptr[value->len - 1], 4)) {
+        value->len--;
+    }
+    while (at < value->len && value->ptr[at] != 'e' && value->ptr[at] != 'E') {
+        at++;
+    }
+    *exponent = 0;
+    if (at == value->len) {
+        return true;
+    }
+    digits = str_sub(value->ptr + at + 1, value->len - at - 1);
+    value->len = at;
+    return str_to_i64(topic_config_unsigned(digits), exponent) &&
+           *exponent > -1000 && *exponent < 1000;
+}
+
 /* A decimal number from 0 to 1, rounded to millionths. */
 static enum err topic_config_ratio(const struct topic_config *config,
                                    struct str value, int64_t *out,
                                    struct why *why)
 {
-    int64_t unit = 10 * (int64_t)MILLION; /* one digit more, to round by */
+    struct str text = topic_config_unsigned(value);
+    int64_t place = 0; /* of the next digit; 0 counts ten-millionths */
+    bool is_good = topic_config_exponent(&text, &place);
+    const char *dot = memchr(text.ptr, '.', text.len);
     int64_t sum = 0;
-    size_t digits = 0;
-    bool is_behind_dot = false;
 
-    for (size_t i = 0; i < value.len && sum <= 10 * config->max; i++) {
-        char c = value.ptr[i];
+    place += (dot == NULL ? (int64_t)text.len : dot - text.ptr) + 6;
+    is_good = is_good && text.len > (dot == NULL ? 0 : 1);
+    for (const char *at = text.ptr; is_good && at < text.ptr + text.len; at++) {
+        int64_t worth = *at - '0';
 
-        if (c == '.' && !is_behind_dot) {
-            is_behind_dot = true;
-        } else if (c >= '0' && c <= '9') {
-            unit /= is_behind_dot ? 10 : 1;
-            sum = (is_behind_dot ? sum : 10 * sum) + (c - '0') * unit;
-            digits++;
-        } else {
-            digits = 0;
-            break;
+        if (at == dot) {
+            continue;
         }
+        is_good = worth >= 0 && worth <= 9 && (worth == 0 || place <= 7);
+        for (int64_t i = 0; i < MIN(place, 7); i++) {
+            worth *= 10;
+        }
+        sum += place-- < 0 ? 0 : worth;
     }
     *out = (sum + 5) / 10;
-    if (digits == 0 || *out > config->max) {
+    if (!is_good || *out > config->max) {
         return why_set(why, ERR_INVALID_CONFIG,
                        "%s=%.*s: must be a number from 0 to 1, such as 0.5",
                        config->name, STR_ARG(value));
@@ -483,6 +510,47 @@ enum err topic_config_set(struct topic_settings *settings, struct str name,
         *topic_config_field(config, settings) = number;
     }
     return err;
+}
+
+/* Whether the number has only digits and a dot, as every version reads it. */
+static bool topic_config_is_decimal(struct str value)
+{
+    for (size_t i = 0; i < value.len; i++) {
+        if (value.ptr[i] != '.' && (value.ptr[i] < '0' || value.ptr[i] > '9')) {
+            return false;
+        }
+    }
+    return true;
+}
+
+enum err topic_config_admit(const struct topic_config_change *change,
+                            struct str name, struct str *value, struct why *why)
+{
+    const struct topic_config *config = topic_config_find(name);
+    struct topic_settings settings = {0};
+    enum err err = topic_config_set(&settings, name, *value, why);
+
+    if (err != ERR_NONE || config->fixed) {
+        return err;
+    }
+    if (config->field == FIELD(gzip_level) && settings.gzip_level == 0 &&
+        change->is_by_client) {
+        return why_set(why, ERR_INVALID_CONFIG,
+                       "%s=0: must be from 1 to 9, or -1 for the default",
+                       config->name);
+    }
+    if (config->words == cleanup_words && settings.cleanup_policy == 0 &&
+        change->has_older_brokers) {
+        return why_set(why, ERR_INVALID_CONFIG,
+                       "an empty %s needs feature level 8: upgrade all "
+                       "brokers, or set retention.ms=-1",
+                       config->name);
+    }
+    if (config->type == TOPIC_CONFIG_DOUBLE && change->has_older_brokers &&
+        !topic_config_is_decimal(*value)) {
+        *value = topic_config_text(config, &settings, change->arena);
+    }
+    return ERR_NONE;
 }
 
 void topic_settings_settle(struct topic_settings *settings,
@@ -544,6 +612,9 @@ struct str topic_config_text(const struct topic_config *config,
     memcpy(&value, (const char *)settings + config->field, sizeof(value));
     if (config->type == TOPIC_CONFIG_DOUBLE) {
         return topic_config_ratio_text(value, arena);
+    }
+    if (config->words == cleanup_words && value == 0) {
+        return STR_LIT("");
     }
     if (config->words == NULL) {
         /* TOPIC_MIN_INSYNC_UNSET of a broker's defaults reads as the least. */

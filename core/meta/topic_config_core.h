@@ -131,6 +131,23 @@ MUST_USE enum err topic_config_set(struct topic_settings *settings,
                                    struct str name, struct str value,
                                    struct why *why);
 
+/* The circumstances in which a topic gets a new value. */
+struct topic_config_change {
+    bool is_by_client;      /* over Kafka's protocol */
+    bool has_older_brokers; /* the feature level is below 8 */
+    struct arena *arena;
+};
+
+/* Checks a value before it is stored. It is stricter than topic_config_set(),
+ * which also reads stored values and config.lua: a client gets Kafka's
+ * refusals, and older brokers must not get a value that they would ignore.
+ *
+ * value: may be replaced by a spelling that older brokers read, in the arena.
+ * Errors: ERR_INVALID_CONFIG. */
+MUST_USE enum err topic_config_admit(const struct topic_config_change *change,
+                                     struct str name, struct str *value,
+                                     struct why *why);
+
 /* What it is about, as a sentence. In the arena. */
 struct str topic_config_about(const struct topic_config *config,
                               struct arena *arena);

@@ -11,7 +11,7 @@ from wire import Connection
 
 UNKNOWN, TOO_LARGE, BAD_NAME = 3, 10, 17
 UNSUPPORTED, INVALID_CONFIG, INVALID_REQUEST = 35, 40, 42
-TOPIC, BROKER = 2, 4
+TOPIC, BROKER, LOGGER, CLIENT_METRICS, GROUP = 2, 4, 8, 16, 32
 SET, DELETE, APPEND, SUBTRACT = range(4)
 
 
@@ -106,7 +106,8 @@ def test_what_cannot_be_shown(raw, topic):
     for kind, name, error in (
             (TOPIC, topic, UNKNOWN), (TOPIC, "a b", BAD_NAME),
             (TOPIC, "", BAD_NAME), (BROKER, "4711", INVALID_REQUEST),
-            (BROKER, "one", INVALID_REQUEST), (99, "x", INVALID_REQUEST)):
+            (BROKER, "one", INVALID_REQUEST), (99, "x", INVALID_REQUEST),
+            (LOGGER, "4711", INVALID_REQUEST), (GROUP, "", INVALID_REQUEST)):
         answer = raw.call("DescribeConfigs", 4, Resources=[{
             "ResourceType": kind, "ResourceName": name,
             "ConfigurationKeys": None}])
@@ -128,6 +129,62 @@ def test_a_broker_shows_its_settings(raw):
     assert "log.retention.ms" in shown
     # Defaults of the whole cluster are another thing, and nobody set one.
     assert "num.partitions" not in describe(raw, "", kind=BROKER)
+
+
+# Kafka's type of the broker configs that are not also topic configs.
+BOOLEAN, STRING, INT, LONG, DOUBLE, LIST = 1, 2, 3, 5, 6, 7
+TYPES = {
+    BOOLEAN: """auto.create.topics.enable auto.leader.rebalance.enable
+        controlled.shutdown.enable delete.topic.enable log.cleaner.enable
+        remote.log.storage.system.enable""",
+    STRING: """authorizer.class.name broker.rack listener.security.protocol.map
+        ssl.client.auth""",
+    INT: """broker.heartbeat.interval.ms broker.id broker.session.timeout.ms
+        default.replication.factor fetch.max.bytes
+        group.initial.rebalance.delay.ms group.max.session.timeout.ms
+        group.max.size group.min.session.timeout.ms log.retention.hours
+        log.retention.minutes log.roll.hours log.roll.jitter.hours
+        max.connections max.connections.per.ip
+        max.incremental.fetch.session.cache.slots
+        max.request.partition.size.limit node.id num.io.threads
+        num.network.threads num.partitions offset.metadata.max.bytes
+        offsets.retention.minutes socket.request.max.bytes""",
+    LONG: """connections.max.idle.ms log.retention.check.interval.ms
+        replica.lag.time.max.ms""",
+    LIST: """advertised.listeners controller.quorum.voters
+        group.coordinator.rebalance.protocols listeners log.dir log.dirs
+        process.roles sasl.enabled.mechanisms""",
+}
+
+
+def test_a_broker_config_has_a_value_of_kafkas_type(raw, bootstrap):
+    node = str(raw.call("Metadata", 9, Topics=[])["Brokers"][0]["NodeId"])
+    shown = describe(raw, node, kind=BROKER, IncludeSynonyms=True,
+                     IncludeDocumentation=True)
+    for kind, names in TYPES.items():
+        for name in names.split():
+            assert shown[name]["ConfigType"] == kind, name
+    parse = {BOOLEAN: ["false", "true"].index, INT: int, LONG: int,
+             DOUBLE: float}
+    for config in shown.values():
+        for said in config, *config["Synonyms"]:
+            if said["Value"] is not None:
+                parse.get(config["ConfigType"], str)(said["Value"])
+    values = {name: config["Value"] for name, config in shown.items()}
+    assert values["auto.create.topics.enable"] == "true"
+    assert values["delete.topic.enable"] == "true"
+    assert values["log.retention.hours"] == "168"
+    assert values["broker.id"] == node and values["broker.rack"] is None
+    assert int(values["num.network.threads"]) > 0
+    assert bootstrap in values["listeners"]
+    folders = raw.call("DescribeLogDirs", 2, Topics=[])["Results"]
+    assert values["log.dirs"] == folders[0]["LogDir"]
+
+
+def test_groups_loggers_and_client_metrics_can_be_described(raw):
+    node = str(raw.call("Metadata", 9, Topics=[])["Brokers"][0]["NodeId"])
+    for kind in GROUP, LOGGER, CLIENT_METRICS:
+        assert describe(raw, node, kind=kind) == {} or not OURS
 
 
 @pytest.mark.ours
@@ -153,6 +210,10 @@ def test_a_broker_tells_where_a_setting_comes_from(start_broker, tmp_path):
         (f"{config}:2 defaults.config.retention.ms", "3600000", 4),
         ("log.retention.ms", "604800000", 5)]
     assert of_topic["retention.ms"]["ConfigSource"] == 4
+    assert [(shown[name]["Value"], shown[name]["ConfigSource"]) for name in (
+        "log.retention.hours", "log.retention.minutes", "tidemark.auto_create",
+        "offsets.retention.minutes")] == [
+        ("1", 4), ("60", 4), ("loopback", 5), (str(2**31 - 1), 5)]
 
 
 def test_resources_with_configs_are_listed(raw, topic, create):
@@ -202,6 +263,20 @@ def test_lists_get_and_lose_items(raw, topic, create):
         assert alter(raw, (topic, [("cleanup.policy", operation, item)])) == [
             (0, None)]
         soon(lambda e=expected: policies() == (e, 1))
+
+
+def test_values_are_read_and_written_as_java_does(raw, topic, create):
+    create(topic)
+    ratio = "min.cleanable.dirty.ratio"
+    for name, given, shown in (
+            (ratio, "1.0E-4", "1.0E-4"), (ratio, "+25e-2d", "0.25"),
+            (ratio, "0.00015", "1.5E-4"), (ratio, "0.001", "0.001"),
+            ("cleanup.policy", "", "")):
+        assert alter(raw, (topic, [(name, SET, given)])) == [(0, None)]
+        soon(lambda n=name, s=shown: value(raw, topic, n) == (s, 1))
+    assert replace(raw, topic, **{ratio: "1e1"}) == INVALID_CONFIG
+    assert replace(raw, topic,
+                   **{"compression.gzip.level": "0"}) == INVALID_CONFIG
 
 
 def test_the_older_request_replaces_all_configs(raw, topic, create):

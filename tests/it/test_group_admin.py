@@ -110,6 +110,10 @@ def test_operations_are_told_to_clients_that_ask(raw, topic, create):
     told = describe(raw, topic, IncludeAuthorizedOperations=True)
     for operation in READ, DELETE, DESCRIBE:
         assert told["AuthorizedOperations"] >> operation & 1
+    for version, operations in (5, told["AuthorizedOperations"]), (6, -2**31):
+        unknown = describe(raw, topic + "-unknown", version,
+                           IncludeAuthorizedOperations=True)
+        assert unknown["AuthorizedOperations"] == operations
 
 
 @pytest.mark.ours

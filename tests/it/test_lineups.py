@@ -11,6 +11,7 @@ import calls
 import clients
 from records import batch
 from test_apply import PLUGINS, Site
+from test_cli import Cli
 from test_config import refused, run
 from test_http import LISTENER, Pages, value
 from test_plugins import Folder
@@ -268,7 +269,9 @@ def test_a_plan_shows_each_plugin_that_changes(site):
     assert "check -> check, flip; check: on_error reject -> mark" in out
     assert "b*: none -> deal; a: deal -> none" in out
     site.apply()
-    assert site.configs("t") == {"tidemark.serializers": "check,flip"}
+    assert site.configs("t") == {}  # or tools would copy the plugins' names
+    told = Cli(site.broker.bootstrap).run("topic", "describe", "t")
+    assert "tidemark.serializers = check,flip" in told
     site.alter("t", tidemark_serializers="check,flip")
     with pytest.raises(AssertionError, match=r"set topics\.t\.serializers in"):
         site.alter("t", tidemark_serializers=None)

@@ -272,4 +272,5 @@ def test_the_configs_of_a_topic_name_its_partitioner(broker):
             "ResourceType": 2, "ResourceName": "orders",
             "ConfigurationKeys": ["tidemark.partitioner"]}])
     config, = answer["Results"][0]["Configs"]
-    assert config["Value"] == "by-region"
+    assert (config["Value"], config["ConfigSource"], config["ReadOnly"]) == (
+        "by-region", 5, True)

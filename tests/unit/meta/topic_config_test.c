@@ -59,6 +59,11 @@ static void configs_of_compaction_are_checked_and_kept(void **unused)
         {"min.cleanable.dirty.ratio", "1", "1.0"},
         {"min.cleanable.dirty.ratio", ".5", "0.5"},
         {"min.cleanable.dirty.ratio", "0", "0.0"},
+        {"min.cleanable.dirty.ratio", "1.0E-4", "0.0001"},
+        {"min.cleanable.dirty.ratio", "+0.001e+2f", "0.1"},
+        {"min.cleanable.dirty.ratio", "1000000000e-9", "1.0"},
+        {"min.cleanable.dirty.ratio", "1e-300", "0.0"},
+        {"cleanup.policy", "", ""},
         {"segment.jitter.ms", "5", "5"},
         {"preallocate", "True", "true"},
         {"unclean.leader.election.enable", "true", "true"},
@@ -259,9 +264,35 @@ static void some_names_are_reserved(void **unused)
     assert_false(topic_name_is_reserved(STR_LIT("orders")));
 }
 
+static void new_values_suit_clients_and_older_brokers(void **state)
+{
+    struct arena arena = {0};
+    const struct topic_config_change client = {.is_by_client = true};
+    const struct topic_config_change mixed = {.has_older_brokers = true,
+                                              .arena = &arena};
+    struct str gzip = STR_LIT("compression.gzip.level");
+    struct str policy = STR_LIT("cleanup.policy");
+    struct str ratio = STR_LIT("min.cleanable.dirty.ratio");
+    struct str value = STR_LIT("0");
+
+    assert_int_equal(topic_config_admit(&client, gzip, &value, NULL),
+                     ERR_INVALID_CONFIG);
+    assert_int_equal(topic_config_admit(&mixed, gzip, &value, NULL), ERR_NONE);
+    value = STR_LIT("");
+    assert_int_equal(topic_config_admit(&client, policy, &value, NULL),
+                     ERR_NONE);
+    assert_int_equal(topic_config_admit(&mixed, policy, &value, NULL),
+                     ERR_INVALID_CONFIG);
+    value = STR_LIT("1.0E-4");
+    assert_int_equal(topic_config_admit(&mixed, ratio, &value, NULL), ERR_NONE);
+    assert_true(str_eq(value, STR_LIT("0.0001")));
+    arena_reset(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(new_values_suit_clients_and_older_brokers),
         cmocka_unit_test(a_topic_that_says_nothing_has_the_defaults),
         cmocka_unit_test(
             a_majority_of_the_replicas_is_in_sync_unless_it_is_set),
