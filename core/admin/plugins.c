@@ -1,5 +1,5 @@
-/* plugins.c - the verbs plugin.list, plugin.stats, plugin.metrics and
- * plugin.errors. */
+/* plugins.c - the verbs plugin.list, plugin.settle, plugin.stats,
+ * plugin.metrics and plugin.errors. */
 #include "admin/admin.h"
 
 #include "attach/plugin_manager.h"
@@ -232,6 +232,50 @@ static void plugins_list(struct admin_call *call)
     admin_done(call);
 }
 
+struct plugins_settle {
+    struct admin_call *call;
+    struct controller_barrier barrier;
+};
+
+static void plugins_list_failed(struct admin_call *call,
+                                const struct plugins_use *use,
+                                struct runner *runner)
+{
+    if (runner != NULL && runner_program(runner) == NULL) {
+        plugins_list_one(call, use, runner);
+    }
+}
+
+static void plugins_settled(void *call)
+{
+    (void)plugins_each(call, plugins_list_failed);
+    admin_done(call);
+}
+
+static void plugins_caught_up(struct controller_barrier *barrier)
+{
+    struct admin_call *call =
+        container_of(barrier, struct plugins_settle, barrier)->call;
+
+    if (barrier->err != ERR_NONE) {
+        admin_fail(call, ADMIN_NO_CONTROLLER);
+        return;
+    }
+    plugin_manager_retry(call->options->plugins);
+    plugin_manager_settle(call->options->plugins, plugins_settled, call);
+}
+
+static void plugins_settle(struct admin_call *call)
+{
+    struct plugins_settle *settle =
+        ARENA_NEW(&call->arena, struct plugins_settle);
+
+    settle->call = call;
+    settle->barrier.controller = call->options->controller;
+    settle->barrier.done = plugins_caught_up;
+    controller_catch_up(&settle->barrier);
+}
+
 /* Writes "advice" and "remedy", which are null unless batches split badly. */
 static void plugins_advise(struct admin_call *call, struct runner *runner)
 {
@@ -336,6 +380,10 @@ const struct admin_verb admin_plugin_verbs[] = {
     {"plugin.list",
      "Lists plugins, the topics that have them, and their state.", plugins_list,
      ADMIN_ALL},
+    {"plugin.settle",
+     "Retries failed loads, waits for all loads, and lists the plugins that "
+     "cannot be loaded.",
+     plugins_settle, ADMIN_HERE},
     {"plugin.stats", "Counts records for each attached plugin.", plugins_stats,
      ADMIN_ALL},
     {"plugin.metrics", "Lists what plugins count with tm.metric.",

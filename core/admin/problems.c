@@ -5,9 +5,10 @@
 
 static void (*const problems_sources[])(struct problems *problems) = {
     problems_find_conflicts,     problems_find_damaged_metadata,
-    problems_find_damage,        problems_find_held_wal,
-    problems_find_forks,         problems_find_old_secret,
-    problems_find_awaited_disks, problems_find_diverged_peer,
+    problems_find_damage,        problems_find_plugins,
+    problems_find_held_wal,      problems_find_forks,
+    problems_find_old_secret,    problems_find_awaited_disks,
+    problems_find_diverged_peer,
 };
 
 static const struct {
@@ -18,6 +19,7 @@ static const struct {
     [PROBLEM_CONFLICT] = {"conflict", true},
     [PROBLEM_METADATA] = {"metadata", true},
     [PROBLEM_DAMAGED] = {"damaged", false},
+    [PROBLEM_PLUGIN] = {"plugin", false},
     [PROBLEM_FOLDER] = {"folder", false},
     [PROBLEM_WAL] = {"wal", false},
     [PROBLEM_SECRET] = {"secret", false},

@@ -16,6 +16,7 @@ enum problem_kind {
     PROBLEM_CONFLICT, /* copies have different records at these offsets */
     PROBLEM_METADATA, /* meta.db or quorum/ is damaged */
     PROBLEM_DAMAGED,  /* this copy lacks these offsets */
+    PROBLEM_PLUGIN,   /* an attached plugin is not loaded, or is disabled */
     PROBLEM_FOLDER,   /* a data folder was old, empty or replaced */
     PROBLEM_WAL,      /* a reader of meta.db makes its WAL grow */
     PROBLEM_SECRET,   /* a change of cluster.secret is not finished */
@@ -56,6 +57,7 @@ const char *problem_kind_name(enum problem_kind kind);
 void problems_find_conflicts(struct problems *problems);
 void problems_find_damaged_metadata(struct problems *problems);
 void problems_find_damage(struct problems *problems);
+void problems_find_plugins(struct problems *problems);
 void problems_find_forks(struct problems *problems);
 void problems_find_held_wal(struct problems *problems);
 void problems_find_old_secret(struct problems *problems);

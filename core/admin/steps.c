@@ -1,11 +1,15 @@
 /* steps.c - the verb "apply": runs the steps of a plan, and answers with a row
- * for each. */
+ * for each.
+ *
+ *   steps_preflight: every broker tries the plugins, by the verb plugin.load
+ *   steps_queue_start: the changes
+ *   steps_confirm_start: every broker runs the plugins */
 #include "admin/admin.h"
 #include "admin/steps_read.h"
-#include "attach/plugin_manager.h"
 #include "base/jsonwrite.h"
+#include "plan/steps_confirm.h"
 #include "plan/steps_log.h"
-#include "plan/steps_queue.h"
+#include "plan/steps_preflight.h"
 
 enum {
     STEPS_TELL_MS = 200, /* between two looks at who reads */
@@ -19,10 +23,11 @@ struct steps {
     struct admin_call *call;
     struct env *env;
     struct steps_queue queue;
+    struct steps_confirm confirm;
     size_t told; /* rows */
     struct env_timer alive;
     int64_t told_ms;
-    bool has_plugin; /* a step attaches one */
+    bool awaits_plugins; /* steps that are over can still fail */
 };
 
 /* Writes the rows of the steps that are over, up to the first that is not.
@@ -33,9 +38,11 @@ static bool steps_tell(struct steps_queue *queue)
     struct admin_call *call = steps->call;
     int64_t now_ms = env_now_ms(steps->env);
 
+    if (steps->awaits_plugins) {
+        return !call->is_gone;
+    }
     for (; steps->told < queue->count && queue->steps[steps->told].is_over;
          steps->told++) {
-        steps_log(&queue->steps[steps->told]);
         fprintf(call->out, "{\"step\":%zu,\"error\":", steps->told);
         jsonwrite_text(call->out, queue->steps[steps->told].error);
         fputc('}', call->out);
@@ -59,29 +66,60 @@ static void steps_say_alive(struct env_timer *timer)
     env_timer_set(steps->env, timer, STEPS_ALIVE_MS);
 }
 
-static void steps_settled(void *arg)
+static void steps_end(struct steps *steps)
 {
-    struct steps *steps = arg;
-
+    for (size_t i = 0; i < steps->queue.count; i++) {
+        if (steps->queue.steps[i].is_over) {
+            steps_log(&steps->queue.steps[i]);
+        }
+    }
+    steps->awaits_plugins = false;
+    (void)steps_tell(&steps->queue);
     env_timer_stop(steps->env, &steps->alive);
     admin_done(steps->call);
 }
 
-/* Waits for the attached plugins, so that they see the next record. */
+static void steps_tell_skipped(struct steps_confirm *confirm, int32_t broker_id)
+{
+    struct admin_call *call =
+        container_of(confirm, struct steps, confirm)->call;
+
+    fprintf(call->out, "{\"skipped_broker\":%d}", broker_id);
+    (void)admin_end_row(call);
+}
+
+static void steps_confirmed(struct steps_confirm *confirm)
+{
+    steps_end(container_of(confirm, struct steps, confirm));
+}
+
 static void steps_finish(struct steps_queue *queue)
 {
     struct steps *steps = container_of(queue, struct steps, queue);
 
-    if (steps->has_plugin) {
-        plugin_manager_settle(queue->options.plugins, steps_settled, steps);
+    if (steps->awaits_plugins) {
+        steps_confirm_start(&steps->confirm);
     } else {
-        steps_settled(steps);
+        steps_end(steps);
     }
 }
 
-static void steps_run(void *arg)
+static void steps_run(struct steps_queue *queue)
 {
-    steps_queue_start(arg);
+    struct steps *steps = container_of(queue, struct steps, queue);
+
+    if (steps->awaits_plugins) {
+        steps->confirm = (struct steps_confirm){.queue = queue,
+                                                .skipped = steps_tell_skipped,
+                                                .done = steps_confirmed};
+        steps_confirm_prepare(&steps->confirm);
+    }
+    steps_queue_start(queue);
+}
+
+static void steps_try(void *arg)
+{
+    steps_preflight(arg, steps_run);
 }
 
 static void steps_start(struct admin_call *call)
@@ -105,20 +143,51 @@ static void steps_start(struct admin_call *call)
         return;
     }
     for (size_t i = 0; i < queue->count; i++) {
-        enum step_kind kind = queue->steps[i].kind;
-
-        steps->has_plugin |= kind == STEP_ATTACH || kind == STEP_LINEUP;
-        deletes |= kind == STEP_DELETE;
+        steps->awaits_plugins |= step_has_plugins(&queue->steps[i]);
+        deletes |= queue->steps[i].kind == STEP_DELETE;
     }
     steps->call = call;
     steps->env = loop_env(controller_loop(options->controller));
     steps->told_ms = env_now_ms(steps->env);
     steps->alive.fire = steps_say_alive;
     env_timer_set(steps->env, &steps->alive, STEPS_ALIVE_MS);
-    if (steps->has_plugin || deletes) {
-        options->note_config(options->arg, steps_run, queue);
+    if (steps->awaits_plugins || deletes) {
+        options->note_config(options->arg, steps_try, queue);
     } else {
-        steps_run(queue);
+        steps_try(queue);
+    }
+}
+
+struct steps_load {
+    struct admin_call *call;
+    struct plugin_preflight preflight;
+};
+
+static void steps_loaded(struct plugin_preflight *preflight)
+{
+    struct admin_call *call =
+        container_of(preflight, struct steps_load, preflight)->call;
+
+    if (preflight->err == ERR_NONE) {
+        admin_done(call);
+    } else {
+        admin_fail(call, "%s", preflight->why.text);
+    }
+}
+
+static void steps_load(struct admin_call *call)
+{
+    struct steps_load *load = ARENA_NEW(&call->arena, struct steps_load);
+    struct plugin_preflight *preflight = &load->preflight;
+
+    load->call = call;
+    preflight->done = steps_loaded;
+    preflight->err = steps_read_load(call->request, &call->arena, preflight,
+                                     &preflight->why);
+    if (preflight->err == ERR_NONE) {
+        plugin_preflight_start(preflight, call->options->plugins);
+    } else {
+        steps_loaded(preflight);
     }
 }
 
@@ -141,5 +210,9 @@ const struct admin_verb admin_steps_verbs[] = {
      "Does the steps of a plan: steps, an array. Answers with a row for each: "
      "its error, or null.",
      steps_start, ADMIN_HERE},
+    {"plugin.load",
+     "Tests whether this broker can load a plugin: topic, partitions, stage, "
+     "options, files.",
+     steps_load, ADMIN_HERE},
     {NULL, NULL, NULL, ADMIN_HERE},
 };

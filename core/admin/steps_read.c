@@ -305,3 +305,21 @@ enum err steps_read(const struct jsontree *request, struct arena *arena,
     }
     return err;
 }
+
+enum err steps_read_load(const struct jsontree *request, struct arena *arena,
+                         struct plugin_preflight *out, struct why *why)
+{
+    struct members members = {
+        .object = request, .arena = arena, .path = "request", .why = why};
+
+    out->topic = members_text(&members, "topic");
+    out->partitions =
+        (int32_t)members_number(&members, "partitions", 0, INT32_MAX);
+    if (!attachment_stage_find(members_text(&members, "stage"),
+                               &out->spec.stage)) {
+        members_refuse(&members, "stage", "a stage such as \"partitioner\"");
+    }
+    out->spec.options = members_text(&members, "options");
+    read_files(&members, &out->spec);
+    return members.err;
+}

@@ -11,6 +11,7 @@
 #ifndef ADMIN_STEPS_READ_H
 #define ADMIN_STEPS_READ_H
 
+#include "attach/plugin_preflight.h"
 #include "base/jsontree.h"
 #include "plan/step.h"
 
@@ -21,5 +22,10 @@
 MUST_USE enum err steps_read(const struct jsontree *request,
                              struct arena *arena, struct step **out,
                              size_t *count, struct why *why);
+/* Reads the request plugin.load into the inputs of out, in the same way. */
+MUST_USE enum err steps_read_load(const struct jsontree *request,
+                                  struct arena *arena,
+                                  struct plugin_preflight *out,
+                                  struct why *why);
 
 #endif

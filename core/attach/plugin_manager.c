@@ -366,6 +366,28 @@ void plugin_manager_retry(struct plugin_manager *manager)
     }
 }
 
+void plugin_manager_each(const struct plugin_manager *manager,
+                         void (*each)(void *arg, struct runner *runner),
+                         void *arg)
+{
+    const struct manager_list *list = atomic_load(&manager->list);
+
+    for (uint32_t i = 0; i < list->count; i++) {
+        struct runner *runner;
+        int32_t place = 0;
+
+        while ((runner = plugin_set_next(list->rows[i].set, &place)) != NULL) {
+            each(arg, runner);
+        }
+    }
+}
+
+const struct plugin_manager_options *
+plugin_manager_options(const struct plugin_manager *manager)
+{
+    return &manager->options;
+}
+
 void plugin_manager_settle(struct plugin_manager *manager,
                            void (*done)(void *arg), void *arg)
 {

@@ -39,6 +39,12 @@ void plugin_manager_settle(struct plugin_manager *manager,
                            void (*done)(void *arg), void *arg);
 /* Makes the next plugin_manager_settle() retry the loads that have failed. */
 void plugin_manager_retry(struct plugin_manager *manager);
+/* Calls each for every plugin that runs or has failed to load. */
+void plugin_manager_each(const struct plugin_manager *manager,
+                         void (*each)(void *arg, struct runner *runner),
+                         void *arg);
+const struct plugin_manager_options *
+plugin_manager_options(const struct plugin_manager *manager);
 
 /* Any loop. Gives a reference; NULL: the topic has no loaded plugins. */
 struct plugin_set *plugin_manager_find(const struct plugin_manager *manager,

@@ -134,12 +134,8 @@ plugin_set_load_program(const struct plugin_set_load *load,
 {
     const struct plugin_source *source =
         plugin_sources_find(load->sources, a->plugin, a->generation);
-    struct plugin_file *files =
-        mem_alloc((size_t)source->files_count * sizeof(files[0]));
     struct plugin_program *program = NULL;
     struct plugin_spec spec = {
-        .files = files,
-        .files_count = source->files_count,
         .options = a->options,
         .topic = load->topic == NULL ? STR_NULL : load->topic->name,
         .partitions = load->topic == NULL ? 0 : load->topic->partitions_count,
@@ -147,15 +143,11 @@ plugin_set_load_program(const struct plugin_set_load *load,
         .generation = a->generation,
         .before = before == NULL ? NULL : runner_program(before)};
 
-    for (int32_t i = 0; i < source->files_count; i++) {
-        files[i].name = source->files[i].name;
-        files[i].text = source->files[i].text;
-    }
     runner_specify(a->stage, load->memory_bytes, &spec);
-    if (plugin_program_new(&spec, &program, why) != ERR_NONE) {
-        program = NULL;
+    if (runner_load_program(source->files, source->files_count, spec, &program,
+                            why) != ERR_NONE) {
+        return NULL;
     }
-    mem_free(files);
     return program;
 }
 

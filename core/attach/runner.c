@@ -52,6 +52,23 @@ void runner_specify(enum attachment_stage stage, size_t memory_bytes,
     spec->limits.memory_bytes = spec->limits.memory_bytes / unit * memory_bytes;
 }
 
+enum err runner_load_program(const struct plugin_source_file *files,
+                             int32_t count, struct plugin_spec spec,
+                             struct plugin_program **out, struct why *why)
+{
+    struct plugin_file *own = mem_alloc((size_t)count * sizeof(own[0]));
+    enum err err;
+
+    for (int32_t i = 0; i < count; i++) {
+        own[i] = (struct plugin_file){files[i].name, files[i].text};
+    }
+    spec.files = own;
+    spec.files_count = count;
+    err = plugin_program_new(&spec, out, why);
+    mem_free(own);
+    return err;
+}
+
 /* The texts of the list keep.client_ids. */
 static void runner_read_keep(struct runner *runner, struct str keep)
 {

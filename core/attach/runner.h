@@ -19,6 +19,12 @@ struct runner;
 void runner_specify(enum attachment_stage stage, size_t memory_bytes,
                     struct plugin_spec *spec);
 
+/* plugin_program_new() for stored files. spec: complete but for its files. */
+MUST_USE enum err runner_load_program(const struct plugin_source_file *files,
+                                      int32_t count, struct plugin_spec spec,
+                                      struct plugin_program **out,
+                                      struct why *why);
+
 struct runner_spec {
     const struct attachment *attachment; /* copied */
     struct str subject;                  /* the topic or the pattern; copied */

@@ -1,8 +1,9 @@
 /* apply_send.c - requests {"verb":"apply","steps":[...]} of bounded size.
  *
- * The steps of a topic can be in several requests. After one that fails the
- * broker leaves out the others of its request, and this file those of later
- * ones. */
+ * The steps of a topic travel together, so that the broker can try its plugins
+ * before it creates or grows the topic. Only huge plugins split them. After a
+ * step that fails, the broker leaves out the topic's other steps in its
+ * request, and this file those in later requests. */
 #include "cli/apply_send.h"
 
 #include "admin/ask.h"
@@ -18,7 +19,7 @@ enum {
     /* A request ends behind this: the broker reads it in one turn, which takes
      * milliseconds then. */
     APPLY_BATCH_BYTES = 128 << 10,
-    APPLY_STEP_BYTES_MAX = LINE_SERVER_LINE_BYTES_MAX - APPLY_BATCH_BYTES - 64,
+    APPLY_REQUEST_BYTES_MAX = LINE_SERVER_LINE_BYTES_MAX - 64,
 };
 
 /* The request that is being written, and what is known of earlier ones. */
@@ -30,7 +31,8 @@ struct apply_batch {
     const struct plan_item **items; /* its steps */
     size_t count;
     size_t told;
-    struct map failed; /* topics with a step that was not done */
+    struct map failed;  /* topics with a step that was not done */
+    struct map skipped; /* ids of brokers that were warned of */
 };
 
 static void apply_tell(struct apply_batch *batch, const struct plan_item *item,
@@ -42,12 +44,27 @@ static void apply_tell(struct apply_batch *batch, const struct plan_item *item,
     batch->send->told(batch->send->arg, item, error);
 }
 
-/* ask()'s row. Rows without a step only say that the broker works on. */
+static void apply_warn_of_broker(struct apply_batch *batch, int64_t broker_id)
+{
+    if (map_put(&batch->skipped, str_sub(&broker_id, sizeof(broker_id)),
+                batch) == NULL) {
+        fprintf(stderr,
+                "warning: broker %d is down or does not answer, so it has not "
+                "loaded the plugins: run `tidemark doctor` when it is back\n",
+                (int)broker_id);
+    }
+}
+
+/* ask()'s row. Other rows only say that the broker works on. */
 static void apply_row(void *arg, const struct jsontree *row, struct str text)
 {
     struct apply_batch *batch = arg;
+    int64_t skipped = jsontree_number(row, "skipped_broker");
 
     (void)text;
+    if (skipped >= 0) {
+        apply_warn_of_broker(batch, skipped);
+    }
     if (row->first != NULL && str_eq(row->first->name, STR_LIT("step")) &&
         row->first->next != NULL && batch->told < batch->count) {
         apply_tell(batch, batch->items[batch->told++], row->first->next->text);
@@ -75,9 +92,9 @@ static enum err apply_ask(struct apply_batch *batch, struct why *why)
     return err;
 }
 
-/* Adds the item to the request if it is a step; gives the length of the
- * request. */
-static size_t apply_add(struct apply_batch *batch, const struct plan_item *item)
+/* Adds the item to the request if it is a step. False: it needs a new request.
+ */
+static bool apply_add(struct apply_batch *batch, const struct plan_item *item)
 {
     off_t begin;
 
@@ -96,21 +113,77 @@ static size_t apply_add(struct apply_batch *batch, const struct plan_item *item)
         apply_tell(batch, item,
                    STR_LIT("left out, because an earlier step of this topic "
                            "failed"));
-    } else if (ftello(batch->out) - begin > APPLY_STEP_BYTES_MAX) {
+    } else if (ftello(batch->out) > APPLY_REQUEST_BYTES_MAX) {
         must(fseeko(batch->out, begin, SEEK_SET) == 0);
+        if (batch->count > 0) {
+            return false;
+        }
         apply_tell(batch, item,
                    STR_LIT("the source of the plugin is too long to be sent to "
                            "the broker"));
     } else {
         batch->items[batch->count++] = item;
     }
-    return (size_t)ftello(batch->out);
+    return true;
+}
+
+/* A declared NAME.dlq travels with NAME, because it must be created first. */
+static struct str apply_family(const struct plan_item *item)
+{
+    struct str owner = topic_name_without_dlq(item->topic);
+
+    return str_is_null(owner) ? item->topic : owner;
+}
+
+/* An item, and the next one of its topic. */
+struct apply_link {
+    const struct plan_item *item;
+    struct apply_link *next;
+    bool is_follower;
+};
+
+/* One link for each item; from mem_. */
+static struct apply_link *apply_link_topics(const struct plan *plan)
+{
+    struct apply_link *links = mem_zalloc((plan->count + 1) * sizeof(*links));
+    struct map last = {0};
+
+    for (size_t i = 0; i < plan->count; i++) {
+        struct apply_link *before =
+            map_put(&last, apply_family(&plan->items[i]), &links[i]);
+
+        links[i].item = &plan->items[i];
+        if (before != NULL) {
+            before->next = &links[i];
+            links[i].is_follower = true;
+        }
+    }
+    map_fini(&last);
+    return links;
+}
+
+static enum err apply_add_topic(struct apply_batch *batch,
+                                const struct apply_link *link, struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    while (link != NULL && !err) {
+        if (apply_add(batch, link->item)) {
+            link = link->next;
+        } else {
+            err = apply_ask(batch, why);
+        }
+    }
+    return !err && ftello(batch->out) >= APPLY_BATCH_BYTES
+               ? apply_ask(batch, why)
+               : err;
 }
 
 enum err apply_send(const struct apply_send *send, struct why *why)
 {
     const struct plan *plan = send->plan;
     struct apply_batch batch = {.send = send};
+    struct apply_link *links = apply_link_topics(plan);
     enum err err = ERR_NONE;
 
     batch.items = (const struct plan_item **)mem_alloc(plan->count *
@@ -118,14 +191,16 @@ enum err apply_send(const struct apply_send *send, struct why *why)
     batch.out = open_memstream(&batch.text, &batch.bytes);
     must(batch.out != NULL);
     for (size_t i = 0; i < plan->count && !err; i++) {
-        if (apply_add(&batch, &plan->items[i]) >= APPLY_BATCH_BYTES) {
-            err = apply_ask(&batch, why);
+        if (!links[i].is_follower) {
+            err = apply_add_topic(&batch, &links[i], why);
         }
     }
     err = err ? err : apply_ask(&batch, why);
     must(fclose(batch.out) == 0);
     free(batch.text);
     mem_free((void *)batch.items);
+    mem_free(links);
     map_fini(&batch.failed);
+    map_fini(&batch.skipped);
     return err;
 }

@@ -74,6 +74,7 @@ static enum err planned_compare(struct planned *out, struct why *why)
                                .state = &out->look.state,
                                .allow_delete = out->input.allow_delete,
                                .force = out->input.force,
+                               .failures = &out->failures,
                                .now_ms = planned_now_ms(),
                                .look = plan_look_at,
                                .arg = &out->look};
@@ -94,6 +95,12 @@ static enum err planned_compare(struct planned *out, struct why *why)
         return err;
     }
     out->input = input;
+    if (out->look.state.plugins != NULL) {
+        /* Brokers that do not answer are left out. */
+        (void)!ask(out->folder,
+                   STR_LIT("{\"verb\":\"plugin.list\",\"broker\":\"all\"}"),
+                   plan_failures_take, &out->failures, NULL);
+    }
     out->plan = plan_new(&input);
     return ERR_NONE;
 }
@@ -206,6 +213,7 @@ enum err planned_save(const struct planned *planned, const char *path,
 void planned_close(struct planned *planned)
 {
     plan_free(planned->plan);
+    plan_failures_fini(&planned->failures);
     plan_look_close(&planned->look);
     mem_free(planned->folder);
     settings_free(planned->settings);
@@ -247,6 +255,7 @@ void planned_print(const struct planned *planned, bool is_json)
     }
     planned_print_items(planned->plan, is_json);
     fflush(stdout);
+    fputs(plan_failures_unplanned(&planned->failures, &arena).ptr, stderr);
     settings_warn(planned->settings, &planned->look.state, stderr);
     arena_reset(&arena);
 }

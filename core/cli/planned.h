@@ -5,6 +5,7 @@
 
 #include "base/args.h"
 #include "plan/plan_file.h"
+#include "plan/plan_failures_core.h"
 #include "plan/plan_look.h"
 
 struct planned {
@@ -13,6 +14,7 @@ struct planned {
     struct settings *settings; /* private from here on */
     struct plan_look look;
     struct plan_input input;
+    struct plan_failures failures;
 };
 
 /* Reads the config, asks the broker of its data folder to store all changes,

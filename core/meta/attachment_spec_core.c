@@ -54,6 +54,24 @@ struct attachment_spec attachment_spec_of(const struct attachment *attachment)
                                     .flags = attachment->flags};
 }
 
+struct attachment_spec
+attachment_spec_copy(const struct attachment *attachment,
+                     const struct plugin_sources *sources, struct arena *arena)
+{
+    struct attachment copy = attachment_copy(attachment, arena);
+    struct attachment_spec spec = attachment_spec_of(&copy);
+
+    if (!str_is_null(copy.plugin)) {
+        const struct plugin_source *source =
+            plugin_sources_find(sources, copy.plugin, copy.generation);
+
+        spec.version = source->version;
+        spec.files = source->files;
+        spec.files_count = source->files_count;
+    }
+    return spec;
+}
+
 bool attachment_spec_matches(const struct attachment_spec *spec,
                              const struct attachment *attachment)
 {

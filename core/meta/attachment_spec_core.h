@@ -52,6 +52,11 @@ void attachment_spec_set(struct attachment_spec *spec,
 
 /* Describes a stored attachment, without its source and author. */
 struct attachment_spec attachment_spec_of(const struct attachment *attachment);
+/* The same with its source, which is borrowed from sources. All other texts are
+ * copied to the arena. */
+struct attachment_spec
+attachment_spec_copy(const struct attachment *attachment,
+                     const struct plugin_sources *sources, struct arena *arena);
 /* Whether the attachment has the wanted plugin name, options and settings. Its
  * source may differ. */
 bool attachment_spec_matches(const struct attachment_spec *spec,

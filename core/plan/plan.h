@@ -11,6 +11,8 @@
 #include "meta/state_core.h"
 #include "settings/settings.h"
 
+struct plan_failures;
+
 enum plan_kind {
     /* Apply does these, in this order. */
     PLAN_CREATE,
@@ -81,6 +83,8 @@ struct plan_item {
     const struct plan_plugin *chain;
     size_t chain_count;
     const struct plan_origin *origin; /* of the part; NULL: not known */
+    /* Which attached plugins are not loaded on which broker; null: all are. */
+    struct str failure;
 
     /* PLAN_PLUGIN: it comes before the configs of the topic: compaction refuses
      * some plugins, so the topic must have lost such a one. */
@@ -118,6 +122,7 @@ plan_item_partitioner(const struct plan_item *item)
 struct plan_input {
     const struct settings *settings;
     const struct state *state;
+    struct plan_failures *failures; /* NULL: the brokers were not asked */
     /* A broker runs only some items, so an error must not hide other items.
      * Leaves the checks to the controller, and omits unmanaged topics. */
     bool is_for_broker;

@@ -116,6 +116,7 @@ void plan_json_write(const struct plan_item *item, FILE *out)
         json_text(out, "plugin", item->attached->plugin);
     }
     json_origin(out, item->origin);
+    json_text(out, "failure", item->failure);
     json_text(out, "needs", str_of(item->needs));
     json_text(out, "why", item->why.len > 0 ? item->why : STR_NULL);
     if (item->wanted != NULL) {

@@ -1,5 +1,6 @@
 /* plan_lineup_core.c - compares serializers by their place, and assignors by
  * their pattern. */
+#include "plan/plan_failures_core.h"
 #include "plan/plan_private.h"
 
 /* The place in now of the item that wanted->items[place] replaces; -1: none. */
@@ -106,6 +107,7 @@ void plan_compare_lineup(struct plan_work *work,
     const struct settings_lineup *lineup = work->input->settings->assignors;
     struct plan_plugin *plugins;
     struct plan_item *item;
+    struct str failure = STR_NULL;
     size_t count;
 
     if (wanted != NULL) {
@@ -121,13 +123,18 @@ void plan_compare_lineup(struct plan_work *work,
                           (size_t)lineup->count + (size_t)lineup_count(now),
                           sizeof(*plugins));
     count = plan_pair_plugins(work, lineup, now, plugins);
-    if (count == 0 &&
+    if (now != NULL) {
+        failure = plan_failures_claim(work->input->failures, now->topic,
+                                      lineup_stage(now->topic), work->arena);
+    }
+    if (count == 0 && str_is_null(failure) &&
         (now == NULL ||
          (now->has_dead_letters == lineup->has_dead_letters &&
           now->dead_letter_retention_ms == lineup->dead_letter_retention_ms))) {
         return;
     }
     item = plan_add(work, PLAN_LINEUP, wanted, topic, part);
+    item->failure = failure;
     item->lineup = lineup;
     item->lineup_now = now;
     item->plugins = plugins;

@@ -3,6 +3,7 @@
 #include "plan/plan_private.h"
 
 #include "cluster/plugin_attach_core.h"
+#include "plan/plan_failures_core.h"
 
 /* The digest of a plugin's files, which topics share. */
 static const char *plan_digest(struct plan_work *work,
@@ -79,12 +80,17 @@ static void plan_compare_stage(struct plan_work *work,
         stored == NULL || str_is_null(stored->plugin) ? NULL : stored;
     struct plan_plugin pair = {.attached = now, .wanted = plugin};
     bool is_same = plan_plugin_is_same(work, &pair);
+    struct str failure =
+        plugin == NULL || now == NULL
+            ? STR_NULL
+            : plan_failures_claim(work->input->failures, topic->name,
+                                  now->stage, work->arena);
     struct plan_item *item;
     struct why why = {{0}};
 
     if (plugin == NULL && now != NULL) {
         item = plan_add(work, PLAN_UNMANAGED, wanted, topic, part);
-    } else if (plugin == NULL || is_same) {
+    } else if (plugin == NULL || (is_same && str_is_null(failure))) {
         return;
     } else if (!work->input->is_for_broker &&
                !str_is_null(plugin->spec.plugin) &&
@@ -106,6 +112,7 @@ static void plan_compare_stage(struct plan_work *work,
         item->why = plan_warn_of_mode(&pair, work->arena);
     }
     item->attached = now;
+    item->failure = failure;
     item->source = pair.source;
 }
 

@@ -68,6 +68,19 @@ static void plan_step_configs(const struct plan_item *item, FILE *out)
     fputc('}', out);
 }
 
+static void plan_step_files(const struct attachment_spec *wanted, FILE *out)
+{
+    fputs(",\"files\":[", out);
+    for (int32_t i = 0; i < wanted->files_count; i++) {
+        fputs(i == 0 ? "{\"name\":" : ",{\"name\":", out);
+        jsonwrite_text(out, wanted->files[i].name);
+        fputc(',', out);
+        jsonwrite_bytes(out, "text", wanted->files[i].text);
+        fputc('}', out);
+    }
+    fputc(']', out);
+}
+
 static void plan_step_wanted(const struct attachment_spec *wanted, FILE *out)
 {
     plan_step_text(out, "plugin", wanted->plugin);
@@ -89,15 +102,7 @@ static void plan_step_wanted(const struct attachment_spec *wanted, FILE *out)
     if (!attachment_is_partitioner(wanted->stage)) {
         fprintf(out, ",\"flags\":%d", (int)wanted->flags);
     }
-    fputs(",\"files\":[", out);
-    for (int32_t i = 0; i < wanted->files_count; i++) {
-        fputs(i == 0 ? "{\"name\":" : ",{\"name\":", out);
-        jsonwrite_text(out, wanted->files[i].name);
-        fputc(',', out);
-        jsonwrite_bytes(out, "text", wanted->files[i].text);
-        fputc('}', out);
-    }
-    fputc(']', out);
+    plan_step_files(wanted, out);
 }
 
 static void plan_step_lineup(const struct plan_item *item, FILE *out)
@@ -178,4 +183,15 @@ bool plan_step_write(const struct plan_item *item, FILE *out)
     }
     plan_step_end(wanted->file, wanted->line, out);
     return true;
+}
+
+void plan_step_write_load(struct str topic, int32_t partitions,
+                          const struct attachment_spec *spec, FILE *out)
+{
+    fprintf(out, "{\"verb\":\"plugin.load\",\"partitions\":%d", partitions);
+    plan_step_text(out, "topic", topic);
+    plan_step_text(out, "stage", str_of(attachment_stage_name(spec->stage)));
+    plan_step_text(out, "options", spec->options);
+    plan_step_files(spec, out);
+    fputc('}', out);
 }

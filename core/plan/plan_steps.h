@@ -34,5 +34,8 @@
 /* Writes the step of an item, without a line break. False, and nothing is
  * written: apply does nothing about the item. */
 bool plan_step_write(const struct plan_item *item, FILE *out);
+/* Writes the request plugin.load, which asks a broker to try the plugin. */
+void plan_step_write_load(struct str topic, int32_t partitions,
+                          const struct attachment_spec *spec, FILE *out);
 
 #endif

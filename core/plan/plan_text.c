@@ -33,6 +33,11 @@ static void plan_say(const struct plan_teller *to, char mark, struct str text)
     if (item->topic.len == 0) {
         line.what = STR_LIT("group assignors");
     }
+    if (!str_is_null(item->failure)) {
+        line.text = arena_printf(to->arena, "%.*s%swarning: %s", STR_ARG(text),
+                                 text.len > 0 ? "; " : "",
+                                 value_escape(to->arena, item->failure).ptr);
+    }
     if (item->needs != NULL) {
         line.note = arena_printf(to->arena, "[needs %s]", item->needs);
     }

@@ -2,6 +2,7 @@
  *
  *   reconcile_round: compares, and picks the items of the earliest phase
  *   reconcile_try, on a plugin thread: do the plugins fit their topics?
+ *   steps_preflight, in a reload: can every broker load them?
  *   steps_queue_start -> reconcile_ran: counts, logs, starts the next round
  *
  * Each round compares again. So if another broker was first, the item vanishes
@@ -11,6 +12,7 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "plan/step_of_item.h"
+#include "plan/steps_preflight.h"
 #include "settings/settings_create.h"
 
 enum { RECONCILE_RETRY_MS = 20, RECONCILE_CONFLICTS_MAX = 100 };
@@ -354,10 +356,10 @@ static void reconcile_try(struct work *work)
     }
 }
 
-/* A plugin that does not fit its topic refuses a whole reload. */
-static void reconcile_tried(struct work *work)
+/* A plugin that cannot be loaded refuses a whole reload. */
+static void reconcile_run(struct steps_queue *queue)
 {
-    struct reconcile *reconcile = container_of(work, struct reconcile, work);
+    struct reconcile *reconcile = container_of(queue, struct reconcile, queue);
 
     for (size_t i = 0; i < reconcile->queue.count; i++) {
         if (reconcile->phase == RECONCILE_FIRST &&
@@ -370,6 +372,19 @@ static void reconcile_tried(struct work *work)
         reconcile_end(reconcile);
     } else {
         steps_queue_start(&reconcile->queue);
+    }
+}
+
+/* A start or a client does not wait for other brokers. It must attach a topic's
+ * first serializers even if one of those cannot load them. */
+static void reconcile_tried(struct work *work)
+{
+    struct reconcile *reconcile = container_of(work, struct reconcile, work);
+
+    if (reconcile->options.occasion == RECONCILE_RELOAD) {
+        steps_preflight(&reconcile->queue, reconcile_run);
+    } else {
+        reconcile_run(&reconcile->queue);
     }
 }
 

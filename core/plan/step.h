@@ -23,6 +23,8 @@ struct step {
     /* A step before this one that gives the topic its plugin; NULL: none does.
      * The caller's to set. */
     const struct step *attached;
+    /* Of a topic that a later queue creates; 0 or less: the default. */
+    int32_t declared_partitions;
     /* How the cluster was. */
     struct uuid topic_id; /* zero: the topic was not there yet */
     union {
@@ -49,6 +51,7 @@ struct step {
     bool is_over;
     bool is_left_out; /* an earlier step of its topic failed */
     bool is_outdated; /* the topic has changed since the plan */
+    bool has_changed; /* the plugins are other ones than before */
     enum err err;
     struct str error; /* null: it succeeded */
 };
@@ -58,6 +61,23 @@ static inline bool step_is_shadow(const struct step *step)
 {
     return step->kind == STEP_ATTACH &&
            step->to.attach.wanted.stage == ATTACHMENT_SHADOW_PARTITIONER;
+}
+
+static inline bool step_has_plugins(const struct step *step)
+{
+    return step->kind == STEP_ATTACH || step->kind == STEP_LINEUP;
+}
+
+/* The plugins that the step asks for; gives how many. */
+static inline int32_t step_plugins(const struct step *step,
+                                   const struct attachment_spec **out)
+{
+    if (step->kind == STEP_LINEUP) {
+        *out = step->to.lineup.items;
+        return step->to.lineup.count;
+    }
+    *out = &step->to.attach.wanted;
+    return step->kind == STEP_ATTACH;
 }
 
 #endif

@@ -35,7 +35,10 @@ static void steps_change_end(struct steps_change *change, enum err err,
 
 static void steps_change_attached(struct plugin_attach *attach)
 {
-    steps_change_end(attach->expect_arg, attach->err, &attach->why);
+    struct steps_change *own = attach->expect_arg;
+
+    own->step->has_changed = attach->changed;
+    steps_change_end(own, attach->err, &attach->why);
 }
 
 /* A topic with serializers that was created or grown gets its internal topics.

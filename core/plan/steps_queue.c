@@ -37,7 +37,8 @@ static void steps_changed(void *arg, enum err err, struct str error)
     item->step->err = err;
     item->step->error = arena_str(queue->arena, error);
     if (item->next != NULL) {
-        item->next->step->is_left_out = err != ERR_NONE;
+        item->next->step->is_left_out =
+            err != ERR_NONE && item->next->step->err == ERR_NONE;
         steps_release(item->next);
     }
     for (struct steps_item *follower = item->followers; follower != NULL;
