@@ -30,9 +30,9 @@ def states(node: Broker) -> list[tuple[str, str]]:
     return sorted({(r["plugin"], r["state"]) for r in rows if r["topic"]})
 
 
-def without_key_on_3(new_cluster: Any, patch: pytest.MonkeyPatch) -> Cluster:
+def without_key_on_3(cluster: Cluster, patch: pytest.MonkeyPatch) -> Cluster:
+    """Starts it, attaches `one`, and declares `signed` in its place."""
     patch.setenv("PLUGIN_KEY", "k")
-    cluster: Cluster = new_cluster(3)
     (cluster.plugins / "signed.lua").write_text(SIGNED)
     (cluster.plugins / "one.lua").write_text("return function() return 1 end")
     for node in cluster:
@@ -49,9 +49,9 @@ def without_key_on_3(new_cluster: Any, patch: pytest.MonkeyPatch) -> Cluster:
 
 def test_a_secret_that_one_of_three_brokers_lacks(
         new_cluster: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    cluster = without_key_on_3(new_cluster, monkeypatch)
+    cluster = without_key_on_3(new_cluster(3), monkeypatch)
     first, third = cluster[1], cluster[3]
-    reason = "cannot load the partitioner signed: cannot read the secret"
+    reason = "cannot load the partitioner signed: plugins/signed.lua: cannot"
     assert f"broker 3 {reason}" in first.cli("apply", "--yes", status=1).stderr
     first.reload()
     until("the reload is refused",
@@ -69,7 +69,7 @@ def test_a_secret_that_one_of_three_brokers_lacks(
     assert third.serves(60), third.told()
     cluster.wait_brokers()
     declare(cluster, f"{{ 'signed', {KEY} }}")
-    missing = "signed is not loaded on broker 3: cannot read the secret"
+    missing = "signed is not loaded on broker 3: plugins/signed.lua: cannot"
     assert missing in first.cli("plan", status=2).stdout
     assert missing in first.cli("doctor", "--server", first.bootstrap,
                                 status=1).stdout
@@ -79,7 +79,7 @@ def test_a_secret_that_one_of_three_brokers_lacks(
 @pytest.mark.slow
 def test_a_broker_that_hangs_does_not_hold_up_an_apply(
         new_cluster: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    cluster = without_key_on_3(new_cluster, monkeypatch)
+    cluster = without_key_on_3(new_cluster(3), monkeypatch)
     cluster[3].pause()
     cluster.controller()
     assert "warning: broker 3 is down" in cluster[1].cli("apply", "--yes").stderr

@@ -8,6 +8,7 @@ import clients
 import lanes
 import letters
 import pytest
+import test_apply_loads
 import test_recover
 import test_secret
 import test_wal
@@ -368,3 +369,25 @@ def test_a_cluster_cannot_go_back_after_a_power_cut(new_cluster):
     for node in cluster:
         node.program = PROGRAM
     test_wal.check(cluster.start(), wide)
+
+
+def test_a_plugin_that_an_old_broker_cannot_load_is_taken_back(
+        new_cluster, monkeypatch):
+    cluster = new_cluster(3)
+    cluster[3].program = RELEASED
+    test_apply_loads.without_key_on_3(cluster, monkeypatch)
+    errors = cluster[1].cli("apply", "--yes", status=1).stderr
+    assert "broker 3 cannot load the partitioner signed" in errors
+    assert "the change was undone" in errors
+    until("the old plugin runs", lambda: test_apply_loads.states(
+        cluster[1]) == [("one", "works")])
+
+    cluster[3].stop()
+    cluster.configure()
+    cluster.start()
+    test_apply_loads.declare(cluster, f"{{ 'signed', {test_apply_loads.KEY} }}")
+    cluster[3].program = PROGRAM  # a new command line asks the old broker
+    cluster[3].cli("apply", "--yes")
+    test_apply_loads.declare(cluster, "'one'")
+    assert not cluster[1].cli("apply", "--yes").stderr
+    assert test_apply_loads.states(cluster[1]) == [("one", "works")]

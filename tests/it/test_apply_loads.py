@@ -70,8 +70,9 @@ def test_a_plugin_that_the_broker_cannot_load_changes_nothing(site):
              "  partitioner = { 'signed', %s } } }", "partitioner signed"),
             ("topics = { new = { serializers = 'check',\n"
              "  partitioner = { 'signed', %s } } }", "partitioner signed")):
-        assert (f"broker 1 cannot load the {plugin}: cannot read the secret "
-                "env:SHELL_KEY") in refused(site, config % key)
+        errors = refused(site, config % key)
+        assert f"broker 1 cannot load the {plugin}: " in errors
+        assert "cannot read the secret env:SHELL_KEY" in errors
     errors = refused(site, "limits = { plugin_memory = '64MiB' }\n"
                      "topics = { t = { partitioner = 'large' } }")
     assert "broker 1 cannot load the partitioner large" in errors
@@ -119,11 +120,11 @@ def test_apply_loads_an_attached_plugin_that_does_not_run(site):
     for name in ('topic "t": the partitioner signed',
                  'topic "t": the serializer salted',
                  'groups "g": the assignor sealed'):
-        assert f"{name} is not loaded on broker 1: cannot read" in found
+        assert f"{name} is not loaded on broker 1: plugins/" in found
     site.declare("{}")
     assert "topic t: the serializer salted is not loaded" in site.run("plan")[1]
     (site.path / "config.lua").write_text(config)
-    assert site.run("plan", code=2)[0].count("is not loaded on broker 1") == 3
+    assert site.run("plan", code=2)[0].count("is not loaded on") == 3
     rows = map(json.loads, site.run("plan", "--json", code=2)[0].splitlines())
     assert sorted(r["failure"].split()[0] for r in rows if "failure" in r) == [
         "salted", "sealed", "signed"]
@@ -133,7 +134,7 @@ def test_apply_loads_an_attached_plugin_that_does_not_run(site):
 
 
 def test_a_plugin_that_fails_only_after_the_change_is_taken_back(site):
-    """The first load of each plugin is told generation 1."""
+    """The load before the change is told generation 1."""
     source = ("return { api = 1, kind = '%s', %s = function() end, init =\n"
               "  function(_, at) assert(at.generation == 1, 'late') end }")
     site.declare("{ t = { partitions = 2, partitioner = 'first',\n"
@@ -161,4 +162,4 @@ def test_doctor_and_plan_name_a_disabled_plugin(site):
     for _ in range(3):
         calls.append(site.raw, "t", batch([b"v"]))
     assert "the partitioner endless is disabled on broker 1" in doctor(site, 1)
-    assert "endless is disabled on broker 1" in site.run("plan")[1]
+    assert "endless is disabled on the broker" in site.run("plan")[1]
