@@ -33,17 +33,21 @@ static struct env *confirm_env(const struct steps_confirm *confirm)
 
 static void confirm_keep_partitioner(const struct steps_confirm *confirm,
                                      const struct topic *topic,
+                                     enum attachment_stage stage,
                                      struct step *undo)
 {
+    const struct attachment *now = topic_partitioner_at(topic, stage);
     struct attachment_spec *spec = &undo->to.attach.wanted;
 
     undo->to.attach.topic = undo->topic;
-    if (topic_has_partitioner(topic)) {
-        *spec = attachment_spec_copy(topic->partitioner, confirm->sources,
-                                     confirm->queue->arena);
-        spec->is_by_key = plugin_manager_partitions_by_key(
-            confirm->queue->options.plugins, topic->id);
+    if (now != NULL) {
+        *spec =
+            attachment_spec_copy(now, confirm->sources, confirm->queue->arena);
     }
+    spec->stage = stage;
+    spec->is_by_key =
+        step_is_shadow(undo) || plugin_manager_partitions_by_key(
+                                    confirm->queue->options.plugins, topic->id);
     spec->by = undo->by;
 }
 
@@ -95,7 +99,8 @@ void steps_confirm_prepare(struct steps_confirm *confirm)
             confirm_keep_lineup(
                 confirm, topics_find_lineup(&state->topics, step->topic), undo);
         } else if (topic != NULL) {
-            confirm_keep_partitioner(confirm, topic, undo);
+            confirm_keep_partitioner(confirm, topic,
+                                     step->to.attach.wanted.stage, undo);
         }
     }
 }
@@ -114,13 +119,17 @@ static void confirm_aim(const struct state *state, struct arena *arena,
                         struct step *undo)
 {
     const struct topic *topic = topics_find(&state->topics, undo->topic);
+    const struct attachment *now = NULL;
 
     if (undo->kind == STEP_LINEUP) {
         undo->from.lineup =
             lineup_index(topics_find_lineup(&state->topics, undo->topic));
-    } else if (topic != NULL && topic_has_partitioner(topic)) {
-        undo->from.plugin.name = arena_str(arena, topic->partitioner->plugin);
-        undo->from.plugin.generation = topic->partitioner->generation;
+    } else if (topic != NULL) {
+        now = topic_partitioner_at(topic, undo->to.attach.wanted.stage);
+    }
+    if (now != NULL) {
+        undo->from.plugin.name = arena_str(arena, now->plugin);
+        undo->from.plugin.generation = now->generation;
     }
 }
 

@@ -18,6 +18,7 @@ struct preflight_topic {
     int32_t partitions;
     bool exists;
     bool gets_partitioner;
+    bool gets_shadow;
     bool gets_lineup;
     bool has_failed;
 };
@@ -86,7 +87,9 @@ static void preflight_note_step(struct preflight *preflight,
 {
     struct preflight_topic *topic = preflight_topic(preflight, step);
 
-    topic->gets_partitioner |= step->kind == STEP_ATTACH;
+    topic->gets_partitioner |=
+        step->kind == STEP_ATTACH && !step_is_shadow(step);
+    topic->gets_shadow |= step_is_shadow(step);
     topic->gets_lineup |= step->kind == STEP_LINEUP;
     if (step->kind == STEP_PARTITIONS) {
         topic->partitions = step->to.grow.partitions;
@@ -112,6 +115,17 @@ static void preflight_add(struct preflight *preflight, struct step *step,
     list_push(&preflight->waiting, &job->node);
 }
 
+/* a: may be NULL. */
+static void preflight_add_stored(struct preflight *preflight, struct step *step,
+                                 const struct attachment *a)
+{
+    if (a != NULL) {
+        preflight_add(
+            preflight, step,
+            attachment_spec_copy(a, preflight->sources, &preflight->arena));
+    }
+}
+
 /* The plugins that a growing topic keeps. */
 static void preflight_add_attached(struct preflight *preflight,
                                    struct step *step)
@@ -123,18 +137,15 @@ static void preflight_add_attached(struct preflight *preflight,
     if (topic == NULL) {
         return;
     }
-    if (!after->gets_partitioner && topic_has_partitioner(topic)) {
-        preflight_add(preflight, step,
-                      attachment_spec_copy(topic->partitioner,
-                                           preflight->sources,
-                                           &preflight->arena));
+    if (!after->gets_partitioner) {
+        preflight_add_stored(preflight, step, topic->partitioner);
+    }
+    if (!after->gets_shadow) {
+        preflight_add_stored(preflight, step, topic->shadow);
     }
     for (int32_t i = 0;
          !after->gets_lineup && i < lineup_count(topic->serializers); i++) {
-        preflight_add(preflight, step,
-                      attachment_spec_copy(&topic->serializers->items[i],
-                                           preflight->sources,
-                                           &preflight->arena));
+        preflight_add_stored(preflight, step, &topic->serializers->items[i]);
     }
 }
 
