@@ -44,8 +44,7 @@ static void plan_say(const struct plan_teller *to, char mark, struct str text)
     to->each(to->arg, &line);
 }
 
-/* "User:alice, client app-1, 10.0.0.7:51234", or "/b.lua:12 (User:ann on b1)"
- */
+/* "User:al, client app-1, 10.0.0.7:51234", or "/b.lua:12 (User:al on b1)" */
 static struct str plan_author_text(const struct author *by, struct arena *arena)
 {
     const struct str parts[] = {by->principal, by->client_id, by->address};

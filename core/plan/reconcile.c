@@ -377,15 +377,18 @@ static void reconcile_run(struct steps_queue *queue)
 
 /* A start or a client does not wait for other brokers. It must attach a topic's
  * first serializers even if one of those cannot load them. */
-static void reconcile_tried(struct work *work)
+static void reconcile_preflight(struct reconcile *reconcile)
 {
-    struct reconcile *reconcile = container_of(work, struct reconcile, work);
-
     if (reconcile->options.occasion == RECONCILE_RELOAD) {
         steps_preflight(&reconcile->queue, reconcile_run);
     } else {
         reconcile_run(&reconcile->queue);
     }
+}
+
+static void reconcile_tried(struct work *work)
+{
+    reconcile_preflight(container_of(work, struct reconcile, work));
 }
 
 static void reconcile_round(struct reconcile *reconcile)
@@ -401,7 +404,7 @@ static void reconcile_round(struct reconcile *reconcile)
     if (reconcile->queue.count == 0) {
         reconcile_end(reconcile);
     } else if (reconcile->phase == RECONCILE_TOPICS) {
-        steps_queue_start(&reconcile->queue);
+        reconcile_preflight(reconcile);
     } else {
         reconcile->work = (struct work){.run = reconcile_try,
                                         .done = reconcile_tried,

@@ -23,8 +23,9 @@ struct step {
     /* A step before this one that gives the topic its plugin; NULL: none does.
      * The caller's to set. */
     const struct step *attached;
-    /* Of a topic that a later queue creates; 0 or less: the default. */
-    int32_t declared_partitions;
+    /* For steps_preflight(), where later queues make the rest of a topic. */
+    int32_t declared_partitions; /* 0 or less: the default */
+    const struct attachment_spec *declared_partitioner; /* may be NULL */
     /* How the cluster was. */
     struct uuid topic_id; /* zero: the topic was not there yet */
     union {

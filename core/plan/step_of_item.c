@@ -23,6 +23,9 @@ static void step_of_create(const struct plan_item *item, struct arena *arena,
                                    .source = "config.lua",
                                    .by = step_stored_author(step, arena)};
     settings_create_fill(item->wanted, arena, &step->to.create);
+    if (item->wanted->partitioner != NULL) {
+        step->declared_partitioner = &item->wanted->partitioner->spec;
+    }
 }
 
 static void step_of_partitioner(const struct plan_item *item,

@@ -5,12 +5,17 @@ import socket
 
 import pytest
 
-from test_apply import Site, site  # noqa: F401
+from test_apply import Site
 
 pytestmark = pytest.mark.ours
 
 
-def apply_as(site: Site, user, config, *flags):  # noqa: F811
+@pytest.fixture
+def site(tmp_path, start_broker):
+    return Site(tmp_path, start_broker())
+
+
+def apply_as(site, user, config, *flags):
     (site.path / "config.lua").write_text(config)
     process = site.start("apply", "--yes", *flags,
                          env={**os.environ, "SUDO_USER": user})
@@ -18,7 +23,7 @@ def apply_as(site: Site, user, config, *flags):  # noqa: F811
     assert process.returncode == 0, said
 
 
-def test_each_change_has_its_user_host_and_file(site):  # noqa: F811
+def test_each_change_has_its_user_host_and_file(site):
     apply_as(site, "ann", "topics = { t = { partitioner = 'first' } }\n"
              "groups = { ['g*'] = { assignor = 'deal' } }")
     apply_as(site, "bob", "topics = { t = { partitions = 2,\n"
@@ -61,7 +66,7 @@ def test_each_change_has_its_user_host_and_file(site):  # noqa: F811
                 in log)
 
 
-def test_a_plan_names_the_user_who_applied_another_file(site):  # noqa: F811
+def test_a_plan_names_the_user_who_applied_another_file(site):
     topics = "topics = { t = { config = { ['retention.ms'] = %d } } }"
     apply_as(site, "ann", topics % 5)
     for name in ("config.lua", "other.lua"):

@@ -2,12 +2,14 @@
 report those that it does not run."""
 import json
 import os
+import re
 
 import pytest
 
 import calls
 from records import batch
 from test_apply import Site
+from test_plugins import Folder
 
 pytestmark = pytest.mark.ours
 
@@ -19,8 +21,8 @@ PLUGINS = {
               "  on_produce = function() end }",
     "sealed": f"return {{ api = 1, kind = 'assignor', {SECRET},\n"
               "  assign = function() return {} end }",
-    "large": "local t = {} for i = 1, 500000 do t[i] = i end\n"
-             "return function() return t[1] end",
+    "large": "local t = {} for i = 1, 6 do t[i] = ('x'):rep(1e6) end\n"
+             "return function() return #t[1] % 2 end",
     "pair": "return { api = 1, partition = function() return 1 end,\n"
             "  init = function(_, at) assert(at.partitions == 2, 'not 2') end }",
     "endless": "return function() while true do end end",
@@ -163,3 +165,20 @@ def test_doctor_and_plan_name_a_disabled_plugin(site):
         calls.append(site.raw, "t", batch([b"v"]))
     assert "the partitioner endless is disabled on broker 1" in doctor(site, 1)
     assert "endless is disabled on the broker" in site.run("plan")[1]
+
+
+def test_sighup_does_not_use_a_limit_that_needs_a_restart(tmp_path,
+                                                          start_broker):
+    folder = Folder(tmp_path, start_broker)
+    folder.plugin("large", PLUGINS["large"])
+    folder.plugin("one", "return function() return 1 end")
+    limit = "limits = { plugin_memory = '64MiB' }\n"
+    folder.config("topics = { t = { partitions = 2, partitioner = 'one' } }")
+    folder.start()
+    folder.config(limit + "topics = { t = { partitioner = 'large' } }")
+    folder.hang_up("1 error, nothing was changed")
+    assert folder.home("t") == 1
+    folder.config(limit + "topics = { new = { partitioner = 'large' } }")
+    folder.hang_up("0 topics created")
+    assert re.search('cannot create topic "new" of .*: broker 1 cannot load',
+                     folder.broker.log())
