@@ -61,11 +61,13 @@ static bool serve_has_stored_plugins(const struct settings *settings)
     char *path = mem_printf("%s/meta.db", settings->node.data_dir);
     struct why why;
     struct db *db = NULL;
-    bool has_all = db_open_reader(path, &db, &why) == ERR_NONE;
+    bool has_db = db_open_reader(path, &db, &why) == ERR_NONE;
+    bool has_all = true;
 
     for (const struct settings_skipped *at = settings->skipped;
          has_all && at != NULL; at = at->next) {
-        has_all = db_has_attachment(db, at->topic, at->plugin);
+        has_all = at->is_shadow ||
+                  (has_db && db_has_attachment(db, at->topic, at->plugin));
     }
     if (db != NULL) {
         db_abandon(db);

@@ -13,6 +13,7 @@
  *    "mode":"live","on_error":"keep","apply_to":"all","keep":"{}",
  *    "files":[{"name":"by-region.lua","text":"..."}],
  *    "from":{"plugin":"by-region","generation":3}}
+ *   {"do":"plugin.shadow",...}   as plugin.attach, for the shadow_partitioner
  *   {"do":"plugin.lineup","topic":"a","topic_id":"...","from":17,
  *    "dead_letters":true,"retention_ms":0,"plugins":[{"pattern":null,
  *    "plugin":"redact","kind":"serializer","version":"","options":"{}",

@@ -80,6 +80,7 @@ struct settings_lineup {
 struct settings_skipped {
     const char *topic; /* "": it is an assignor */
     const char *plugin;
+    bool is_shadow; /* its topic can run without it */
     const struct settings_skipped *next;
 };
 

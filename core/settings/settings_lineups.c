@@ -38,7 +38,7 @@ static const struct settings_lineup *lineups_end(const struct lineups_taken *l,
                                                  const char *topic)
 {
     for (int32_t i = 0; l->is_wrong && i < l->out->count; i++) {
-        settings_skip_plugin(l->work, topic, l->items[i].spec.plugin.ptr);
+        settings_skip_plugin(l->work, topic, &l->items[i].spec);
     }
     return l->is_wrong ? NULL : l->out;
 }

@@ -267,15 +267,19 @@ void settings_take_plugin(struct plugin_taken *p)
 }
 
 void settings_skip_plugin(struct settings_work *work, const char *topic,
-                          const char *plugin)
+                          const struct attachment_spec *plugin)
 {
     struct settings *out = work->out;
 
-    if (plugin != NULL) {
+    if (!str_is_null(plugin->plugin)) {
         struct settings_skipped *skipped =
             ARENA_NEW(&out->arena, struct settings_skipped);
 
-        *skipped = (struct settings_skipped){topic, plugin, out->skipped};
+        *skipped = (struct settings_skipped){
+            .topic = topic,
+            .plugin = plugin->plugin.ptr,
+            .is_shadow = plugin->stage == ATTACHMENT_SHADOW_PARTITIONER,
+            .next = out->skipped};
         out->skipped = skipped;
     }
 }
@@ -303,7 +307,7 @@ partitioner_take(struct settings_work *work, const struct setting_given *given,
         partitioner_check_topic(&p);
     }
     if (p.is_wrong) {
-        settings_skip_plugin(work, topic->name, p.out->spec.plugin.ptr);
+        settings_skip_plugin(work, topic->name, &p.out->spec);
         return NULL;
     }
     return p.out;

@@ -277,9 +277,9 @@ void settings_take_plugin(struct plugin_taken *p);
 void settings_refuse_plugin(struct plugin_taken *p, const char *text);
 /* Whether it says false. */
 bool settings_is_off(const struct setting_given *given);
-/* Notes that the stored version must keep running. plugin: may be NULL. */
+/* Notes that the stored version must keep running. plugin: may lack a name. */
 void settings_skip_plugin(struct settings_work *work, const char *topic,
-                          const char *plugin);
+                          const struct attachment_spec *plugin);
 /* The other settings of the topic are in out. */
 void settings_check_partitioners(struct settings_work *work,
                                  const struct topic_given *given,
