@@ -55,7 +55,8 @@ static bool serve_is_of_service(const struct settings_input *input,
     return true;
 }
 
-/* Whether the data folder has an older version of each skipped plugin. */
+/* Whether the data folder has an older version of each skipped plugin, except
+ * for shadows. */
 static bool serve_has_stored_plugins(const struct settings *settings)
 {
     char *path = mem_printf("%s/meta.db", settings->node.data_dir);
@@ -80,16 +81,23 @@ static bool serve_has_stored_plugins(const struct settings *settings)
  * a topic would have to run without its plugin. */
 static bool serve_check_plugins(const struct settings *settings)
 {
+    const char *outcome =
+        "the shadow stays as it was; correct the error and send SIGHUP";
     bool may_start;
 
     if (settings->skipped_report[0] == '\0') {
         return true;
     }
     may_start = serve_has_stored_plugins(settings);
+    for (const struct settings_skipped *at = settings->skipped; at != NULL;
+         at = at->next) {
+        if (!at->is_shadow) {
+            outcome = "the stored version of the plugin keeps running; correct "
+                      "the error and send SIGHUP";
+        }
+    }
     settings_tell(settings->skipped_report,
-                  may_start ? "the stored version of the plugin keeps running; "
-                              "correct the error and send SIGHUP"
-                            : "nothing was started");
+                  may_start ? outcome : "nothing was started");
     return may_start;
 }
 

@@ -93,8 +93,7 @@ static const struct args_option plugin_show_options[] = {
 };
 
 static const struct args_option plugin_rollback_options[] = {
-    {"generation", "N",
-     "go to this generation, with the options that it last had"},
+    {"generation", "N", "go to this generation, with its last options"},
     {"change", "N", "go to the result of this change in `plugin history`"},
     {"topic", "TOPIC", "only for this topic"},
     {"group", "PATTERN", "only for these groups, as in config.lua"},

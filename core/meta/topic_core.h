@@ -135,6 +135,7 @@ static inline bool topic_has_partitioner(const struct topic *topic)
            !str_is_null(topic->partitioner->plugin);
 }
 
+/* Whether a shadow_partitioner is attached now. */
 static inline bool topic_has_shadow(const struct topic *topic)
 {
     return topic->shadow != NULL && !str_is_null(topic->shadow->plugin);

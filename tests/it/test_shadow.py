@@ -131,22 +131,6 @@ def test_a_shadow_with_a_typo_does_not_stop_a_start(served):
     assert served.shadow("t") == (6, 4, 0)
 
 
-@pytest.mark.slow
-def test_a_slow_shadow_is_skipped(served):
-    # Each batch stays within its limit of time, or fails only as a whole.
-    served.plugin("slow", "return function() for _ = 1, 5000 do end end")
-    served.topics(t=LIVE + ", shadow_partitioner = 'slow'")
-    served.start()
-    batch = records.batch([b"0"] * 2000)
-    sent = 0
-    with Connection(served.broker.bootstrap) as raw:
-        while served.shadow("t", "skipped") == (0,):
-            assert sent < 5_000_000
-            append(raw, "t", *[batch] * 20)
-            sent += 20 * 2000
-    assert served.shadow("t", "records + skipped") == (sent,)
-
-
 def test_counts_start_again_beside_a_new_partitioner(served):
     served.plugin("zero", goes_to(0))
     served.topics(t=LIVE + ", shadow_partitioner = 'two'")

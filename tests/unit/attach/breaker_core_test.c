@@ -47,12 +47,29 @@ static void one_batch_tries_it_again(void **state)
     assert_true(breaker_lets_through(&breaker, back));
 }
 
+static void a_shadow_gets_a_burst_and_then_its_share(void **state)
+{
+    struct breaker breaker = {0};
+    int64_t spent_ms = 0;
+
+    (void)state;
+    for (int64_t now = 1; now <= 100000; now++) {
+        if (breaker_has_time(&breaker, now)) {
+            breaker_spend_time(&breaker, now, 1000000);
+            spent_ms++;
+        }
+        assert_true(now > BREAKER_BURST_MS || spent_ms == now);
+    }
+    assert_int_equal(spent_ms, BREAKER_BURST_MS + 100000 / BREAKER_SHARE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_good_plugin_is_always_asked),
         cmocka_unit_test(three_runaways_in_a_minute_trip_it),
         cmocka_unit_test(one_batch_tries_it_again),
+        cmocka_unit_test(a_shadow_gets_a_burst_and_then_its_share),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

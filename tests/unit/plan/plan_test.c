@@ -408,7 +408,9 @@ static void shows_what_changes_about_a_plugin(void **state)
                 "  token = 'secret', mode = 'shadow' } } }\n");
     expect(&w, "~ topic a partitioner: mine 1.0.0@ed31ec29 -> mine "
                "1.1.0@f6b4dc63, mode live -> shadow, field \"x\" -> \"y\", "
-               "token *** -> ***\n"
+               "token *** -> ***; warning: routing stops, because mode = "
+               "\"shadow\" replaces the live partitioner: to compare a plugin "
+               "with it, declare that plugin as shadow_partitioner\n"
                "Plan: 1 to change.\n");
     declare(&w, "topics = { a = { partitioner = false,\n"
                 "  config = { ['cleanup.policy'] = 'compact' } } }\n");
