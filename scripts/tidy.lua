@@ -44,7 +44,6 @@ local FOR_TESTS = {
     ["a step of the simulator or of a fuzzer"] =
         "log_abandon group_effects_clear",
     ["the slow way, beside the fast one"] = "crc32c_tables group_check",
-    ["tests that provoke errors are silent"] = "trace_level_set",
     ["lanes: a step of the simulator"] = "lane_check",
     ["transactions: compared with Kafka's bytes"] = "batch_control",
 }

@@ -20,104 +20,10 @@ struct shown {
 /* Where the setting was given; NULL: it has its default. */
 static const char *shown_origin(const struct shown *shown, const char *name)
 {
-    for (size_t i = 0; i < shown->settings->origin_count; i++) {
-        if (strcmp(shown->settings->origins[i].name, name) == 0) {
-            return shown->settings->origins[i].text;
-        }
-    }
-    return NULL;
-}
+    const struct settings_origin *origin =
+        settings_find_origin(shown->settings, str_of(name));
 
-/* Reads a number as settings_put() stored it. All limits fit into signed types.
- */
-static int64_t shown_number(const struct setting *setting, const void *field)
-{
-    switch (setting->bytes) {
-    case 1:
-        return *(const uint8_t *)field;
-    case 2:
-        return *(const int16_t *)field;
-    case 4:
-        return *(const int32_t *)field;
-    case 8:
-        return *(const int64_t *)field;
-    default:
-        unreachable();
-    }
-}
-
-/* Clients compute with the number of replicas: -1, by which the broker chooses
- * it, is shown as what it chooses. This version has one broker. */
-static int64_t shown_replicas(const struct shown *shown, int64_t number)
-{
-    int32_t brokers = MAX((int32_t)shown->settings->cluster.mesh.peer_count, 1);
-
-    return number == -1 ? placement_default_replicas(brokers) : number;
-}
-
-static const char *shown_folders(const struct shown *shown,
-                                 const struct settings_folders *folders)
-{
-    const char *text = "";
-
-    /* The built-in plugins come last, and have no path. */
-    for (size_t i = 0; i < folders->count && folders->items[i].path; i++) {
-        text = arena_printf(shown->arena, "%s%s%s", text, i == 0 ? "" : ",",
-                            folders->items[i].path)
-                   .ptr;
-    }
-    return text;
-}
-
-/* "1@b1:9093,2@b2:9093" */
-static const char *shown_peers(const struct shown *shown,
-                               const struct mesh_config *mesh)
-{
-    const char *text = "";
-
-    for (size_t i = 0; i < mesh->peer_count; i++) {
-        text = arena_printf(shown->arena, "%s%s%d@%s", text, i == 0 ? "" : ",",
-                            mesh->peers[i].id, mesh->peers[i].address)
-                   .ptr;
-    }
-    return text;
-}
-
-static const char *shown_value(const struct shown *shown,
-                               const struct setting *setting,
-                               const struct settings *settings)
-{
-    const void *field = (const char *)settings + setting->offset;
-    int64_t number;
-
-    if (setting->type == SETTING_FOLDERS) {
-        return shown_folders(shown, &settings->plugins);
-    }
-    if (setting->type == SETTING_PEERS) {
-        return shown_peers(shown, &settings->cluster.mesh);
-    }
-    if (setting->type == SETTING_SECRET) {
-        const struct mesh_config *mesh = &settings->cluster.mesh;
-        bool is_set = strcmp(setting->path, "cluster.secret") == 0
-                          ? mesh->peer_count > 0
-                          : mesh->old_secret.len > 0;
-
-        return is_set ? "[hidden]" : "";
-    }
-    if (setting->type == SETTING_TEXT) {
-        return *(const char *const *)field;
-    }
-    number = shown_number(setting, field);
-    if (setting->type == SETTING_WORD) {
-        return setting->words[number];
-    }
-    if (setting->type == SETTING_FLAG) {
-        return number != 0 ? "true" : "false";
-    }
-    if (strcmp(setting->path, "defaults.replication_factor") == 0) {
-        number = shown_replicas(shown, number);
-    }
-    return arena_printf(shown->arena, "%" PRId64, number).ptr;
+    return origin == NULL ? NULL : origin->text;
 }
 
 static enum topic_config_type shown_type(const struct setting *setting)
@@ -148,8 +54,8 @@ static void shown_add_setting(struct shown *shown,
     shown->items[shown->count++] = (struct api_setting){
         .name = name,
         .path = setting->path,
-        .value = shown_value(shown, setting, shown->settings),
-        .initial = shown_value(shown, setting, shown->initial),
+        .value = settings_show_value(shown->settings, setting, shown->arena),
+        .initial = settings_show_value(shown->initial, setting, shown->arena),
         .given = shown_origin(shown, setting->path),
         .about = setting->about,
         .type = shown_type(setting)};
@@ -196,39 +102,16 @@ static void shown_add_config(struct shown *shown,
         .type = config->type};
 }
 
-/* "PLAINTEXT://127.0.0.1:9092,PLAINTEXT://[::1]:9092" */
-static const char *shown_listeners(const struct shown *shown,
-                                   const struct settings *settings,
-                                   bool is_advertised)
-{
-    const char *text = "";
-
-    for (size_t i = 0; i < settings->listener_count; i++) {
-        const struct settings_listener *l = &settings->listeners[i];
-        bool advertises = is_advertised && l->advertise_host != NULL;
-        const char *host = advertises ? l->advertise_host : l->bind_host;
-        bool is_v6 = strchr(host, ':') != NULL;
-
-        if (l->is_http) {
-            continue; /* no client of Kafka can use it */
-        }
-        text = arena_printf(shown->arena, "%s%s%s://%s%s%s:%u", text,
-                            text[0] == '\0' ? "" : ",", l->name,
-                            is_v6 ? "[" : "", host, is_v6 ? "]" : "",
-                            advertises ? l->advertise_port : l->bind_port)
-                   .ptr;
-    }
-    return text;
-}
-
 static void shown_add_listeners(struct shown *shown, const char *name,
                                 bool is_advertised, const char *about)
 {
     shown->items[shown->count++] = (struct api_setting){
         .name = name,
         .path = is_advertised ? "listeners.N.advertise" : "listeners",
-        .value = shown_listeners(shown, shown->settings, is_advertised),
-        .initial = shown_listeners(shown, shown->initial, is_advertised),
+        .value = settings_show_listeners(shown->settings, is_advertised,
+                                         shown->arena),
+        .initial = settings_show_listeners(shown->initial, is_advertised,
+                                           shown->arena),
         .given = shown_origin(shown, "listeners"),
         .about = about,
         .type = TOPIC_CONFIG_LIST};

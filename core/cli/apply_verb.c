@@ -6,6 +6,7 @@
 #include "cli/cli_private.h"
 #include "cli/planned.h"
 #include "cli/print.h"
+#include "plan/plan_text.h"
 #include <stdio.h>
 #include <unistd.h>
 
@@ -162,6 +163,50 @@ static bool apply_confirm(const struct planned *planned,
             .ptr);
 }
 
+/* Asks once for all changes that would delete records. */
+static bool apply_confirm_loss(const struct plan *plan, struct arena *arena)
+{
+    struct plan_loss all = {0};
+    size_t topics = 0;
+
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct plan_loss *loss = plan->items[i].loss;
+
+        if (loss != NULL) {
+            all.topic = loss->topic;
+            all.records += loss->records;
+            all.may_be_fewer |= loss->may_be_fewer;
+            all.may_be_more |= loss->may_be_more;
+            topics++;
+        }
+    }
+    if (topics > 1) {
+        all.topic = arena_printf(arena, "%zu topics", topics);
+    }
+    return topics == 0 ||
+           cli_confirm(arena_printf(arena, "delete %s of %.*s for good?",
+                                    plan_loss_amount(&all, arena),
+                                    STR_ARG(all.topic))
+                           .ptr);
+}
+
+/* False, with a message: strict = true has held back changes. */
+static bool apply_allowed_all_loss(const struct plan *plan, struct arena *arena)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < plan->count; i++) {
+        count += plan->items[i].loss != NULL && plan->items[i].needs != NULL;
+    }
+    if (count > 0) {
+        fprintf(stderr,
+                "tidemark: skipped %s that would delete records: with strict = "
+                "true, --yes also needs --allow-delete\n",
+                apply_changes(arena, count));
+    }
+    return count == 0;
+}
+
 static int apply_planned(const struct args *args, const struct planned *planned)
 {
     struct apply apply = {.count = apply_count(planned->plan),
@@ -176,11 +221,17 @@ static int apply_planned(const struct args *args, const struct planned *planned)
                 errors, errors == 1 ? "" : "s");
         code = ARGS_FAILED;
     } else if (apply.count > 0 && !args_has(args, "yes") &&
-               !apply_confirm(planned, &apply, &arena)) {
+               (!apply_confirm(planned, &apply, &arena) ||
+                (!args_has(args, "allow-delete") &&
+                 !apply_confirm_loss(planned->plan, &arena)))) {
         fputs("nothing was applied\n", stderr);
         code = ARGS_FAILED;
     } else if (apply.count > 0) {
         code = apply_run(planned->folder, planned->plan, &apply, &arena);
+    }
+    fflush(stdout);
+    if (errors == 0 && !apply_allowed_all_loss(planned->plan, &arena)) {
+        code = ARGS_FAILED;
     }
     arena_reset(&arena);
     return code;

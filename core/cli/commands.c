@@ -120,7 +120,8 @@ static const struct args_option cli_consume_options[] = {
 #define CLI_PLAN                                                               \
     {"config", "FILE", "config file; by default that of `tidemark serve`"},    \
         CLI_LOCAL,                                                             \
-        {"allow-delete", NULL, "delete topics that the config calls absent"},  \
+        {"allow-delete", NULL,                                                 \
+         "delete absent topics, and records without asking"},                  \
     {                                                                          \
         "force", NULL, "also those that somebody has read within a day"        \
     }

@@ -32,7 +32,8 @@ int plan_verb(const struct args *args)
     plan = planned.plan;
     if (plan->kinds[PLAN_ERROR] > 0) {
         code = ARGS_FAILED;
-    } else if (plan->count > plan->kinds[PLAN_UNMANAGED] || plan->strays > 0) {
+    } else if (plan->count > plan->kinds[PLAN_UNMANAGED] || plan->strays > 0 ||
+               (planned.settings->strict && plan->settings_count > 0)) {
         code = PLAN_VERB_PENDING;
     }
     if (args_has(args, "out") &&

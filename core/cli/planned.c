@@ -2,70 +2,54 @@
 #include "cli/planned.h"
 
 #include "admin/ask.h"
-#include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "cli/cli_private.h"
 #include "cli/folder.h"
 #include "cli/print.h"
+#include "cli/sql_ask.h"
 #include "plan/plan_json.h"
 #include "plan/plan_print.h"
 #include "plan/plan_strict.h"
 #include "plan/plan_text.h"
 #include "settings/settings_warnings.h"
+#include "sql/remote_disk.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
-/* A row of live.partitions. */
-static void planned_partition(void *arg, const struct jsontree *row,
-                              struct str text)
+static struct sql_source planned_source(const struct plan_look *look)
 {
-    struct str role = jsontree_member(row, "role")->text;
-
-    (void)text;
-    plan_look_take(arg,
-                   &(struct plan_partition){
-                       .topic = jsontree_member(row, "topic")->text,
-                       .index = jsontree_number(row, "partition"),
-                       .start = jsontree_number(row, "log_start"),
-                       .end = jsontree_number(row, "high_watermark"),
-                       .bytes = jsontree_number(row, "bytes"),
-                       .last_read_ms = jsontree_number(row, "last_read_at"),
-                       .is_follower = !str_is_null(role) &&
-                                      !str_eq(role, STR_LIT("leader"))});
+    return sql_ask_source((char *)(uintptr_t)look->folder);
 }
 
-/* ask of struct plan_look. A broker that does not answer leaves a plan without
- * sizes and times. */
-static void planned_ask(struct plan_look *look, const struct str *topics,
-                        size_t count)
+static enum err planned_ask(const struct plan_look *look, struct str request,
+                            void (*row)(void *arg, const struct jsontree *row),
+                            void *arg, struct why *why)
 {
-    char *request = NULL;
-    size_t bytes = 0;
-    FILE *out = open_memstream(&request, &bytes);
+    struct sql_source source = planned_source(look);
 
-    must(out != NULL);
-    fputs("{\"verb\":\"live.partitions\",\"topic\":[", out);
-    for (size_t i = 0; i < count; i++) {
-        fputs(i == 0 ? "" : ",", out);
-        jsonwrite_text(out, topics[i]);
-    }
-    fputs("]}", out);
-    must(fclose(out) == 0);
-    (void)!ask(look->folder, str_sub(request, bytes), planned_partition, look,
-               NULL);
-    free(request);
+    return source.ask(source.arg, request, row, arg, why);
 }
 
-static int64_t planned_now_ms(void)
+static struct disk *planned_open_disk(const struct plan_look *look,
+                                      int64_t broker_id, struct arena *arena)
 {
-    struct timespec now;
+    struct sql_source *source = ARENA_NEW(arena, struct sql_source);
+    struct remote_disk *remote = ARENA_NEW(arena, struct remote_disk);
 
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    *source = planned_source(look);
+    *remote = remote_disk_of(source, broker_id);
+    return &remote->disk;
+}
+
+static const struct plan_asker planned_asker = {planned_ask, planned_open_disk};
+
+/* Whether the command is an apply that will ask on a terminal. */
+static bool planned_will_ask(const struct args *args)
+{
+    return strcmp(args->command->name, "apply") == 0 && !args_has(args, "yes");
 }
 
 static enum err planned_compare(struct planned *out, struct why *why)
@@ -75,14 +59,14 @@ static enum err planned_compare(struct planned *out, struct why *why)
                                .allow_delete = out->input.allow_delete,
                                .force = out->input.force,
                                .failures = &out->failures,
-                               .now_ms = planned_now_ms(),
+                               .confirms_loss = out->input.confirms_loss,
                                .look = plan_look_at,
                                .arg = &out->look};
     enum err err = ask_sync(out->folder, why);
 
     if (err == ERR_NONE) {
-        err = plan_look_open(&out->look, out->folder, out->settings, why);
-        out->look.ask = planned_ask;
+        err = plan_look_open(&out->look, out->folder, out->settings,
+                             &planned_asker, why);
     }
     if (err != ERR_NONE) {
         return err;
@@ -94,6 +78,7 @@ static enum err planned_compare(struct planned *out, struct why *why)
         plan_look_close(&out->look);
         return err;
     }
+    input.now_ms = out->look.now_ms;
     out->input = input;
     if (out->look.state.plugins != NULL) {
         /* Brokers that do not answer are left out. */
@@ -102,6 +87,7 @@ static enum err planned_compare(struct planned *out, struct why *why)
                    plan_failures_take, &out->failures, NULL);
     }
     out->plan = plan_new(&input);
+    plan_look_at_settings(&out->look, out->plan);
     return ERR_NONE;
 }
 
@@ -114,7 +100,8 @@ bool planned_open(const struct args *args, struct planned *out)
 
     *out = (struct planned){
         .input = {.allow_delete = args_has(args, "allow-delete"),
-                  .force = args_has(args, "force")}};
+                  .force = args_has(args, "force"),
+                  .confirms_loss = planned_will_ask(args)}};
     if (settings_open(&input, "nothing was compared", &out->settings)) {
         return false;
     }
@@ -236,6 +223,11 @@ void planned_print_items(const struct plan *plan, bool is_json)
 
     for (size_t i = 0; is_json && i < plan->count; i++) {
         plan_json_write(&plan->items[i], stdout);
+        fputc('\n', stdout);
+    }
+    for (const struct plan_setting *at = plan->settings; is_json && at != NULL;
+         at = at->next) {
+        plan_json_write_setting(at, stdout);
         fputc('\n', stdout);
     }
     if (!is_json) {

@@ -118,7 +118,8 @@ bool stored_plugin_open(const struct args *args, bool needs_broker,
     err = ask_sync(out->folder, &why);
     if (!err ||
         (!needs_broker && (err == ERR_CLOSED || err == ERR_NOT_CONTROLLER))) {
-        err = plan_look_open(&out->look, out->folder, out->settings, &why);
+        err =
+            plan_look_open(&out->look, out->folder, out->settings, NULL, &why);
     }
     if (err) {
         settings_free(out->settings);

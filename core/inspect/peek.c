@@ -4,8 +4,8 @@
  * wanted offset are skipped by their headers. */
 #include "inspect/peek.h"
 
-#include "base/bytes.h"
 #include "base/mem.h"
+#include "log/index.h"
 #include "log/names.h"
 #include "log/small_files.h"
 #include "log/scan.h"
@@ -13,12 +13,12 @@
 #include <stdlib.h>
 
 enum {
-    PEEK_INDEX_MAX = 64 << 20,
     PEEK_PAYLOAD_MAX = 64 << 20,
-    PEEK_INDEX_ENTRY = 8,
+    PEEK_ENTRY_BYTES_MAX = 12,
+    PEEK_TIME_BYTES_MAX = 16 << 20, /* read behind an entry of the time index */
 };
 
-struct peek_segments {
+struct peek_bases {
     int64_t *bases;
     size_t count;
     size_t capacity;
@@ -27,14 +27,14 @@ struct peek_segments {
 /* A search on its way. */
 struct peek_job {
     struct disk *disk;
-    const struct peek *peek;
+    struct peek *peek;
     uint64_t bytes;
     bool is_over;
 };
 
 static void peek_add_segment(void *arg, const char *name, bool is_folder)
 {
-    struct peek_segments *segments = arg;
+    struct peek_bases *segments = arg;
     int64_t base;
 
     if (is_folder || !names_parse(name, NAMES_LOG, &base)) {
@@ -56,35 +56,62 @@ static int peek_compare(const void *a, const void *b)
     return left < right ? -1 : left > right;
 }
 
-/* The position of a batch that is not behind the first wanted offset. 0 where
- * the index does not know: it may lag behind, and it can be made again. */
-static uint64_t peek_position(const struct peek_job *job, int64_t base)
+/* The sorted bases of the segments. out->bases: from mem_, also on errors. */
+static enum err peek_list_bases(struct disk *disk, const char *folder,
+                                struct peek_bases *out, struct why *why)
 {
-    char path[NAMES_PATH_BYTES];
-    char *bytes = NULL;
-    size_t count = 0;
-    size_t low = 0;
-    size_t high;
-    uint64_t position = 0;
+    enum err err = disk_list(disk, folder, peek_add_segment, out, why);
 
-    names_path(path, job->peek->folder, base, NAMES_INDEX);
-    if (disk_read_all(job->disk, path, PEEK_INDEX_MAX, &bytes, &count, NULL)) {
-        return 0;
+    if (out->count > 1) {
+        qsort(out->bases, out->count, sizeof(int64_t), peek_compare);
     }
-    high = count / PEEK_INDEX_ENTRY;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        const char *entry = bytes + middle * PEEK_INDEX_ENTRY;
+    return err;
+}
 
-        if (base + bytes_get_i32(entry) <= job->peek->from) {
-            position = (uint64_t)bytes_get_i32(entry + 4);
-            low = middle + 1;
+/* The last entry of an index whose key is not above key. Without one, the key
+ * is -1 and the value 0: an index may lag behind, and it can be made again. */
+static struct index_entry peek_floor(struct disk *disk, const char *folder,
+                                     int64_t base, enum index_kind kind,
+                                     int64_t key)
+{
+    const struct index index = {.kind = kind, .base = base};
+    uint32_t entry_bytes = index_entry_bytes(kind);
+    struct index_entry found = {.key = -1};
+    char path[NAMES_PATH_BYTES];
+    struct file *file;
+    uint64_t low = 0;
+    uint64_t high;
+
+    names_path(path, folder, base,
+               kind == INDEX_TIMES ? NAMES_TIMES : NAMES_INDEX);
+    if (file_open(disk, path, FILE_READ, &file, NULL)) {
+        return found;
+    }
+    high = file_size(file, &high, NULL) ? 0 : high / entry_bytes;
+    while (low < high) {
+        uint64_t at = key == INT64_MAX ? high - 1 : low + (high - low) / 2;
+        uint8_t bytes[PEEK_ENTRY_BYTES_MAX];
+
+        if (file_read_whole(file, at * entry_bytes, bytes, entry_bytes, NULL)) {
+            break;
+        }
+        if (index_decode(&index, bytes).key <= key) {
+            found = index_decode(&index, bytes);
+            low = at + 1;
         } else {
-            high = middle;
+            high = at;
         }
     }
-    mem_free(bytes);
-    return position;
+    file_close(file);
+    return found;
+}
+
+/* The position of a batch that is not behind the offset. */
+static uint64_t peek_position(struct disk *disk, const char *folder,
+                              int64_t base, int64_t offset)
+{
+    return (uint64_t)peek_floor(disk, folder, base, INDEX_OFFSETS, offset)
+        .value;
 }
 
 static void peek_batch(struct peek_job *job, struct scan *scan,
@@ -101,16 +128,16 @@ static void peek_batch(struct peek_job *job, struct scan *scan,
     if (scan_load(scan, batch, bytes, NULL) ||
         batch_payload(bytes, h, PEEK_PAYLOAD_MAX, &arena, &payload)) {
         job->is_over = true;
+    } else if (peek->each_batch != NULL) {
+        job->is_over = !peek->each_batch(peek->arg, h, payload);
     } else {
         record_iter_init(&iter, h, payload);
         while (!job->is_over && record_iter_next(&iter, &record)) {
-            int64_t offset = h->base_offset + record.offset_delta;
-
-            if (offset >= peek->from && offset < peek->to) {
-                job->is_over = !peek->each(peek->arg, &record);
-            }
+            job->is_over = peek_wants(peek, h, &record) &&
+                           !peek->each(peek->arg, h, &record);
         }
     }
+    job->peek->is_cut = job->is_over;
     arena_reset(&arena);
     mem_free(bytes);
 }
@@ -133,11 +160,13 @@ static enum err peek_segment(struct peek_job *job, int64_t base,
         return err == ERR_NOT_FOUND ? ERR_NONE : err;
     }
     err = file_size(file, &end, why);
-    scan_init(&scan, file, peek_position(job, base), end);
+    scan_init(&scan, file,
+              peek_position(job->disk, peek->folder, base, peek->from), end);
     while (!err && !job->is_over && !scan_next(&scan, &batch, NULL)) {
         if (batch.header.base_offset >= peek->to ||
             job->bytes > peek->bytes_max) {
             job->is_over = true;
+            job->peek->is_cut = batch.header.base_offset < peek->to;
         } else if (batch_last_offset(&batch.header) >= peek->from &&
                    (batch.header.attributes & BATCH_CONTROL) == 0) {
             job->bytes += (uint32_t)batch.header.bytes;
@@ -149,17 +178,13 @@ static enum err peek_segment(struct peek_job *job, int64_t base,
     return err;
 }
 
-enum err peek_records(struct disk *disk, const struct peek *peek,
-                      struct why *why)
+enum err peek_records(struct disk *disk, struct peek *peek, struct why *why)
 {
-    struct peek_segments segments = {0};
+    struct peek_bases segments = {0};
     struct peek_job job = {.disk = disk, .peek = peek};
-    enum err err =
-        disk_list(disk, peek->folder, peek_add_segment, &segments, why);
+    enum err err = peek_list_bases(disk, peek->folder, &segments, why);
 
-    if (segments.count > 1) {
-        qsort(segments.bases, segments.count, sizeof(int64_t), peek_compare);
-    }
+    peek->is_cut = false;
     for (size_t i = 0; !err && !job.is_over && i < segments.count; i++) {
         bool is_before =
             i + 1 < segments.count && segments.bases[i + 1] <= peek->from;
@@ -170,6 +195,103 @@ enum err peek_records(struct disk *disk, const struct peek *peek,
     }
     mem_free(segments.bases);
     return err;
+}
+
+/* The indexes lack the last batches, and the file of the active segment may end
+ * with zeros. */
+static enum err peek_measure(struct disk *disk, const char *folder,
+                             int64_t base, bool is_active,
+                             struct retain_segment *out, struct why *why)
+{
+    char path[NAMES_PATH_BYTES];
+    struct scan_batch batch;
+    struct scan scan;
+    struct file *file;
+    enum err err;
+
+    names_path(path, folder, base, NAMES_LOG);
+    err = file_open(disk, path, FILE_READ, &file, why);
+    if (err) {
+        out->max_timestamp = -1; /* retention may have been faster */
+        return err == ERR_NOT_FOUND ? ERR_NONE : err;
+    }
+    out->max_timestamp =
+        peek_floor(disk, folder, base, INDEX_TIMES, INT64_MAX).key;
+    err = file_size(file, &out->bytes, why);
+    scan_init(&scan, file, peek_position(disk, folder, base, INT64_MAX),
+              out->bytes);
+    scan.headers_only = true;
+    while (!err && !scan_next(&scan, &batch, NULL)) {
+        out->max_timestamp =
+            MAX(out->max_timestamp, batch.header.max_timestamp);
+    }
+    out->bytes = is_active ? scan.position : out->bytes;
+    scan_fini(&scan);
+    file_close(file);
+    return err;
+}
+
+enum err peek_list_segments(struct disk *disk, const char *folder, int64_t end,
+                            struct arena *arena, struct peek_segments *out,
+                            struct why *why)
+{
+    struct peek_bases list = {0};
+    enum err err = peek_list_bases(disk, folder, &list, why);
+
+    out->count = (uint32_t)list.count;
+    out->items = arena_array(arena, list.count, sizeof(*out->items));
+    out->bases = arena_array(arena, list.count, sizeof(*out->bases));
+    for (size_t i = 0; i < list.count && !err; i++) {
+        bool is_active = i + 1 == list.count;
+
+        out->bases[i] = list.bases[i];
+        out->items[i].end_offset =
+            is_active ? MAX(end, list.bases[i]) : list.bases[i + 1];
+        err = peek_measure(disk, folder, list.bases[i], is_active,
+                           &out->items[i], why);
+    }
+    mem_free(list.bases);
+    return err;
+}
+
+struct peek_time {
+    int64_t time_ms;
+    int64_t offset; /* all records below it are older */
+};
+
+static bool peek_skip_older(void *arg, const struct batch_header *batch,
+                            const struct record *record)
+{
+    struct peek_time *search = arg;
+    bool is_older = record_timestamp(batch, record) < search->time_ms;
+
+    search->offset = batch->base_offset + record->offset_delta + is_older;
+    return is_older;
+}
+
+int64_t peek_find_time(struct disk *disk, const char *folder,
+                       const struct peek_segments *segments, int64_t time_ms)
+{
+    struct peek_time search = {.time_ms = time_ms};
+    struct peek peek = {.folder = folder,
+                        .bytes_max = PEEK_TIME_BYTES_MAX,
+                        .each = peek_skip_older,
+                        .arg = &search};
+    uint32_t i = 0;
+
+    while (i < segments->count && segments->items[i].max_timestamp < time_ms) {
+        search.offset = segments->items[i++].end_offset;
+    }
+    if (i < segments->count) {
+        int64_t base = segments->bases[i];
+        struct index_entry older =
+            peek_floor(disk, folder, base, INDEX_TIMES, time_ms - 1);
+
+        search.offset = peek.from = MAX(base, older.value);
+        peek.to = segments->items[i].end_offset;
+        (void)!peek_records(disk, &peek, NULL);
+    }
+    return search.offset;
 }
 
 struct peek_last {

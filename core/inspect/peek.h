@@ -4,7 +4,9 @@
 #ifndef INSPECT_PEEK_H
 #define INSPECT_PEEK_H
 
+#include "log/retain_core.h"
 #include "run/file.h"
+#include "wire/batch.h"
 #include "wire/record.h"
 
 struct peek {
@@ -13,14 +15,47 @@ struct peek {
     int64_t to;         /* ... and the one behind the last */
     uint64_t bytes_max; /* of batches; what lies behind is left out */
     /* Each record, in their order; false: that is enough. */
-    bool (*each)(void *arg, const struct record *record);
+    bool (*each)(void *arg, const struct batch_header *batch,
+                 const struct record *record);
+    /* In place of each: whole batches, not compressed. The first and the last
+     * may have records that peek_wants() does not. */
+    bool (*each_batch)(void *arg, const struct batch_header *batch,
+                       struct str payload);
     void *arg;
+    bool is_cut; /* out: the search ended before `to` */
 };
+
+static inline bool peek_wants(const struct peek *peek,
+                              const struct batch_header *batch,
+                              const struct record *record)
+{
+    int64_t offset = batch->base_offset + record->offset_delta;
+
+    return offset >= peek->from && offset < peek->to;
+}
 
 /* What is damaged, or being written, ends the search.
  * Errors: ERR_NOT_FOUND (no such folder), ERR_DISK. */
-MUST_USE enum err peek_records(struct disk *disk, const struct peek *peek,
+MUST_USE enum err peek_records(struct disk *disk, struct peek *peek,
                                struct why *why);
+
+/* The segments of a log as retention sees them, the oldest first. */
+struct peek_segments {
+    struct retain_segment *items; /* max_timestamp -1: it has no times */
+    int64_t *bases;
+    uint32_t count;
+};
+
+/* Reads the indexes and the last batches of each segment. end: of the log. out:
+ * in the arena. Errors: as above. */
+MUST_USE enum err peek_list_segments(struct disk *disk, const char *folder,
+                                     int64_t end, struct arena *arena,
+                                     struct peek_segments *out,
+                                     struct why *why);
+/* The offset of the first record at or after this time, else the log's end. If
+ * records cannot be read, it may be lower. */
+int64_t peek_find_time(struct disk *disk, const char *folder,
+                       const struct peek_segments *segments, int64_t time_ms);
 
 /* Whether the folder of a closed log has no segment, or its last segment is
  * shorter than it was at the flushed point. False if that cannot be read. */

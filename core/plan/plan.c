@@ -6,10 +6,9 @@
 
 struct plan *plan_new(const struct plan_input *input)
 {
-    struct topic_settings defaults = settings_topic_defaults(input->settings);
     struct plan *plan = MEM_NEW(struct plan);
 
-    plan_compare(input, &defaults, plan);
+    plan_compare(input, &input->state->topics.defaults, plan);
     return plan;
 }
 

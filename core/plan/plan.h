@@ -54,6 +54,36 @@ struct plan_plugin {
     const char *digest;                   /* SHA-256 of its files */
 };
 
+/* A group that has not read records which a change would delete. */
+struct plan_unread {
+    struct str group_id;
+    int64_t records;
+};
+
+/* The stored records that a change would delete. */
+struct plan_loss {
+    struct str topic; /* the item's, or that of its dead letters */
+    int64_t records;
+    int64_t records_at_once; /* of these, at the next retention check */
+    bool may_be_fewer;       /* not all records were read */
+    bool may_be_more;
+    int32_t unknown_partitions; /* without a leader that answers */
+    struct plan_unread *groups; /* the most records first */
+    size_t groups_count;
+};
+
+/* A setting of the file that brokers do not run with. */
+struct plan_setting {
+    struct str name;
+    const char *wanted;
+    const char *running;
+    const int32_t *brokers; /* sorted; none if there is no cluster */
+    size_t brokers_count;
+    const char *why;                      /* with the remedy */
+    const struct settings_origin *origin; /* NULL: its line was removed */
+    struct plan_setting *next;
+};
+
 struct plan_item {
     enum plan_kind kind;
     struct str topic;     /* empty: the item is about the assignors */
@@ -96,6 +126,9 @@ struct plan_item {
     int32_t groups;       /* that have committed offsets */
     int32_t keys;         /* of the latest records ... */
     int32_t keys_moved;   /* ... and those that would change partitions */
+    int32_t keys_failed;  /* ... or for which only the new plugin fails */
+    bool has_unkeyed;     /* plugins place records without a key too */
+    const struct plan_loss *loss; /* NULL: it deletes no records */
 
     /* Apply leaves the item out until these flags are given; NULL: it does not.
      */
@@ -126,9 +159,10 @@ struct plan_input {
     /* A broker runs only some items, so an error must not hide other items.
      * Leaves the checks to the controller, and omits unmanaged topics. */
     bool is_for_broker;
-    bool allow_delete; /* --allow-delete */
-    bool force;        /* --force: also topics that somebody reads */
-    int64_t now_ms;    /* since 1970 */
+    bool allow_delete;  /* --allow-delete */
+    bool force;         /* --force: also topics that somebody reads */
+    bool confirms_loss; /* a person will be asked about deleted records */
+    int64_t now_ms;     /* since 1970 */
     /* Fills in what the state does not tell; NULL: nobody does. */
     void (*look)(void *arg, struct plan_item *items, size_t count,
                  struct arena *arena);
@@ -138,8 +172,10 @@ struct plan_input {
 struct plan {
     const struct plan_item *items; /* in the order of their kinds, then names */
     size_t count;
-    size_t kinds[PLAN_KINDS]; /* how many of each, without ... */
-    size_t blocked;           /* ... those that need a flag */
+    size_t kinds[PLAN_KINDS];      /* how many of each, without ... */
+    size_t blocked;                /* ... those that need a flag */
+    struct plan_setting *settings; /* set by plan_look_at_settings() */
+    size_t settings_count;
     size_t
         strays; /* unmanaged items that strict = true counts as differences */
     struct arena arena; /* private */

@@ -325,11 +325,16 @@ static bool plan_has_forgotten(const struct plan_input *input,
     return false;
 }
 
-/* A topic goes only if that was asked for, and one in use only by force. */
+/* A topic goes only if that was asked for, and one in use only by force. With
+ * strict = true, records go only if that was asked for. */
 static void plan_guard(const struct plan_input *input, struct plan_item *item)
 {
     bool is_read = item->last_read_ms > input->now_ms - PLAN_DAY_MS;
 
+    if (item->loss != NULL && input->settings->strict && !input->allow_delete &&
+        !input->confirms_loss) {
+        item->needs = "--allow-delete";
+    }
     if (item->kind != PLAN_DELETE) {
         return;
     }

@@ -80,6 +80,7 @@ static void json_numbers(FILE *out, const struct plan_item *item)
         {"last_read_at", item->last_read_ms, item->last_read_ms > 0},
         {"keys", item->keys, item->keys > 0},
         {"keys_moved", item->keys_moved, item->keys > 0},
+        {"keys_failed", item->keys_failed, item->keys_failed > 0},
     };
 
     for (size_t i = 0; i < ARRAY_COUNT(numbers); i++) {
@@ -88,6 +89,45 @@ static void json_numbers(FILE *out, const struct plan_item *item)
                     numbers[i].number);
         }
     }
+}
+
+static void json_loss(FILE *out, const struct plan_loss *loss)
+{
+    if (loss == NULL) {
+        return;
+    }
+    fprintf(out,
+            ",\"deletes\":{\"records\":%" PRId64 ",\"at_once\":%" PRId64
+            ",\"exact\":%s",
+            loss->records, loss->records_at_once,
+            loss->may_be_fewer || loss->may_be_more ? "false" : "true");
+    json_text(out, "topic", loss->topic);
+    fputs(",\"unread\":[", out);
+    for (size_t i = 0; i < loss->groups_count; i++) {
+        fputs(i == 0 ? "{\"group\":" : ",{\"group\":", out);
+        jsonwrite_text(out, loss->groups[i].group_id);
+        fprintf(out, ",\"records\":%" PRId64 "}", loss->groups[i].records);
+    }
+    fputs("]}", out);
+}
+
+void plan_json_write_setting(const struct plan_setting *setting, FILE *out)
+{
+    fputs("{\"kind\":\"setting\"", out);
+    json_text(out, "name", setting->name);
+    json_text(out, "running", str_of(setting->running));
+    json_text(out, "wanted", str_of(setting->wanted));
+    for (size_t i = 0; i < setting->brokers_count; i++) {
+        fprintf(out, "%s%d", i == 0 ? ",\"brokers\":[" : ",",
+                (int)setting->brokers[i]);
+    }
+    fputs(setting->brokers_count > 0 ? "]" : "", out);
+    json_text(out, "why", str_of(setting->why));
+    if (setting->origin != NULL) {
+        json_text(out, "file", str_of(setting->origin->file));
+        fprintf(out, ",\"line\":%d", setting->origin->line);
+    }
+    fputc('}', out);
 }
 
 void plan_json_write(const struct plan_item *item, FILE *out)
@@ -109,6 +149,7 @@ void plan_json_write(const struct plan_item *item, FILE *out)
         json_configs(out, item);
     }
     json_numbers(out, item);
+    json_loss(out, item->loss);
     if (plan_item_is_partitioner(item) || item->kind == PLAN_LINEUP) {
         json_text(out, "plugin", plan_plugin_text(item, &arena));
         plan_details_write(item, out);

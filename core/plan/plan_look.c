@@ -6,16 +6,33 @@
 
 #include "base/mem.h"
 
-enum err plan_look_open(struct plan_look *look, const char *folder,
-                        const struct settings *settings, struct why *why)
-{
-    struct topic_settings defaults = settings_topic_defaults(settings);
-    char *path = mem_printf("%s/meta.db", folder);
-    enum err err;
+#include <time.h>
 
-    *look = (struct plan_look){.folder = folder, .settings = settings};
+static int64_t look_now_ms(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+enum err plan_look_open(struct plan_look *look, const char *folder,
+                        struct settings *settings,
+                        const struct plan_asker *asker, struct why *why)
+{
+    char *path = mem_printf("%s/meta.db", folder);
+    struct topic_settings defaults = settings_topic_defaults(settings);
+    enum err err = ERR_NONE;
+
+    *look = (struct plan_look){.folder = folder,
+                               .settings = settings,
+                               .now_ms = look_now_ms(),
+                               .asker = asker};
+    if (asker != NULL) {
+        err = plan_running_read(look, settings, &defaults, why);
+    }
     state_init(&look->state, &defaults);
-    err = db_open_reader(path, &look->db, why);
+    err = err ? err : db_open_reader(path, &look->db, why);
     mem_free(path);
     if (err == ERR_NONE) {
         err = db_load(look->db, &look->state, why);
@@ -32,6 +49,7 @@ void plan_look_close(struct plan_look *look)
         db_abandon(look->db);
     }
     state_fini(&look->state);
+    arena_reset(&look->arena);
 }
 
 /* A plugin was loaded with the partitions that the file gives the topic. Where
@@ -67,5 +85,5 @@ void plan_look_at(void *arg, struct plan_item *items, size_t count,
         }
     }
     plan_look_at_history(look, items, count, arena);
-    plan_look_at_usage(look, items, count);
+    plan_look_at_usage(look, items, count, arena);
 }

@@ -1,4 +1,4 @@
-/* plan_look.h - the cluster as the files of a broker on this machine have it.
+/* plan_look.h - the cluster as a broker on this machine knows it.
  *
  * meta.db has topics, plugins and offsets, and who changed what; the folders of
  * partitions have their sizes and records. Only reads, beside a running broker.
@@ -6,42 +6,50 @@
 #ifndef PLAN_PLAN_LOOK_H
 #define PLAN_PLAN_LOOK_H
 
+#include "base/jsontree.h"
 #include "meta/db.h"
 #include "plan/plan.h"
+#include "run/file.h"
 
-/* A partition as the running broker describes it; -1: not known. */
-struct plan_partition {
-    struct str topic;
-    int64_t index;
-    int64_t start; /* the first offset ... */
-    int64_t end;   /* ... and the one behind the last */
-    int64_t bytes;
-    int64_t last_read_ms;
-    bool is_follower; /* only last_read_ms counts */
+struct plan_look;
+
+/* The way to the running broker, and through it to the others. */
+struct plan_asker {
+    /* Sends a request of admin.sock, and calls row for each row. */
+    enum err (*ask)(const struct plan_look *look, struct str request,
+                    void (*row)(void *arg, const struct jsontree *row),
+                    void *arg, struct why *why);
+    /* The logs of another broker, under look->folder. In the arena. */
+    struct disk *(*open_disk)(const struct plan_look *look, int64_t broker_id,
+                              struct arena *arena);
 };
 
 struct plan_look {
     const char *folder;              /* of the broker's data; borrowed */
     const struct settings *settings; /* borrowed */
     struct state state;
-    /* Calls plan_look_take() for each partition of these topics; NULL: there is
-     * nobody to ask. */
-    void (*ask)(struct plan_look *look, const struct str *topics, size_t count);
-    struct db *db; /* private from here on */
-    struct map used;
+    int64_t now_ms; /* when it was opened; since 1970 */
+    struct db *db;  /* private from here on */
+    const struct plan_asker *asker;
+    struct plan_running *running;
+    int64_t broker_id; /* of the asked broker; -1: it is not in a cluster */
+    struct arena arena;
 };
 
-/* On success ends with plan_look_close(). ask is the caller's to set. Errors:
- * those of db_open_reader() and db_load(). */
+/* Topics get the running broker's defaults, and settings get those of its
+ * limits that they do not give. asker: NULL reads only meta.db. On success ends
+ * with plan_look_close().
+ * Errors: those of the asker, db_open_reader() and db_load(). */
 MUST_USE enum err plan_look_open(struct plan_look *look, const char *folder,
-                                 const struct settings *settings,
+                                 struct settings *settings,
+                                 const struct plan_asker *asker,
                                  struct why *why);
 /* For look of struct plan_input; arg: the struct plan_look. What cannot be read
  * stays unknown. */
 void plan_look_at(void *arg, struct plan_item *items, size_t count,
                   struct arena *arena);
-void plan_look_take(struct plan_look *look,
-                    const struct plan_partition *partition);
+/* Adds the settings of the file that are not in force. */
+void plan_look_at_settings(const struct plan_look *look, struct plan *plan);
 void plan_look_close(struct plan_look *look);
 
 #endif

@@ -85,7 +85,7 @@ static void print_take(void *arg, const struct plan_line *told)
         print_is_repeat(p, line)) {
         return;
     }
-    if (p->item->kind != PLAN_ERROR) {
+    if (p->item->kind != PLAN_ERROR && told->mark != '-') {
         struct arena scratch = {0};
 
         line->details =
@@ -184,6 +184,11 @@ void plan_print(const struct plan *plan, bool has_colours, FILE *out)
                 "  ? %zu more lines about what is not in the file: --json "
                 "prints all\n",
                 p.unmanaged - PRINT_UNMANAGED_LINES);
+    }
+    for (const struct plan_setting *at = plan->settings; at; at = at->next) {
+        struct print_line line = {.line = plan_setting_line(at, &p.arena)};
+
+        print_one(&p, &line, has_colours, out);
     }
     map_fini(&p.groups);
     map_fini(&p.errors);

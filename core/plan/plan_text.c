@@ -7,7 +7,10 @@
 #include "run/file.h"
 #include "script/value.h"
 
+#include <inttypes.h>
 #include <time.h>
+
+enum { PLAN_GROUPS_SHOWN = 10 };
 
 /* Where the lines of an item go. */
 struct plan_teller {
@@ -171,6 +174,114 @@ static void plan_tell_create(const struct plan_teller *to)
     plan_say(to, '+', text);
 }
 
+/* "; warning: ..." about moved keys; empty if none moves. */
+static const char *plan_keys_text(const struct plan_item *item,
+                                  struct arena *arena)
+{
+    const char *which = item->has_unkeyed ? "" : " with a key";
+    const char *text = "";
+
+    if (item->keys_moved > 0) {
+        double percent = 100.0 * item->keys_moved / item->keys;
+
+        text = arena_printf(arena,
+                            "; warning: %.*f %% of the last %d records%s would "
+                            "go to another partition",
+                            percent < 1 ? 2 : 0, percent, item->keys, which)
+                   .ptr;
+    }
+    if (item->keys_failed > 0) {
+        text = arena_printf(arena,
+                            "%s; warning: the partitioner would fail for %d of "
+                            "the last %d records%s",
+                            text, item->keys_failed, item->keys, which)
+                   .ptr;
+    }
+    return text;
+}
+
+static void plan_tell_plugins(const struct plan_teller *to)
+{
+    const struct plan_item *item = to->item;
+    struct arena *arena = to->arena;
+
+    plan_say(to, plan_adds_to_new_topic(item) ? '+' : '~',
+             arena_printf(arena, "%s%s", plan_plugin_text(item, arena).ptr,
+                          plan_keys_text(item, arena)));
+}
+
+/* "; not read by the groups billing (100), audit (7)" */
+static const char *plan_unread_text(const struct plan_loss *loss,
+                                    struct arena *arena)
+{
+    size_t shown = MIN(loss->groups_count, (size_t)PLAN_GROUPS_SHOWN);
+    const char *text = shown == 0   ? ""
+                       : shown == 1 ? "; not read by the group "
+                                    : "; not read by the groups ";
+
+    for (size_t i = 0; i < shown; i++) {
+        text = arena_printf(arena, "%s%s%s (%" PRId64 ")", text,
+                            i == 0 ? "" : ", ",
+                            value_escape(arena, loss->groups[i].group_id).ptr,
+                            loss->groups[i].records)
+                   .ptr;
+    }
+    return shown == loss->groups_count
+               ? text
+               : arena_printf(arena, "%s and %zu more", text,
+                              loss->groups_count - shown)
+                     .ptr;
+}
+
+static const char *plan_loss_time_text(const struct plan_loss *loss,
+                                       struct arena *arena)
+{
+    if (loss->records_at_once == 0) {
+        return loss->records == 0 ? "" : " when their log file is cleaned up";
+    }
+    return loss->records_at_once == loss->records
+               ? " at the next retention check"
+               : arena_printf(
+                     arena, ", %" PRId64 " of them at the next retention check",
+                     loss->records_at_once)
+                     .ptr;
+}
+
+const char *plan_loss_amount(const struct plan_loss *loss, struct arena *arena)
+{
+    const char *bound = loss->may_be_more
+                            ? (loss->may_be_fewer ? "about " : "at least ")
+                            : (loss->may_be_fewer ? "up to " : "");
+
+    return loss->records == 0
+               ? "an unknown number of records"
+               : arena_printf(arena, "%s%" PRId64 " record%s", bound,
+                              loss->records, loss->records == 1 ? "" : "s")
+                     .ptr;
+}
+
+static void plan_tell_loss(const struct plan_teller *to)
+{
+    const struct plan_loss *loss = to->item->loss;
+    struct arena *arena = to->arena;
+    bool is_own = str_eq(loss->topic, to->item->topic);
+    struct str text = arena_printf(
+        arena, "warning: this would delete %s%s%s%s%s",
+        plan_loss_amount(loss, arena), is_own ? "" : " of ",
+        is_own ? "" : loss->topic.ptr, plan_loss_time_text(loss, arena),
+        plan_unread_text(loss, arena));
+
+    if (loss->unknown_partitions > 0) {
+        text = arena_printf(arena, "%s; %d partition%s could not be read",
+                            text.ptr, (int)loss->unknown_partitions,
+                            loss->unknown_partitions == 1 ? "" : "s");
+    } else if (loss->may_be_more) {
+        text = arena_printf(
+            arena, "%s; the topic is too large to compare all keys", text.ptr);
+    }
+    plan_say(to, '-', text);
+}
+
 /* "4 -> 12", and how many keys that moves. */
 static void plan_tell_numbers(const struct plan_teller *to, char mark)
 {
@@ -183,13 +294,8 @@ static void plan_tell_numbers(const struct plan_teller *to, char mark)
             arena_printf(arena, "%d -> %d%.*s", item->from, item->to,
                          STR_ARG(plan_origin_text(item, item->origin, arena)));
     }
-    if (item->keys_moved > 0) {
-        text = arena_printf(
-            arena,
-            "%.*s; warning: %.0f %% of the last %d records with a key would go "
-            "to another partition",
-            STR_ARG(text), 100.0 * item->keys_moved / item->keys, item->keys);
-    }
+    text = arena_printf(arena, "%.*s%s", STR_ARG(text),
+                        plan_keys_text(item, arena));
     if (item->why.len > 0) {
         text = arena_printf(arena, "%.*s%s%.*s", STR_ARG(text),
                             text.len > 0 ? ": " : "",
@@ -223,35 +329,34 @@ static void plan_tell_delete(const struct plan_teller *to)
     plan_say(to, '-', text);
 }
 
-void plan_tell(const struct plan_item *item, struct arena *arena,
-               void (*each)(void *arg, const struct plan_line *line), void *arg)
+static void plan_tell_change(const struct plan_teller *to)
 {
-    const struct plan_teller to = {item, arena, each, arg};
+    const struct plan_item *item = to->item;
 
     if (item->configs != NULL) {
-        plan_tell_configs(&to);
+        plan_tell_configs(to);
         return;
     }
     switch (item->kind) {
     case PLAN_CREATE:
-        plan_tell_create(&to);
+        plan_tell_create(to);
         return;
     case PLAN_PLUGIN:
     case PLAN_LINEUP:
     case PLAN_SHADOW:
-        plan_say(&to, plan_adds_to_new_topic(item) ? '+' : '~',
-                 plan_plugin_text(item, arena));
+        plan_tell_plugins(to);
         return;
     case PLAN_DELETE:
-        plan_tell_delete(&to);
+        plan_tell_delete(to);
         return;
     case PLAN_UNMANAGED:
-        plan_say(&to, '?',
-                 item->attached == NULL
-                     ? STR_LIT("not in the file, unmanaged")
-                     : arena_printf(arena, "%.*s: not in the file, unmanaged",
-                                    STR_ARG(value_escape(
-                                        arena, item->attached->plugin))));
+        plan_say(
+            to, '?',
+            item->attached == NULL
+                ? STR_LIT("not in the file, unmanaged")
+                : arena_printf(to->arena, "%.*s: not in the file, unmanaged",
+                               STR_ARG(value_escape(to->arena,
+                                                    item->attached->plugin))));
         return;
     case PLAN_CONFIGS:
     case PLAN_PARTITIONS:
@@ -260,7 +365,41 @@ void plan_tell(const struct plan_item *item, struct arena *arena,
     case PLAN_KINDS:
         break;
     }
-    plan_tell_numbers(&to, item->kind == PLAN_ERROR ? '!' : '~');
+    plan_tell_numbers(to, item->kind == PLAN_ERROR ? '!' : '~');
+}
+
+void plan_tell(const struct plan_item *item, struct arena *arena,
+               void (*each)(void *arg, const struct plan_line *line), void *arg)
+{
+    const struct plan_teller to = {item, arena, each, arg};
+
+    plan_tell_change(&to);
+    if (item->loss != NULL) {
+        plan_tell_loss(&to);
+    }
+}
+
+struct plan_line plan_setting_line(const struct plan_setting *setting,
+                                   struct arena *arena)
+{
+    size_t count = setting->brokers_count;
+    const char *who = count == 0   ? "the broker"
+                      : count == 1 ? "broker"
+                                   : "brokers";
+    struct str text;
+
+    for (size_t i = 0; i < count; i++) {
+        who = arena_printf(arena, "%s%s %d", who, i == 0 ? "" : ",",
+                           (int)setting->brokers[i])
+                  .ptr;
+    }
+    text = arena_printf(arena, "%s = %s is not in force: %s run%s with %s; %s",
+                        setting->name.ptr, setting->wanted, who,
+                        count > 1 ? "" : "s", setting->running, setting->why);
+    return (struct plan_line){.mark = '*',
+                              .what = STR_LIT("setting"),
+                              .text = value_escape(arena, text),
+                              .note = STR_LIT("")};
 }
 
 const char *plan_title(const struct state *state, const char *file,
@@ -299,6 +438,9 @@ struct str plan_summary(const struct plan *plan, struct arena *arena)
         {kinds[PLAN_ERROR], "refused"},
         {plan->blocked, "blocked"},
         {kinds[PLAN_UNMANAGED], "unmanaged"},
+        {plan->settings_count, plan->settings_count == 1
+                                   ? "setting not in force"
+                                   : "settings not in force"},
     };
     struct str text = STR_LIT("");
 
@@ -318,7 +460,8 @@ struct str plan_summary(const struct plan *plan, struct arena *arena)
             STR_ARG(text));
     }
     if (plan->count == plan->kinds[PLAN_UNMANAGED]) {
-        return arena_printf(arena, "Nothing to do%s%.*s.",
+        return arena_printf(arena, "Nothing to %s%s%.*s.",
+                            plan->settings_count > 0 ? "apply" : "do",
                             text.len > 0 ? ": " : "", STR_ARG(text));
     }
     return arena_printf(arena, "Plan: %.*s.", STR_ARG(text));

@@ -1,195 +1,268 @@
-/* plan_usage.c - who uses the topics that would go, or get more partitions.
+/* plan_usage.c - the records and the readers that the items would affect.
  *
- * Clients place a record by the hash of its key and the number of partitions.
- * With another number some keys go to another partition, where their records
- * lose the order with the older ones. How many, the latest records tell. */
+ * Finds the topics that would go, lose records or move keys, and asks the
+ * brokers about their partitions and groups. plan_loss.c and plan_keys.c then
+ * read the records. */
 #include "plan/plan_look_private.h"
 
 #include "base/mem.h"
-#include "base/murmur2.h"
-#include "inspect/peek.h"
+#include "wire/writer.h"
 
-enum {
-    USAGE_RECORDS = 10000,   /* that are read of a topic ... */
-    USAGE_RECORDS_MIN = 100, /* ... but fewer of many topics */
-    USAGE_RECORDS_IN_ALL = 200000,
-    USAGE_BYTES_IN_ALL = 128 << 20,
+struct usage {
+    struct plan_look *look;
+    struct map topics; /* struct look_topic, by name */
+    struct map disks;  /* of other brokers, by id */
+    struct arena arena;
 };
 
-/* A topic with an item. */
-struct usage_topic {
-    struct plan_item *item;
-    const struct topic *topic;
-    struct plan_partition *partitions;
-};
-
-/* Whether the clients decide where records go: a plugin that does so has its
- * own rules. */
-static bool usage_is_by_clients(const struct topic *topic)
+static struct look_topic *usage_add(struct usage *usage,
+                                    const struct topic *topic)
 {
-    return topic->partitioner == NULL ||
-           str_is_null(topic->partitioner->plugin) ||
-           topic->partitioner->mode != ATTACHMENT_LIVE;
+    struct look_topic *used = map_find(&usage->topics, topic->name);
+
+    if (used == NULL) {
+        used = ARENA_NEW(&usage->arena, struct look_topic);
+        used->topic = topic;
+        used->after = topic->settings;
+        used->partitions =
+            arena_array(&usage->arena, (size_t)topic->partitions_count,
+                        sizeof(used->partitions[0]));
+        (void)map_put(&usage->topics, topic->name, used);
+    }
+    return used;
 }
 
-void plan_look_take(struct plan_look *look,
-                    const struct plan_partition *partition)
+static void usage_add_cleanup(struct usage *usage, struct plan_item *item,
+                              const struct topic *topic,
+                              const struct topic_settings *after)
 {
-    struct usage_topic *used = map_find(&look->used, partition->topic);
+    if (plan_loss_is_possible(&topic->settings, after)) {
+        struct look_topic *used = usage_add(usage, topic);
 
-    if (used == NULL || partition->index < 0 ||
-        partition->index >= used->topic->partitions_count) {
-        return;
-    }
-    used->item->last_read_ms =
-        MAX(used->item->last_read_ms, partition->last_read_ms);
-    if (partition->is_follower) {
-        return;
-    }
-    used->partitions[partition->index] = *partition;
-    if (partition->bytes >= 0) {
-        used->item->bytes = MAX(used->item->bytes, 0) + partition->bytes;
+        used->cleanup = item;
+        used->after = *after;
     }
 }
 
-/* Groups that have read topics which would go. */
-static void usage_count_groups(struct plan_look *look)
+static void usage_add_configs(struct usage *usage, struct plan_item *item,
+                              const struct topic *topic)
 {
+    struct topic_settings after = topic->settings;
+
+    for (size_t i = 0; i < item->configs_count; i++) {
+        /* The comparison has checked the values. */
+        (void)!topic_config_set(&after, item->configs[i].name,
+                                item->configs[i].to, NULL);
+    }
+    usage_add_cleanup(usage, item, topic, &after);
+}
+
+/* dead_letter.retention becomes the retention.ms of NAME.dlq. */
+static void usage_add_dead_letters(struct usage *usage, struct plan_item *item)
+{
+    const struct topics *topics = &usage->look->state.topics;
+    int64_t wanted_ms = item->lineup->dead_letter_retention_ms;
+    char room[TOPIC_NAME_BYTES_MAX];
+    const struct topic *dlq =
+        topics_find(topics, topic_name_of_dead_letters(item->topic, room));
+    struct topic_settings after;
+
+    if (dlq == NULL || !item->lineup->has_dead_letters ||
+        (wanted_ms == 0 && (item->lineup_now == NULL ||
+                            item->lineup_now->dead_letter_retention_ms == 0))) {
+        return;
+    }
+    after = dlq->settings;
+    after.retention_ms =
+        wanted_ms == 0 ? topics->defaults.retention_ms : wanted_ms;
+    usage_add_cleanup(usage, item, dlq, &after);
+}
+
+static void usage_add_item(struct usage *usage, struct plan_item *item)
+{
+    const struct topic *topic =
+        topics_find(&usage->look->state.topics, item->topic);
+
+    if (topic == NULL) {
+        return;
+    }
+    if (item->kind == PLAN_DELETE) {
+        usage_add(usage, topic)->deletion = item;
+    } else if (item->kind == PLAN_PARTITIONS) {
+        usage_add(usage, topic)->growth = item;
+    } else if (item->kind == PLAN_PLUGIN) {
+        usage_add(usage, topic)->partitioner = item;
+    } else if (item->kind == PLAN_CONFIGS) {
+        usage_add_configs(usage, item, topic);
+    } else if (item->kind == PLAN_LINEUP) {
+        usage_add_dead_letters(usage, item);
+    }
+}
+
+static struct disk *usage_find_disk(struct usage *usage, int64_t broker_id)
+{
+    struct str key = str_sub(&broker_id, sizeof(broker_id));
+    struct disk *disk = map_find(&usage->disks, key);
+
+    if (broker_id == usage->look->broker_id) {
+        return disk_real();
+    }
+    if (disk == NULL) {
+        disk = usage->look->asker->open_disk(usage->look, broker_id,
+                                             &usage->arena);
+        (void)map_put(&usage->disks, key, disk);
+    }
+    return disk;
+}
+
+/* A row of live.partitions. */
+static void usage_take_partition(void *arg, const struct jsontree *row)
+{
+    struct usage *usage = arg;
+    struct look_topic *used =
+        map_find(&usage->topics, jsontree_member(row, "topic")->text);
+    struct str role = jsontree_member(row, "role")->text;
+    int64_t index = jsontree_number(row, "partition");
+    int64_t bytes = jsontree_number(row, "bytes");
+    struct plan_item *deletion = used == NULL ? NULL : used->deletion;
+
+    if (used == NULL || index < 0 || index >= used->topic->partitions_count) {
+        return;
+    }
+    if (deletion != NULL) {
+        deletion->last_read_ms =
+            MAX(deletion->last_read_ms, jsontree_number(row, "last_read_at"));
+    }
+    if (bytes < 0 || (!str_is_null(role) && !str_eq(role, STR_LIT("leader")))) {
+        return;
+    }
+    if (deletion != NULL) {
+        deletion->bytes = MAX(deletion->bytes, 0) + bytes;
+    }
+    used->partitions[index] = (struct look_partition){
+        .disk = usage_find_disk(usage, jsontree_number(row, "broker")),
+        .start = jsontree_number(row, "log_start"),
+        .end = jsontree_number(row, "high_watermark")};
+}
+
+/* Names of topics need no escapes in JSON. */
+static void usage_ask_partitions(struct usage *usage)
+{
+    struct str part = STR_LIT("{\"verb\":\"live.partitions\",\"topic\":[\"");
+    struct writer w;
+    struct str name;
+    size_t at = 0;
+    void *used;
+
+    writer_init(&w, &usage->arena, 256);
+    while (map_next(&usage->topics, &at, &name, &used)) {
+        writer_raw(&w, part.ptr, part.len);
+        writer_raw(&w, name.ptr, name.len);
+        part = STR_LIT("\",\"");
+    }
+    writer_raw(&w, "\"]}", 3);
+    /* Partitions without an answer count as unknown. */
+    (void)!usage->look->asker->ask(usage->look, writer_output(&w),
+                                   usage_take_partition, usage, NULL);
+}
+
+static void usage_note_commits(struct plan_item *deletion,
+                               const struct offsets_topic *read)
+{
+    deletion->groups++;
+    for (int32_t i = 0; i < read->count; i++) {
+        deletion->last_read_ms =
+            MAX(deletion->last_read_ms, read->items[i].committed_at_ms);
+    }
+}
+
+static void usage_find_committers(struct usage *usage)
+{
+    const struct state *state = &usage->look->state;
     const struct offsets_group *group;
     size_t at = 0;
 
-    while (offsets_next(&look->state.offsets, &at, &group)) {
+    while (offsets_next(&state->offsets, &at, &group)) {
         for (int32_t i = 0; i < group->count; i++) {
-            const struct offsets_topic *read = &group->topics[i];
             const struct topic *topic =
-                topics_find_id(&look->state.topics, read->topic_id);
-            struct usage_topic *used =
-                topic == NULL ? NULL : map_find(&look->used, topic->name);
+                topics_find_id(&state->topics, group->topics[i].topic_id);
+            struct look_topic *used =
+                topic == NULL ? NULL : map_find(&usage->topics, topic->name);
 
-            if (used == NULL) {
-                continue;
+            if (used != NULL && used->deletion != NULL) {
+                usage_note_commits(used->deletion, &group->topics[i]);
+            } else if (used != NULL && used->cleanup != NULL) {
+                (void)map_put(&used->groups,
+                              str_sub(group->group_id, group->group_id_bytes),
+                              used);
             }
-            used->item->groups++;
-            for (int32_t j = 0; j < read->count; j++) {
-                used->item->last_read_ms = MAX(used->item->last_read_ms,
-                                               read->items[j].committed_at_ms);
-            }
         }
     }
 }
 
-/* peek_records()'s */
-static bool usage_count_key(void *arg, const struct record *record)
+/* A row of live.members: its group may never have committed. */
+static void usage_take_member(void *arg, const struct jsontree *row)
 {
-    struct plan_item *item = arg;
+    struct usage *usage = arg;
 
-    if (!str_is_null(record->key)) {
-        item->keys++;
-        item->keys_moved += murmur2_partition(record->key, item->from) !=
-                            murmur2_partition(record->key, item->to);
-    }
-    return true;
-}
+    for (const struct jsontree *at = jsontree_member(row, "assignment")->first;
+         at != NULL; at = at->next) {
+        struct look_topic *used = map_find(&usage->topics, at->name);
 
-/* Reads the latest records: of each partition so large a part as of the whole
- * topic, so that busy partitions count more. */
-static void usage_count_keys(const struct plan_look *look,
-                             const struct usage_topic *used, int64_t records,
-                             uint64_t bytes)
-{
-    int32_t count = used->topic->partitions_count;
-    int64_t all = 0;
-
-    for (int32_t i = 0; i < count; i++) {
-        all += used->partitions[i].end - used->partitions[i].start;
-    }
-    for (int32_t i = 0; i < count && all > 0; i++) {
-        const struct plan_partition *p = &used->partitions[i];
-        double part = (double)(p->end - p->start) / (double)all;
-        int64_t wanted = all <= records
-                             ? p->end - p->start
-                             : (int64_t)(part * (double)records + 0.5);
-        char *folder = mem_printf("%s/log/%.*s-%d", look->folder,
-                                  STR_ARG(used->topic->name), (int)i);
-        struct peek peek = {.folder = folder,
-                            .from = MAX(p->end - wanted, p->start),
-                            .to = p->end,
-                            .bytes_max = (uint64_t)(part * (double)bytes),
-                            .each = usage_count_key,
-                            .arg = used->item};
-
-        if (peek.from < peek.to) {
-            /* What cannot be read does not count. */
-            (void)!peek_records(disk_real(), &peek, NULL);
+        if (used != NULL && used->cleanup != NULL) {
+            (void)map_put(&used->groups, jsontree_member(row, "group_id")->text,
+                          used);
         }
-        mem_free(folder);
     }
 }
 
-static size_t usage_collect(struct plan_look *look, struct plan_item *items,
-                            size_t count, struct arena *arena)
+static void usage_read_records(struct usage *usage, struct arena *arena)
 {
-    size_t growing = 0;
-
-    for (size_t i = 0; i < count; i++) {
-        struct usage_topic *used;
-
-        if (items[i].kind != PLAN_DELETE && items[i].kind != PLAN_PARTITIONS) {
-            continue;
-        }
-        used = ARENA_NEW(arena, struct usage_topic);
-        used->item = &items[i];
-        used->topic = topics_find(&look->state.topics, items[i].topic);
-        used->partitions =
-            arena_array(arena, (size_t)used->topic->partitions_count,
-                        sizeof(used->partitions[0]));
-        (void)map_put(&look->used, items[i].topic, used);
-        growing += items[i].kind == PLAN_PARTITIONS;
-    }
-    return growing;
-}
-
-static void usage_ask(struct plan_look *look, struct arena *arena)
-{
-    struct str *names =
-        arena_array(arena, map_count(&look->used), sizeof(*names));
-    size_t count = 0;
-    size_t at = 0;
-    struct str name;
-    void *used;
-
-    while (map_next(&look->used, &at, &name, &used)) {
-        names[count++] = name;
-    }
-    look->ask(look, names, count);
-}
-
-void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
-                        size_t count)
-{
-    struct arena arena = {0};
-    size_t growing = usage_collect(look, items, count, &arena);
+    size_t losing = 0;
+    size_t moving = 0;
     struct str name;
     size_t at = 0;
     void *value;
 
-    if (map_count(&look->used) > 0 && look->ask != NULL) {
-        usage_ask(look, &arena);
-    }
-    if (map_count(&look->used) > growing) {
-        usage_count_groups(look);
-    }
-    while (map_next(&look->used, &at, &name, &value)) {
-        struct usage_topic *used = value;
-        int64_t records = USAGE_RECORDS_IN_ALL / (int64_t)MAX(growing, 1);
+    while (map_next(&usage->topics, &at, &name, &value)) {
+        const struct look_topic *used = value;
 
-        if (used->item->kind == PLAN_PARTITIONS &&
-            usage_is_by_clients(used->topic)) {
-            usage_count_keys(
-                look, used, MIN(MAX(records, USAGE_RECORDS_MIN), USAGE_RECORDS),
-                USAGE_BYTES_IN_ALL / MAX(growing, 1));
-        }
+        losing += used->cleanup != NULL;
+        moving += used->growth != NULL || used->partitioner != NULL;
     }
-    map_fini(&look->used);
-    arena_reset(&arena);
+    if (losing > 0) {
+        /* Without an answer, only the groups with offsets are named. */
+        (void)!usage->look->asker->ask(usage->look,
+                                       STR_LIT("{\"verb\":\"live.members\"}"),
+                                       usage_take_member, usage, NULL);
+    }
+    for (at = 0; map_next(&usage->topics, &at, &name, &value);) {
+        struct look_topic *used = value;
+
+        if (used->cleanup != NULL) {
+            plan_loss_count(usage->look, used, losing, arena);
+        }
+        if (used->growth != NULL || used->partitioner != NULL) {
+            plan_keys_count(usage->look, used, moving, arena);
+        }
+        map_fini(&used->groups);
+    }
+}
+
+void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
+                        size_t count, struct arena *arena)
+{
+    struct usage usage = {.look = look};
+
+    for (size_t i = 0; i < count && look->asker != NULL; i++) {
+        usage_add_item(&usage, &items[i]);
+    }
+    if (map_count(&usage.topics) > 0) {
+        usage_ask_partitions(&usage);
+        usage_find_committers(&usage);
+        usage_read_records(&usage, arena);
+    }
+    map_fini(&usage.topics);
+    map_fini(&usage.disks);
+    arena_reset(&usage.arena);
 }

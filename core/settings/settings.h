@@ -123,6 +123,7 @@ struct settings_origin {
     const char *text; /* "config.lua:12 limits.frame", "--set limits.frame" */
     const char *file; /* NULL: a --set gave it */
     int line;         /* 0: unknown */
+    bool is_percent;  /* the value depends on the machine */
 };
 
 struct settings_folders {
@@ -275,6 +276,16 @@ bool settings_may_divert(const struct settings_plugin *plugin);
 void settings_describe_plugin(struct settings_plugin *plugin,
                               const struct plugin_manifest *manifest,
                               struct arena *arena);
+
+/* All that a broker gives a plugin when it loads it. topic: may be NULL. */
+struct plugin_spec settings_plugin_spec(const struct settings *settings,
+                                        const struct settings_topic *topic,
+                                        const struct settings_plugin *plugin,
+                                        int32_t partitions);
+
+/* By the name of struct settings_origin. NULL: the setting has its default. */
+const struct settings_origin *
+settings_find_origin(const struct settings *settings, struct str name);
 
 /* NULL: the settings do not mention the topic. */
 const struct settings_topic *

@@ -81,8 +81,7 @@ static void compare_configs(struct settings_comparison *c,
     }
 }
 
-/* Whether the setting is about the file, so that no running broker keeps it. */
-static bool compare_is_of_file(const struct setting *setting)
+bool settings_is_of_file(const struct setting *setting)
 {
     return setting->offset == offsetof(struct settings, strict) ||
            setting->offset == offsetof(struct settings, cluster.id);
@@ -124,7 +123,7 @@ void settings_compare(const struct settings *before,
 
     for (size_t i = 0; i < settings_scalar_count; i++) {
         if (settings_scalars[i].type < SETTING_CONFIG &&
-            !compare_is_of_file(&settings_scalars[i]) &&
+            !settings_is_of_file(&settings_scalars[i]) &&
             !compare_is_adopted(&settings_scalars[i], before, after) &&
             !compare_scalar(&settings_scalars[i], before, after)) {
             each(arg, settings_scalars[i].path);

@@ -11,6 +11,8 @@ static void origins_add(struct settings_work *work,
     struct settings_origin *out = &origins[work->out->origin_count++];
 
     out->name = name;
+    out->is_percent = given->value->kind == VALUE_TEXT &&
+                      strchr(given->value->text.ptr, '%') != NULL;
     if (given->source == SETTING_FROM_SET) {
         out->text = arena_printf(arena, "--set %s", given->path).ptr;
         return;
@@ -60,4 +62,15 @@ void settings_keep_origins(struct settings_work *work)
         origins_add(work, origins, "listeners", &given);
     }
     out->origins = origins;
+}
+
+const struct settings_origin *
+settings_find_origin(const struct settings *settings, struct str name)
+{
+    for (size_t i = 0; i < settings->origin_count; i++) {
+        if (str_eq(str_of(settings->origins[i].name), name)) {
+            return &settings->origins[i];
+        }
+    }
+    return NULL;
 }

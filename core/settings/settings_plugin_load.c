@@ -113,11 +113,10 @@ static int32_t load_partitions(const struct settings *settings,
                                   : settings->defaults.partitions;
 }
 
-/* All that a broker gives a plugin when it loads it. */
-static struct plugin_spec load_spec(const struct settings *settings,
-                                    const struct settings_topic *topic,
-                                    const struct settings_plugin *plugin,
-                                    int32_t partitions)
+struct plugin_spec settings_plugin_spec(const struct settings *settings,
+                                        const struct settings_topic *topic,
+                                        const struct settings_plugin *plugin,
+                                        int32_t partitions)
 {
     struct plugin_spec spec = {.files = plugin->files,
                                .files_count = plugin->spec.files_count,
@@ -146,7 +145,7 @@ enum err settings_try_plugins(const struct settings *settings,
     }
     for (int32_t i = 0; i < count && err == ERR_NONE; i++) {
         struct plugin_spec spec =
-            load_spec(settings, topic, &plugins[i], partitions);
+            settings_plugin_spec(settings, topic, &plugins[i], partitions);
         struct plugin_program *program = NULL;
 
         if (!str_is_null(plugins[i].spec.plugin)) {
@@ -259,8 +258,8 @@ void settings_describe_plugin(struct settings_plugin *plugin,
 static void load_try(struct plugin_taken *p)
 {
     struct settings *out = p->work->out;
-    struct plugin_spec spec =
-        load_spec(out, p->topic, p->out, load_partitions(out, p->topic));
+    struct plugin_spec spec = settings_plugin_spec(
+        out, p->topic, p->out, load_partitions(out, p->topic));
     struct complaints complaints = {.arena = p->work->complaints.arena};
     struct plugin_program *program = NULL;
     const struct complaint *in_order[COMPLAINTS_MAX];

@@ -238,6 +238,18 @@ void settings_check_guard(struct settings_work *work);
 /* Makes each relative "file:" of a secret in the value absolute. */
 void settings_secret_anchor(struct settings_work *work, struct value *value);
 
+/* settings_show.c: a setting that does not stand for a topic config, and the
+ * listeners for Kafka's clients. Constant, or in the arena. */
+const char *settings_show_value(const struct settings *settings,
+                                const struct setting *setting,
+                                struct arena *arena);
+const char *settings_show_listeners(const struct settings *settings,
+                                    bool is_advertised, struct arena *arena);
+
+/* settings_compare.c: whether the setting is about the file, so that no running
+ * broker keeps it. */
+bool settings_is_of_file(const struct setting *setting);
+
 /* settings_origins.c: remembers where settings were given. */
 void settings_keep_origins(struct settings_work *work);
 

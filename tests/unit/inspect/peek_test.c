@@ -7,7 +7,8 @@ struct seen {
     int64_t stop_at;
 };
 
-static bool see(void *arg, const struct record *record)
+static bool see(void *arg, const struct batch_header *batch,
+                const struct record *record)
 {
     struct seen *seen = arg;
 
@@ -54,6 +55,42 @@ static void peek_reads_any_part_of_a_log_that_is_open(void **state)
     one_fini(&one);
 }
 
+static void peek_measures_segments_and_finds_times(void **state)
+{
+    struct peek_segments segments;
+    struct arena arena = {0};
+    struct one_log one;
+    uint64_t bytes = 0;
+
+    one_init(&one, 1);
+    one.config.segment_bytes = 6000;
+    one.config.index_interval_bytes = 500;
+    one_open(&one, false);
+    for (int i = 1; i <= 22; i++) {
+        (void)one_put(&one, (struct one_batch){.count = 10,
+                                               .timestamp = 1000 * (int64_t)i,
+                                               .value_bytes = 120});
+    }
+    assert_int_equal(
+        peek_list_segments(one.disk, ONE_FOLDER, 220, &arena, &segments, NULL),
+        ERR_NONE);
+    assert_true(segments.count > 3);
+    for (uint32_t i = 0; i < segments.count; i++) {
+        assert_int_equal(segments.items[i].max_timestamp / 1000,
+                         segments.items[i].end_offset / 10);
+        bytes += segments.items[i].bytes;
+    }
+    assert_int_equal(bytes, log_bytes(one.log));
+    for (int64_t i = 0; i <= 22; i++) {
+        assert_int_equal(
+            peek_find_time(one.disk, ONE_FOLDER, &segments, 1000 * i + 500),
+            10 * i);
+    }
+    arena_reset(&arena);
+    one_close(&one);
+    one_fini(&one);
+}
+
 static void peek_ends_at_what_is_damaged(void **state)
 {
     struct peek nowhere = {.folder = "/nowhere"};
@@ -78,6 +115,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(peek_reads_any_part_of_a_log_that_is_open),
+        cmocka_unit_test(peek_measures_segments_and_finds_times),
         cmocka_unit_test(peek_ends_at_what_is_damaged),
     };
 

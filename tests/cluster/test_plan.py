@@ -1,0 +1,45 @@
+"""`tidemark plan` asks the cluster, not the file or one broker."""
+import json
+import time
+
+import calls
+
+TOPICS = """topics = { all = { replication_factor = 3 },
+  spread = { partitions = %d, replication_factor = 1, %s } }
+"""
+
+
+def test_a_file_of_topics_is_planned_against_all_brokers(cluster, tmp_path):
+    node = cluster[1]
+    config = tmp_path / "topics.lua"
+    where = ("--config", config, "--data", node.data)
+
+    def plan(text, status):
+        config.write_text(text)
+        out = node.cli("plan", *where, "--json", status=status).stdout
+        return [json.loads(line) for line in out.splitlines()]
+
+    config.write_text(TOPICS % (3, ""))
+    node.cli("apply", *where, "--yes")
+    cluster.wait_in_sync("all", copies=3)
+    assert len({cluster.leader("spread", i) for i in range(3)}) == 3
+    for index in range(3):
+        cluster.produce("spread", [b"v"] * 10, index, key=b"k",
+                        timestamp=int(time.time() - 7200) * 1000)
+    with cluster.controller().connect() as connection:
+        assert calls.commit(connection, "g", "spread", 4) == 0
+
+    retention, keys, setting = plan(
+        TOPICS % (3, "config = { ['retention.ms'] = '1h' },"
+                     "partitioner = inline 'return function() return 0 end'")
+        + "limits = { groups = 7 }", 2)
+    assert retention["deletes"] == {
+        "records": 30, "at_once": 30, "exact": True, "topic": "spread",
+        "unread": [{"group": "g", "records": 26}]}
+    assert (keys["keys"], keys["keys_moved"]) == (30, 20)
+    assert (setting["name"], setting["brokers"]) == ("limits.groups", [1, 2, 3])
+
+    # Nobody can count the records of a partition without a leader.
+    cluster[3].stop()
+    row, = plan(TOPICS % (3, "config = { ['retention.ms'] = '1h' }"), 2)
+    assert (row["deletes"]["records"], row["deletes"]["exact"]) == (20, False)

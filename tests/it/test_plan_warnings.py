@@ -1,0 +1,244 @@
+"""The warnings of `tidemark plan`: deleted records, moved keys, and settings
+that are not in force."""
+import json
+import os
+import pty
+import shutil
+import time
+
+import pytest
+
+import clients
+from calls import append, commit
+from records import batch
+from test_apply import Site
+
+pytestmark = pytest.mark.ours
+
+DAY_MS = 24 * 3600 * 1000
+KEYS = [b"k%d" % i for i in range(100)]
+
+
+@pytest.fixture
+def site(tmp_path, start_broker):
+    return Site(tmp_path, start_broker(**{"storage.retention_check": "20ms"}))
+
+
+def configs(**topics):
+    """configs(t={"retention.ms": "1d"}) as the Lua table of topics."""
+    return "{ %s }" % ", ".join(
+        "%s = { config = { %s } }" % (topic, ", ".join(
+            f"['{name}'] = {value!r}" for name, value in config.items()))
+        for topic, config in topics.items())
+
+
+def send(site, topic, days, keys=None, count=None, size=1, partition=0):
+    """Appends one batch whose records are so many days old."""
+    at = int(time.time() * 1000 - days * DAY_MS)
+    values = [b"v" * size] * (count or len(keys))
+    append(site.raw, topic, batch(values, key=keys, timestamp=at),
+           partition=partition)
+
+
+def rows(site, *args, code=2):
+    out = site.run("plan", "--json", *args, code=code)[0]
+    return [json.loads(line) for line in out.splitlines()]
+
+
+def losses(site):
+    """{topic: (records, those at the next check, {group: unread records})}"""
+    found = [row["deletes"] for row in rows(site) if "deletes" in row]
+    assert all(loss["exact"] for loss in found)
+    return {loss["topic"]: (loss["records"], loss["at_once"],
+                            {g["group"]: g["records"] for g in loss["unread"]})
+            for loss in found}
+
+
+def wait_for_records(site, topic, count):
+    deadline = time.monotonic() + 60
+    while True:
+        out = site.run("sql", "--csv", "select count(*) from records where "
+                       f"topic = '{topic}'")[0]
+        if int(out.split()[-1]) == count:
+            return
+        assert time.monotonic() < deadline, out
+        time.sleep(0.05)
+
+
+def test_the_plan_counts_the_records_that_retention_then_deletes(site):
+    month = {"retention.ms": "30d"}
+    small = {"segment.bytes": "1MiB"}
+    site.declare(configs(old=month, mixed=month, new=month, longer=month,
+                         reset=month, large=small))
+    site.apply()
+    for topic, days in ("old", 2), ("new", 0), ("longer", 2), ("reset", 9):
+        send(site, topic, days, count=100)
+    send(site, "mixed", 2, count=60)
+    send(site, "mixed", 0, count=40)
+    for _ in range(3):
+        send(site, "large", 0, count=6, size=100000)
+    commit(site.raw, "billing", "old", 30)
+    commit(site.raw, "done", "old", 100)
+    commit(site.raw, "audit", "large", 2)
+    short = {"retention.ms": "30m"}
+    site.declare(configs(old=short, mixed=short, new=short,
+                         longer={"retention.ms": "3d"},
+                         reset={"retention.ms": "default"},
+                         large={**small, "retention.bytes": "1MB"}))
+    assert losses(site) == {"old": (100, 100, {"billing": 70}),
+                            "mixed": (60, 0, {}), "reset": (100, 100, {}),
+                            "large": (6, 6, {"audit": 4})}
+    assert ("warning: this would delete 100 records at the next retention "
+            "check; not read by the group billing (70)\n") in site.apply()[0]
+    for topic, count in ("old", 0), ("reset", 0), ("large", 12), ("mixed", 100):
+        wait_for_records(site, topic, count)
+
+
+def test_the_plan_counts_both_changes_of_the_cleanup_policy(site):
+    eager = {"segment.bytes": "1MiB", "min.cleanable.dirty.ratio": 0.01}
+    site.declare(configs(t={**eager, "retention.ms": "30d"}))
+    site.apply()
+    send(site, "t", 9, count=5)
+    send(site, "t", 9, KEYS + KEYS[:40], size=4000)
+    send(site, "t", 0, [b"last"], size=600000)
+    commit(site.raw, "g", "t", 30)
+    site.declare(configs(t={**eager, "cleanup.policy": "compact"}))
+    assert losses(site) == {"t": (45, 0, {"g": 15})}
+    site.apply()
+    wait_for_records(site, "t", 101)
+    # Compaction has left gaps in the offsets.
+    site.declare(configs(t={"cleanup.policy": "delete", "retention.ms": "7d"}))
+    assert losses(site) == {"t": (100, 100, {"g": 100})}
+
+
+def test_a_shorter_retention_of_dead_letters_is_a_loss_too(site):
+    topics = ("{ t = { serializers = { { 'check', on_error = 'dead_letter' } },"
+              " dead_letter = { retention = '%s' } } }")
+    site.declare(topics % "30d")
+    site.apply()
+    send(site, "t.dlq", 2, count=3)
+    site.declare(topics % "1d")
+    assert losses(site) == {"t.dlq": (3, 3, {})}
+
+
+def answer(site, *answers):
+    """Runs apply on a terminal; gives its exit code and its questions."""
+    ours, theirs = pty.openpty()
+    try:
+        os.write(ours, b"".join(word + b"\n" for word in answers))
+        process = site.start("apply", stdin=theirs)
+        out, err = process.communicate(timeout=100)
+    finally:
+        os.close(ours)
+        os.close(theirs)
+    return process.returncode, out + err
+
+
+def test_apply_asks_about_records_and_strict_needs_the_flag(site):
+    site.declare(configs(t={"retention.ms": "30d"}))
+    site.apply()
+    send(site, "t", 2, count=7)
+    site.declare(configs(t={"retention.ms": "1d"}, other={}) + " strict = true")
+    code, told = answer(site, b"y", b"n")
+    assert code == 1 and "delete 7 records of t for good?" in told
+    assert "other" not in site.topics()
+
+    out, err = site.apply(code=1)
+    assert "[needs --allow-delete]" in out and "needs --allow-delete" in err
+    assert "other" in site.topics()
+    assert site.configs("t") == {"retention.ms": str(30 * DAY_MS)}
+    assert answer(site, b"y", b"y")[0] == 0
+    assert site.configs("t") == {"retention.ms": str(DAY_MS)}
+
+    send(site, "t", 0.5, count=7)
+    site.declare(configs(t={"retention.ms": "1h"}, other={}) + " strict = true")
+    assert "7 records" in site.apply("--allow-delete")[0]
+    assert site.configs("t") == {"retention.ms": "3600000"}
+
+
+PLACE = """return { api = 1, kind = "partitioner",
+  options = { shift = { type = "integer", default = 0 } },
+  init = function(options) SHIFT.by = options.shift end,
+  partition = function(key, all, available, record)
+    tm.log.warn("noise")
+    local n = record:json("n")
+    return (n < 10 and n + SHIFT.by or n) % #all
+  end }
+""".replace("SHIFT", "state").replace("return {", "local state = {}\nreturn {", 1)
+
+
+def moved(site, topics):
+    site.declare(topics)
+    out, err = site.run("plan", "--json", code=2)
+    assert "noise" not in err
+    found = [json.loads(line) for line in out.splitlines()]
+    return {row["topic"]: (row["keys_moved"], row["keys"])
+            for row in found if "keys" in row}
+
+
+def test_the_partitioners_run_on_the_sample(site):
+    shutil.copytree(clients.ROOT / "plugins", site.path / "plugins",
+                    dirs_exist_ok=True)
+    (site.path / "plugins/place.lua").write_text(PLACE)
+    site.declare("{ plain = { partitions = 4 },\n"
+                 "  hash = { partitions = 4, partitioner = 'murmur2' },\n"
+                 "  own = { partitions = 4, partitioner = 'place',\n"
+                 "          serializers = { 'msgpack' } } }")
+    site.apply()
+    for topic in "plain", "hash", "own":
+        append(site.raw, topic, batch([b'{"n":%d}' % i for i in range(100)],
+                                      key=KEYS))
+    grown = moved(site, "{ plain = { partitions = 8 }, hash = { partitions = 8 },"
+                  " own = { partitions = 8 } }")
+    assert grown["hash"] == grown["plain"] and grown["own"] == (48, 100)
+
+    assert moved(site, "{ own = { partitioner = { 'place', shift = 1 } },\n"
+                 "  hash = { partitioner = false },\n"
+                 "  plain = { partitioner = 'place' } }") == {
+        "own": (10, 100), "hash": (0, 100), "plain": (75, 100)}
+    assert moved(site, "{ own = { partitioner = 'first' } }") == {"own": (75, 100)}
+    assert ("warning: 75 % of the last 100 records with a key would go to "
+            "another partition") in site.run("plan", code=2)[0]
+    assert moved(site, "{ own = { partitioner = false } }")["own"][0] > 50
+
+    site.declare("{ own = { partitioner = { inline 'return function() error() "
+                 "end', on_error = 'reject' } } }")
+    assert "would fail for 100 of the last 100" in site.run("plan", code=2)[0]
+
+
+def test_settings_that_the_broker_does_not_run_with_are_named(site):
+    site.declare("{ t = {} }")
+    site.apply()
+    text = ("defaults = { config = { ['retention.ms'] = '90d' } }\n"
+            "limits = { frame = '1MiB', groups = 50000, memory = '10%' }\n"
+            "storage = { retention_check = '1h' }\n")
+    site.declare("{ t = {} }\n" + text)
+    out = site.run("plan")[0]
+    assert ('defaults.config["retention.ms"] = 90d is not in force: the broker '
+            "runs with 7d; a broker reads it from its own config") in out
+    assert out.endswith("Nothing to apply: 3 settings not in force.\n")
+    assert [(row["name"], row["running"], row["wanted"], row["why"][:5])
+            for row in rows(site, code=0)][1:] == [
+        ("limits.frame", "100MiB", "1MiB", "a bro"),
+        ("storage.retention_check", "20ms", "1h", "--set")]
+    site.declare("{ t = {} } strict = true\n" + text)
+    site.run("plan", code=2)
+
+    # The default of the file is not the one that the topic has.
+    site.declare(configs(t={"retention.ms": "90d"}) + "\n" + text)
+    site.apply()
+    assert site.configs("t") == {"retention.ms": str(90 * DAY_MS)}
+
+
+def test_the_plan_uses_the_defaults_of_the_running_broker(tmp_path, start_broker):
+    own = tmp_path / "own.lua"
+    own.write_text("defaults = { partitions = 3, config = { ['retention.ms'] = '1d' } }\n")
+    site = Site(tmp_path, start_broker(CONFIG=str(own)))
+    site.declare("{ t = {} }")
+    site.apply()
+    assert site.topics() == {"t": 3}
+    site.declare(configs(t={"retention.ms": "7d"}))
+    assert "86400000 (1d) by default -> " in site.run("plan", code=2)[0]
+    own.write_text("defaults = { partitions = 3 } topics = { t = {} }\n")
+    assert ("= 7d is not in force: the broker runs with 1d; the line was "
+            "removed") in site.run("plan", "--config", "own.lua")[0]
