@@ -35,18 +35,21 @@ static size_t assignor_input_bytes(const struct seating *seating)
 
 static int assignor_ask(lua_State *lua)
 {
-    enum { PLAN = 2, REASON };
+    enum { HANDLER = 2, PLAN, REASON };
     const struct assignor_job *job = lua_touserdata(lua, 1);
     struct str group_id = job->seating->group_id;
     struct why why;
 
     vm_begin_input(&job->plugin->vm, assignor_input_bytes(job->seating));
+    lua_pushcfunction(lua, plugin_explain);
     plugin_push_hook(job->plugin, PLUGIN_ASSIGN);
     seating_push(lua, job->seating);
     lua_createtable(lua, 0, 1);
     lua_pushlstring(lua, group_id.ptr, group_id.len);
     lua_setfield(lua, -2, "group");
-    lua_call(lua, 3, 2);
+    if (lua_pcall(lua, 3, 2, HANDLER) != LUA_OK) {
+        return lua_error(lua);
+    }
     if (!lua_istable(lua, PLAN)) {
         plugin_refuse(job->plugin, PLUGIN_ASSIGN,
                       lua_isstring(lua, REASON)

@@ -115,10 +115,30 @@ static void answer_read_timestamp(lua_State *lua, const struct chain_pass *pass,
                   (uint64_t)pass->run->input->header->base_timestamp);
 }
 
+/* Raises if the table at the top asks for several records or another topic. */
+static void answer_check_route(lua_State *lua, const struct chain_pass *pass)
+{
+    lua_pushliteral(lua, "topic");
+    if (lua_rawget(lua, -2) != LUA_TNIL) {
+        answer_refuse(pass,
+                      "returned a topic, but " PLUGIN_NO_ROUTING "; only "
+                      "tm.dead_letter() diverts it, to TOPIC.dlq",
+                      "");
+    }
+    lua_pop(lua, 1);
+    if (lua_rawlen(lua, -1) > 0) {
+        answer_refuse(pass,
+                      "returned a list, but " PLUGIN_NO_SPLITTING "; return "
+                      "one value, such as tm.json.encode(list)",
+                      "");
+    }
+}
+
 /* The table at the top: { value =, headers =, timestamp =, key = }. */
 static void answer_read_parts(lua_State *lua, const struct chain_pass *pass,
                               struct record *record)
 {
+    answer_check_route(lua, pass);
     for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
         const char *name = lua_type(lua, -2) == LUA_TSTRING
                                ? lua_tostring(lua, -2)
@@ -135,6 +155,11 @@ static void answer_read_parts(lua_State *lua, const struct chain_pass *pass,
             record->key = answer_bytes(lua, pass, name);
         } else if (strcmp(name, "timestamp") == 0) {
             answer_read_timestamp(lua, pass, record);
+        } else if (strcmp(name, "partition") == 0) {
+            answer_refuse(pass,
+                          "returned a partition, which only a partitioner can "
+                          "choose",
+                          "");
         } else {
             answer_refuse(
                 pass,
@@ -190,6 +215,12 @@ void chain_answer_read(const struct chain_pass *pass, struct chain_answer *out)
     if (type == LUA_TNIL && !lua_isnil(lua, -1)) {
         answer_refuse(pass, "%s", luaL_tolstring(lua, -1, NULL));
     }
+    /* A number is the count of string.gsub(). */
+    if (lua_type(lua, -1) == LUA_TSTRING || lua_istable(lua, -1)) {
+        plugin_warn(pass->member->plugin,
+                    "returned several values, and only the first counts: "
+                    PLUGIN_NO_SPLITTING);
+    }
     lua_pop(lua, 1);
     if (type == LUA_TSTRING) {
         out->record.value = tm_check_str(lua, -1);
@@ -203,6 +234,11 @@ void chain_answer_read(const struct chain_pass *pass, struct chain_answer *out)
         out->record.value = STR_NULL;
     } else if (type == LUA_TTABLE) {
         answer_read_parts(lua, pass, &out->record);
+    } else if (lua_touserdata(lua, -1) == pass->member->plugin->record) {
+        answer_refuse(pass,
+                      "returned the record, which is read-only: return nothing "
+                      "to keep it, or the new value to change it",
+                      "");
     } else if (type != LUA_TNIL) {
         answer_refuse(pass,
                       "returned a %s: expected nil to keep the record, a new "

@@ -78,11 +78,13 @@ static int chain_pass_call(lua_State *lua)
         spelling_end_call(&pass->member->plugin->host.spellings);
         pass->member->plugin->host.has_read_prefixed = false;
         pass->member->plugin->host.has_encoded = false;
+        pass->member->plugin->host.has_made_verdict = false;
         plugin_push_hook(pass->member->plugin, pass->hook);
         chain_pass_push_record(lua, pass);
         lua_pushvalue(lua, 2);
         lua_call(lua, 2, 2);
         chain_answer_read(pass, &answer);
+        plugin_check_verdict(pass->member->plugin, answer.fate != CHAIN_KEEP);
         chain_verdict_apply(pass, &answer);
         lua_settop(lua, 2);
     }

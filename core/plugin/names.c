@@ -11,11 +11,12 @@
 
 #include "script/lexer.h"
 
-enum { NAMES_COMPLAINTS_MAX = 20, NAMES_NEAR_MAX = 500 };
+enum { NAMES_COMPLAINTS_MAX = 20, NAMES_NEAR_MAX = 500, NAMES_PATH_BYTES_MAX = 200, };
 
 struct names_local {
     struct str name;
     bool is_pending; /* "local x = x": the right one is another */
+    struct str path; /* of the host's value that it holds; null: another */
 };
 
 struct names {
@@ -29,6 +30,16 @@ struct names {
     size_t capacity;
     size_t found; /* complaints of ours */
     int depth;    /* functions around the lexer */
+    /* For names_list_uses(). */
+    struct names_use **uses; /* the end of the list; NULL: none is wanted */
+    bool is_plugin;
+    int protections;      /* calls of pcall() around the lexer */
+    struct str last_word; /* the last name before the lexer but "function" */
+    struct {
+        struct str path;
+        const char *begin; /* its first token ... */
+        const char *end;   /* ... and the token behind it */
+    } last_use;
 };
 
 static void names_expression(struct names *n, struct str path);
@@ -53,6 +64,9 @@ static void names_next(struct names *n)
     static const char *const refused[] = {"__gc", "__close", "__mode", "_ENV"};
     const struct lexer *token = &n->lexer;
 
+    if (token->kind == LEXER_NAME && !lexer_is_word(token, "function")) {
+        n->last_word = token->text;
+    }
     lexer_next(&n->lexer);
     if (n->found >= NAMES_COMPLAINTS_MAX) {
         n->lexer.at = n->lexer.end;
@@ -120,7 +134,7 @@ static void names_declare(struct names *n, struct str name, bool is_pending)
         n->locals = locals;
         n->capacity = capacity;
     }
-    n->locals[n->count++] = (struct names_local){name, is_pending};
+    n->locals[n->count++] = (struct names_local){name, is_pending, STR_NULL};
 }
 
 /* All names of the statement can be used from here on. */
@@ -131,15 +145,17 @@ static void names_reveal(struct names *n, size_t first)
     }
 }
 
-static bool names_is_local(const struct names *n, struct str name)
+/* NULL: the name is not that of a local. */
+static struct names_local *names_find_local(const struct names *n,
+                                            struct str name)
 {
     for (size_t i = n->count; i > 0; i--) {
         if (!n->locals[i - 1].is_pending &&
             str_eq(n->locals[i - 1].name, name)) {
-            return true;
+            return &n->locals[i - 1];
         }
     }
-    return false;
+    return NULL;
 }
 
 /* What other programs have, and plugins have not. */
@@ -207,7 +223,10 @@ static void names_unknown(struct names *n, int line, struct str name)
 static void names_use(struct names *n, int line, struct str name,
                       bool is_assigned)
 {
-    if (names_is_local(n, name)) {
+    struct names_local *local = names_find_local(n, name);
+
+    if (local != NULL) {
+        local->path = is_assigned ? STR_NULL : local->path;
         return;
     }
     if (is_assigned) {
@@ -225,6 +244,62 @@ static void names_use(struct names *n, int line, struct str name,
     names_unknown(n, line, name);
 }
 
+/* --- uses of the host's values --- */
+
+/* The path that a name begins; null: it is not the host's, or none is wanted.
+ */
+static struct str names_begin_path(const struct names *n, struct str name)
+{
+    const struct names_local *local;
+
+    if (n->uses == NULL) {
+        return STR_NULL;
+    }
+    local = names_find_local(n, name);
+    return local == NULL ? name : local->path;
+}
+
+static struct str names_extend_path(const struct names *n, struct str path,
+                                    struct str name)
+{
+    return str_is_null(path) || path.len > NAMES_PATH_BYTES_MAX
+               ? path
+               : arena_printf(n->complaints->arena, "%.*s.%.*s", STR_ARG(path),
+                              STR_ARG(name));
+}
+
+/* Lists a read of the path. NULL: it is not listed. */
+static struct names_use *names_note_use(struct names *n, struct str path,
+                                        int line)
+{
+    struct names_use *use;
+
+    if (str_is_null(path) || n->protections > 0) {
+        return NULL;
+    }
+    use = ARENA_NEW(n->complaints->arena, struct names_use);
+    *use = (struct names_use){.path = arena_str(n->complaints->arena, path),
+                              .line = line};
+    *n->uses = use;
+    n->uses = &use->next;
+    return use;
+}
+
+/* At a function's parameters: which of them is the record, or -1. */
+static int names_place_of_record(const struct names *n)
+{
+    bool is_returned = n->is_plugin && n->depth == 0 &&
+                       str_eq(n->last_word, STR_LIT("return"));
+
+    if (is_returned || str_eq(n->last_word, STR_LIT("partition"))) {
+        return 3;
+    }
+    return str_eq(n->last_word, STR_LIT("on_produce")) ||
+                   str_eq(n->last_word, STR_LIT("on_fetch"))
+               ? 0
+               : -1;
+}
+
 /* --- expressions --- */
 
 static void names_expressions(struct names *n)
@@ -238,6 +313,7 @@ static void names_expressions(struct names *n)
 static void names_function(struct names *n, bool is_method)
 {
     size_t outer = n->count;
+    int record = names_place_of_record(n);
 
     n->depth++;
     if (is_method) {
@@ -251,6 +327,9 @@ static void names_function(struct names *n, bool is_method)
             names_declare(n, n->lexer.text, false);
         }
         names_next(n);
+    }
+    if (record >= 0 && outer + (size_t)record < n->count) {
+        n->locals[outer + (size_t)record].path = STR_LIT("record");
     }
     names_next(n);
     names_block(n);
@@ -305,46 +384,79 @@ static void names_table(struct names *n, struct str path)
     names_next(n);
 }
 
+/* Takes ".name", ":name" and "[index]" as long as they come. Returns the path
+ * with them. */
+static struct str names_indexes(struct names *n, struct str path)
+{
+    for (;;) {
+        if (names_take_sign(n, '.') || names_take_sign(n, ':')) {
+            path = names_extend_path(n, path, n->lexer.text);
+        } else if (names_take_sign(n, '[')) {
+            path = names_extend_path(n, path, STR_LIT("?"));
+            names_expression(n, STR_NULL);
+        } else {
+            return path;
+        }
+        names_next(n);
+    }
+}
+
+/* Takes the arguments of a call. Returns false if none come. */
+static bool names_arguments(struct names *n)
+{
+    if (n->lexer.kind == LEXER_TEXT) {
+        names_next(n);
+    } else if (names_take_sign(n, '(')) {
+        if (!lexer_is_sign(&n->lexer, ')')) {
+            names_expressions(n);
+        }
+        names_next(n);
+    } else if (lexer_is_sign(&n->lexer, '{')) {
+        names_table(n, STR_NULL);
+    } else {
+        return false;
+    }
+    return true;
+}
+
 /* A name or brackets, and what is called or indexed behind them. is_target: of
  * a statement, which may assign to it. */
 static void names_suffixed(struct names *n, bool is_target)
 {
     struct lexer first = n->lexer;
-    bool is_alone = true;
+    int protects = lexer_is_word(&first, "pcall");
+    struct str path = STR_NULL;
+    struct names_use *use;
+    int calls = 0;
 
     if (names_take_sign(n, '(')) {
         names_expression(n, STR_NULL);
-        is_alone = false;
     } else if (first.kind != LEXER_NAME) {
         names_give_up(n);
         return;
     }
     names_next(n);
-    for (;;) {
-        if (names_take_sign(n, '.') || names_take_sign(n, ':') ||
-            n->lexer.kind == LEXER_TEXT) {
-            names_next(n);
-        } else if (names_take_sign(n, '[')) {
-            names_expression(n, STR_NULL);
-            names_next(n);
-        } else if (names_take_sign(n, '(')) {
-            if (!lexer_is_sign(&n->lexer, ')')) {
-                names_expressions(n);
-            }
-            names_next(n);
-        } else if (lexer_is_sign(&n->lexer, '{')) {
-            names_table(n, STR_NULL);
-        } else {
-            break;
-        }
-        if (is_alone) {
-            names_use(n, first.line, first.text, false);
-            is_alone = false;
-        }
+    if (first.kind == LEXER_NAME) {
+        names_use(n, first.line, first.text,
+                  is_target && (lexer_is_sign(&n->lexer, '=') ||
+                                lexer_is_sign(&n->lexer, ',')));
+        path = names_begin_path(n, first.text);
     }
-    if (is_alone) {
-        names_use(n, first.line, first.text, is_target);
+    path = names_indexes(n, path);
+    use = names_note_use(n, path, first.line);
+    n->protections += protects;
+    for (; names_arguments(n); calls++) {
+        (void)names_indexes(n, STR_NULL);
     }
+    n->protections -= protects;
+    if (use != NULL && is_target) {
+        use->access = calls == 0                      ? NAMES_ASSIGNED
+                      : lexer_is_sign(&n->lexer, '=') ? NAMES_READ
+                                                      : NAMES_DISCARDED;
+    }
+    n->last_use.path = calls == 0 ? path : STR_NULL;
+    n->last_use.begin = first.begin;
+    n->last_use.end = n->lexer.begin;
 }
 
 static void names_value(struct names *n, struct str path)
@@ -464,6 +576,25 @@ static void names_for(struct names *n)
     n->count = outer;
 }
 
+/* The values of "local a, b =". A local that gets a part of a library goes on
+ * standing for it. record.headers is a copy, and the script's own. */
+static void names_local_values(struct names *n, size_t at)
+{
+    do {
+        const char *begin = n->lexer.begin;
+        struct str path;
+
+        names_expression(n, STR_NULL);
+        path = n->last_use.path;
+        if (at < n->count && n->last_use.begin == begin &&
+            n->last_use.end == n->lexer.begin && path.len > 0 &&
+            memmem(path.ptr, path.len, "record.", 7) != path.ptr) {
+            n->locals[at].path = path;
+        }
+        at++;
+    } while (names_take_sign(n, ','));
+}
+
 static void names_local(struct names *n)
 {
     size_t first = n->count;
@@ -476,7 +607,7 @@ static void names_local(struct names *n)
     }
     names_list(n);
     if (names_take_sign(n, '=')) {
-        names_expressions(n);
+        names_local_values(n, first);
     }
     names_reveal(n, first);
 }
@@ -598,6 +729,24 @@ void names_check(struct complaints *complaints, struct str source,
     if (fields != NULL) {
         *fields = n.fields;
     }
+}
+
+const struct names_use *names_list_uses(struct arena *arena, struct str source,
+                                        const char *const *globals,
+                                        bool is_plugin)
+{
+    struct complaints ignored = {.arena = arena};
+    struct names_use *first = NULL;
+    struct names n = {.complaints = &ignored,
+                      .file = "",
+                      .globals = globals,
+                      .uses = &first,
+                      .is_plugin = is_plugin};
+
+    lexer_init(&n.lexer, source);
+    names_next(&n);
+    names_block(&n);
+    return first;
 }
 
 int names_line(const struct names_field *fields, struct str path)

@@ -505,6 +505,74 @@ static void option_decode_table(lua_State *lua)
     lua_settop(lua, given);
 }
 
+/* Complains if the value at the top is text that looks like JSON, but is not.
+ * A file may have a comment before its first brace. */
+static bool option_refuse_json(lua_State *lua, struct options *o,
+                               struct str path)
+{
+    struct jsonscan_value value;
+    struct jsonscan scan;
+    struct str text;
+    char first;
+
+    if (lua_type(lua, -1) != LUA_TSTRING) {
+        return false;
+    }
+    text = text_without_mark(tm_check_str(lua, -1));
+    first = text.ptr[strspn(text.ptr, " \t\r\n")];
+    scan = (struct jsonscan){.at = text.ptr, .end = text.ptr + text.len};
+    if ((first != '{' && first != '[' && strstr(text.ptr, "\n{") == NULL) ||
+        (jsonscan_read(&scan, &value) && jsonscan_ends(&scan))) {
+        return false;
+    }
+    complaint_add(o->complaints, o->place, path.ptr,
+                  "is not JSON at line %d: look for a missing or extra comma, "
+                  "quote or bracket, or a comment",
+                  text_line_at(text, (size_t)(scan.at - text.ptr)));
+    return true;
+}
+
+/* Replaces "file:PATH" or "env:NAME" at the top by the secret. */
+static void option_read_secret(lua_State *lua, struct options *o,
+                               struct str path)
+{
+    struct str text = tm_check_str(lua, -1);
+    struct why why;
+
+    if (secret_resolve_argument(o->arena, &text, &why)) {
+        complaint_add(o->complaints, o->place, path.ptr, "%s", why.text);
+        return;
+    }
+    secret_push(lua, text);
+    lua_replace(lua, -2);
+}
+
+/* Converts the value at the top to a table, a list or a map. */
+static void option_convert_table(lua_State *lua, const struct option_type *type,
+                                 struct options *o, int declared,
+                                 struct str path)
+{
+    option_decode_table(lua);
+    if (option_refuse_json(lua, o, path)) {
+        return;
+    }
+    if (o->splits_lists && type->kind == OPTION_LIST && !lua_istable(lua, -1)) {
+        option_split(lua);
+    }
+    if (!lua_istable(lua, -1) ||
+        (type->kind == OPTION_LIST && !option_is_list(lua)) ||
+        (type->kind == OPTION_MAP && lua_rawlen(lua, -1) > 0)) {
+        option_complain(lua, o, path,
+                        type->kind == OPTION_LIST  ? "a list"
+                        : type->kind == OPTION_MAP ? "a table with names"
+                                                   : "a table");
+    } else if (type->kind == OPTION_LIST) {
+        option_convert_list(lua, type, o, declared, path);
+    } else if (type->kind == OPTION_MAP) {
+        option_convert_map(lua, type, o, declared, path);
+    }
+}
+
 void option_type_convert(lua_State *lua, const struct option_type *type,
                          struct options *o, int declared, struct str path)
 {
@@ -512,26 +580,15 @@ void option_type_convert(lua_State *lua, const struct option_type *type,
 
     luaL_checkstack(lua, 10, "options");
     if (type->kind == OPTION_TABLE || type->item != NULL) {
-        option_decode_table(lua);
-    }
-    if (o->splits_lists && type->kind == OPTION_LIST && !lua_istable(lua, -1)) {
-        option_split(lua);
-    }
-    if (type->kind == OPTION_TABLE || type->item != NULL) {
-        bool is_list = lua_istable(lua, -1) && option_is_list(lua);
-
-        if (!lua_istable(lua, -1) || (type->kind == OPTION_LIST && !is_list) ||
-            (type->kind == OPTION_MAP && lua_rawlen(lua, -1) > 0)) {
-            option_complain(lua, o, path,
-                            type->kind == OPTION_LIST  ? "a list"
-                            : type->kind == OPTION_MAP ? "a table with names"
-                                                       : "a table");
-        } else if (type->kind == OPTION_LIST) {
-            option_convert_list(lua, type, o, declared, path);
-        } else if (type->kind == OPTION_MAP) {
-            option_convert_map(lua, type, o, declared, path);
-        }
+        option_convert_table(lua, type, o, declared, path);
         return;
+    }
+    if (type->kind == OPTION_JSON && option_refuse_json(lua, o, path)) {
+        return;
+    }
+    if (type->kind == OPTION_SECRET && o->splits_lists &&
+        lua_type(lua, -1) == LUA_TSTRING) {
+        option_read_secret(lua, o, path);
     }
     given = lua_type(lua, -1) == LUA_TNUMBER || type->kind == OPTION_DURATION ||
                     type->kind == OPTION_BYTES

@@ -10,6 +10,7 @@
 #include "base/must.h"
 #include "plugin/plugin_load.h"
 #include "plugin/plugin_private.h"
+#include "plugin/traceback.h"
 #include "script/secret.h"
 #include "tm/tm_shared.h"
 
@@ -64,6 +65,7 @@ static enum err plugin_open_with(struct plugin_program *program,
     plugin->program = plugin_program_ref(program);
     plugin->close_ref = plugin->all_ref = LUA_NOREF;
     plugin->host.shared = program->shared;
+    plugin->host.logs_all = program->spec.logs_all;
     load->host = &plugin->host;
     err = vm_open(&plugin->vm, limits->memory_bytes, limits->load_ms, why);
     plugin->vm.host = &plugin->host;
@@ -202,6 +204,13 @@ plugin_program_manifest(const struct plugin_program *program)
     return &program->manifest;
 }
 
+int32_t plugin_program_files(const struct plugin_program *program,
+                             const struct plugin_file **out)
+{
+    *out = program->spec.files;
+    return program->spec.files_count;
+}
+
 struct plugin_program *plugin_program_ref(struct plugin_program *program)
 {
     atomic_fetch_add(&program->refs, 1);
@@ -278,11 +287,13 @@ void plugin_push_context(lua_State *lua, const struct plugin_context *context,
 
 void plugin_push_hook(struct plugin *plugin, enum plugin_hook hook)
 {
+    plugin->hook = hook;
     lua_rawgeti(plugin->vm.lua, LUA_REGISTRYINDEX, plugin->hook_refs[hook]);
 }
 
-void plugin_refuse(struct plugin *plugin, enum plugin_hook hook,
-                   const char *text)
+/* Where a hook is defined. linedefined is not above 0 for a function of the
+ * host, such as print. */
+static lua_Debug plugin_find_hook(struct plugin *plugin, enum plugin_hook hook)
 {
     lua_State *lua = plugin->vm.lua;
     lua_Debug at = {0};
@@ -290,11 +301,47 @@ void plugin_refuse(struct plugin *plugin, enum plugin_hook hook,
     plugin_push_hook(plugin, hook);
     if (lua_isfunction(lua, -1)) {
         lua_getinfo(lua, ">S", &at);
+    } else {
+        lua_pop(lua, 1);
     }
+    return at;
+}
+
+void plugin_refuse(struct plugin *plugin, enum plugin_hook hook,
+                   const char *text)
+{
+    lua_State *lua = plugin->vm.lua;
+    lua_Debug at = plugin_find_hook(plugin, hook);
+
     if (at.linedefined > 0) {
         luaL_error(lua, "%s:%d: %s", at.short_src, at.linedefined, text);
     }
-    luaL_error(lua, "%s", text); /* a function of the host, such as print */
+    luaL_error(lua, "%s", text);
+}
+
+void plugin_warn(struct plugin *plugin, const char *text)
+{
+    lua_Debug at = plugin_find_hook(plugin, plugin->hook);
+
+    tm_log_pitfall(plugin->vm.lua, "%s:%d: %s %s", at.short_src, at.linedefined,
+                   plugin_hook_name(plugin->hook), text);
+}
+
+void plugin_check_verdict(struct plugin *plugin, bool is_returned)
+{
+    if (plugin->host.has_made_verdict && !is_returned) {
+        plugin_warn(plugin, "made a verdict but did not return it, so it has "
+                            "no effect; write `return tm.reject(...)`");
+    }
+}
+
+int plugin_explain(lua_State *lua)
+{
+    struct plugin *plugin = container_of(vm_of(lua), struct plugin, vm);
+    lua_Debug hook = plugin_find_hook(plugin, plugin->hook);
+
+    traceback_extend(lua, plugin->program->spec.files[0].name.ptr, &hook);
+    return 1;
 }
 
 /* The seed of tm.random. A batch that is sent again has the same seed. */
@@ -344,10 +391,11 @@ static int plugin_resume(lua_State *lua)
     plugin_push_context(lua, loop->context, loop->header);
     for (;;) {
         lua_settop(lua, 2);
+        lua_pushcfunction(lua, plugin_explain);
         lua_pushcfunction(lua, loop->run);
         lua_pushlightuserdata(lua, loop->arg);
         lua_pushvalue(lua, 2);
-        if (lua_pcall(lua, 2, 0, 0) == LUA_OK) {
+        if (lua_pcall(lua, 2, 0, 3) == LUA_OK) {
             return 0;
         }
         if (vm_is_over_limit(vm_of(lua)) ||

@@ -38,10 +38,13 @@ struct plugin_spec {
     /* Only a check, before anybody has chosen options: where some are required
      * and none are given, init() does not run. */
     bool is_check;
-    /* The options come from a command line: "a" and "a,b" are lists too. */
+    /* The options come from a command line: "a" and "a,b" are lists too, and
+     * "file:PATH" and "env:NAME" say where a secret is. */
     bool splits_lists;
     /* Only plugin_program_new() shows the log lines of loading. */
     bool logs_load_once;
+    /* tm.log has no limit of lines a second. */
+    bool logs_all;
     /* Out: all that is wrong, where one thing at a time is not enough; with a
      * path and no place where it is an option ("regions.eu[2]"). NULL: none. */
     struct complaints *complaints;
@@ -96,6 +99,10 @@ void plugin_program_unref(struct plugin_program *program);
 /* Lives as long as the program. */
 const struct plugin_manifest *
 plugin_program_manifest(const struct plugin_program *program);
+
+/* The plugin's file, then those that it requires. Returns their number. */
+int32_t plugin_program_files(const struct plugin_program *program,
+                             const struct plugin_file **out);
 
 /* A number that the plugin counts with tm.metric. */
 struct plugin_metric {

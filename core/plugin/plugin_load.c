@@ -12,6 +12,7 @@
 #include "plugin/message.h"
 #include "plugin/plugin_globals.h"
 #include "plugin/plugin_private.h"
+#include "plugin/traceback.h"
 #include "script/explain.h"
 #include "base/base64.h"
 #include "script/data_file.h"
@@ -274,7 +275,7 @@ static void load_push_env(lua_State *lua, const struct plugin_spec *spec)
 }
 
 /* Lua's message handler: "FILE:LINE: init failed: the message". A list of
- * messages stays as it is. */
+ * messages stays as it is. Upvalue 1 is the plugin's file. */
 static int load_init_failed(lua_State *lua)
 {
     const char *text = lua_tostring(lua, 1);
@@ -292,6 +293,7 @@ static int load_init_failed(lua_State *lua)
         lua_pushlstring(lua, text, (size_t)(end + 2 - text));
         lua_pushfstring(lua, "init failed: %s", end + 2);
         lua_concat(lua, 2);
+        traceback_extend(lua, lua_tostring(lua, lua_upvalueindex(1)), NULL);
     }
     return 1;
 }
@@ -316,7 +318,8 @@ static void load_init(lua_State *lua, int table, struct plugin_load *load)
 {
     int options = lua_gettop(lua);
 
-    lua_pushcfunction(lua, load_init_failed);
+    lua_pushstring(lua, load->spec->files[0].name.ptr);
+    lua_pushcclosure(lua, load_init_failed, 1);
     if (lua_getfield(lua, table, "init") == LUA_TFUNCTION) {
         lua_pushvalue(lua, options);
         load_push_env(lua, load->spec);

@@ -85,6 +85,33 @@ void plugin_batch_note(struct plugin_batch *batch, int32_t index, int32_t home,
     }
 }
 
+/* Explains a result at -2 that is not a partition or a verdict. MAY_LJMP. */
+static const char *plugin_explain_result(lua_State *lua,
+                                         const struct plugin *plugin)
+{
+    int result = lua_absindex(lua, -2);
+    const char *more = "";
+
+    if (lua_touserdata(lua, result) == plugin->record) {
+        return "returned the record, which is read-only: expected the number "
+               "of a partition, or nil";
+    }
+    if (lua_istable(lua, result)) {
+        lua_pushliteral(lua, "topic");
+        if (lua_rawget(lua, result) != LUA_TNIL) {
+            more = "; " PLUGIN_NO_ROUTING;
+        } else if (lua_rawlen(lua, result) > 0) {
+            more = "; " PLUGIN_NO_SPLITTING;
+        }
+    } else if (lua_type(lua, result) == LUA_TSTRING &&
+               !lua_isnumber(lua, result)) {
+        more = "; " PLUGIN_NO_ROUTING;
+    }
+    return lua_pushfstring(
+        lua, "returned a %s: expected the number of a partition, or nil%s",
+        luaL_typename(lua, result), more);
+}
+
 /* Takes the result at -2, which is neither a number nor nil. MAY_LJMP. */
 static void plugin_take_verdict(lua_State *lua, const struct plugin_run *run)
 {
@@ -93,10 +120,7 @@ static void plugin_take_verdict(lua_State *lua, const struct plugin_run *run)
 
     if (!tm_verdict_read(lua, -2, &fate, &reason)) {
         plugin_refuse(run->plugin, PLUGIN_PARTITION,
-                      lua_pushfstring(lua,
-                                      "returned a %s: expected the number of "
-                                      "a partition, or nil",
-                                      luaL_typename(lua, -2)));
+                      plugin_explain_result(lua, run->plugin));
     }
     if (fate != CHAIN_REJECT && fate != CHAIN_DEAD_LETTER) {
         plugin_refuse(run->plugin, PLUGIN_PARTITION,
@@ -129,6 +153,10 @@ static void plugin_take_home(lua_State *lua, const struct plugin_run *run)
     if (type != LUA_TNUMBER) {
         plugin_take_verdict(lua, run);
         return;
+    }
+    if (lua_type(lua, -1) == LUA_TSTRING) {
+        plugin_warn(run->plugin, "returned several values, and only the first "
+                                 "counts: " PLUGIN_NO_ROUTING);
     }
     home = lua_tointegerx(lua, -2, &is_whole);
     if (!is_whole || home < 0 || home >= batch->partitions) {
@@ -196,7 +224,9 @@ static int plugin_run_records(lua_State *lua)
         lua_pushvalue(lua, AVAILABLE);
         lua_pushvalue(lua, RECORD);
         lua_pushvalue(lua, CONTEXT);
+        run->plugin->host.has_made_verdict = false;
         lua_call(lua, 5, 2);
+        plugin_check_verdict(run->plugin, lua_type(lua, -2) == LUA_TUSERDATA);
         plugin_take_home(lua, run);
         run->is_pending = false;
         lua_settop(lua, RECORD);

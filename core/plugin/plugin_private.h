@@ -13,6 +13,7 @@ struct plugin {
     struct plugin_program *program;
     struct plugin_record *record; /* in the state */
     int hook_refs[PLUGIN_HOOKS];  /* functions, in the registry */
+    enum plugin_hook hook;        /* that was pushed last */
     int close_ref;
     int record_ref;
     int all_ref;            /* the list of partitions */
@@ -53,6 +54,9 @@ struct plugin_loop {
  * once more. Returns false if a second overrun ended the loop. */
 bool plugin_loop(struct plugin *plugin, struct plugin_loop *loop);
 
+/* Lua's message handler for the call of a hook: see traceback.h. */
+int plugin_explain(lua_State *lua);
+
 /* Pushes the hook's function, or nil. */
 void plugin_push_hook(struct plugin *plugin, enum plugin_hook hook);
 
@@ -60,6 +64,17 @@ void plugin_push_hook(struct plugin *plugin, enum plugin_hook hook);
  * the line of its return is no longer known. MAY_LJMP. */
 void plugin_refuse(struct plugin *plugin, enum plugin_hook hook,
                    const char *text);
+
+/* Logs a mistake in the running hook's result that is not an error, once and
+ * with the line where the hook begins. */
+void plugin_warn(struct plugin *plugin, const char *text);
+/* Warns if the hook made a verdict that it did not return. Call it after each
+ * answer. */
+void plugin_check_verdict(struct plugin *plugin, bool is_returned);
+
+/* The end of messages for scripts that try one of these. */
+#define PLUGIN_NO_ROUTING "sending a record to another topic is not supported"
+#define PLUGIN_NO_SPLITTING "splitting a record into several is not supported"
 
 /* Sets a field of the table at the top, unless text is null. MAY_LJMP. */
 void plugin_set_text(lua_State *lua, const char *name, struct str text);

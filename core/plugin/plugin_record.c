@@ -9,7 +9,9 @@
 #include "base/registry.h"
 #include "base/text.h"
 #include "plugin/plugin_private.h"
+#include "script/complaint.h"
 #include "tm/luajson.h"
+#include "tm/show.h"
 #include "tm/tm_format.h"
 #include "tm/tm_json.h"
 #include <lauxlib.h>
@@ -26,7 +28,10 @@ enum plugin_field {
     FIELD_KEY_SIZE,
     FIELD_VALUE_SIZE,
     FIELD_VALUE_IS_UTF8,
+    FIELD_UNKNOWN, /* a name that the script was warned of */
 };
+
+enum { RECORD_NAMES_MAX = 64 }; /* fields and methods */
 
 const struct plugin_record_field plugin_record_fields[] = {
     [FIELD_KEY - 1] = {"key", "string?", "Bytes; nil where there is none."},
@@ -160,7 +165,61 @@ static void plugin_push_field(lua_State *lua, const struct plugin_record *it,
     case FIELD_VALUE_IS_UTF8:
         lua_pushboolean(lua, plugin_is_utf8(record->value));
         return;
+    case FIELD_UNKNOWN:
+        lua_pushnil(lua);
+        return;
     }
+}
+
+bool plugin_record_lacks(const char *name, struct why *why)
+{
+    static const char *const of_context[] = {"topic", "client_id", "principal",
+                                             "host", "listener"};
+    const char *names[RECORD_NAMES_MAX];
+    const char *nearest;
+    size_t count = 0;
+
+    for (size_t i = 0; plugin_record_fields[i].name != NULL; i++) {
+        names[count++] = plugin_record_fields[i].name;
+    }
+    for (size_t i = 0; plugin_record_methods[i].name != NULL; i++) {
+        names[count++] = plugin_record_methods[i].name;
+    }
+    nearest = complaint_nearest(str_of(name), names, count);
+    if (nearest != NULL && strcmp(nearest, name) == 0) {
+        return false;
+    }
+    if (nearest != NULL) {
+        why_set(why, ERR_INVALID, "did you mean \"%s\"?", nearest);
+    } else {
+        why_set(why, ERR_INVALID,
+                "record:json(\"%.60s\") reads a field of the value", name);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(of_context); i++) {
+        if (strcmp(name, of_context[i]) == 0) {
+            why_set(why, ERR_INVALID, "use ctx.%s", name);
+        }
+    }
+    why_wrap(why, ERR_INVALID, "record.%.60s is always nil", name);
+    return true;
+}
+
+/* Logs that the script read the unknown name at 2. The name becomes a field
+ * that is nil, so the next records do not pay for the message. MAY_LJMP. */
+static void plugin_record_warn(lua_State *lua)
+{
+    struct why why;
+
+    if (lua_type(lua, 2) != LUA_TSTRING ||
+        tm_host_of(lua)->warned_count == TM_WARNINGS_MAX ||
+        !plugin_record_lacks(lua_tostring(lua, 2), &why)) {
+        return;
+    }
+    luaL_where(lua, 1);
+    tm_log_pitfall(lua, "%s%s", lua_tostring(lua, -1), why.text);
+    lua_pushvalue(lua, 2);
+    lua_pushinteger(lua, FIELD_UNKNOWN);
+    lua_rawset(lua, lua_upvalueindex(1));
 }
 
 /* Scripts cannot reach this function, so its argument is always the record. */
@@ -169,11 +228,34 @@ static int plugin_record_index(lua_State *lua)
     struct plugin_record *it =
         plugin_record_present(lua, lua_touserdata(lua, 1));
 
-    lua_settop(lua, 2);
-    lua_rawget(lua, lua_upvalueindex(1));
-    if (lua_isinteger(lua, -1)) {
+    lua_pushvalue(lua, 2);
+    if (lua_rawget(lua, lua_upvalueindex(1)) == LUA_TNIL) {
+        plugin_record_warn(lua);
+        lua_pushnil(lua);
+    } else if (lua_isinteger(lua, -1)) {
         plugin_push_field(lua, it, (enum plugin_field)lua_tointeger(lua, -1));
     }
+    return 1;
+}
+
+static int plugin_record_assign(lua_State *lua)
+{
+    return luaL_error(lua, PLUGIN_RECORD_READ_ONLY);
+}
+
+/* __tostring: key, headers and value. */
+static int plugin_record_show(lua_State *lua)
+{
+    const struct plugin_record *it = lua_touserdata(lua, 1);
+
+    lua_createtable(lua, 0, 3);
+    if (it->is_there) {
+        plugin_set_text(lua, "key", it->record.key);
+        plugin_set_text(lua, "value", it->record.value);
+        plugin_push_headers(lua, &it->record);
+        lua_setfield(lua, -2, "headers");
+    }
+    show_push(lua, lua_gettop(lua));
     return 1;
 }
 
@@ -352,6 +434,10 @@ struct plugin_record *plugin_record_new(lua_State *lua)
         }
         lua_pushcclosure(lua, plugin_record_index, 1);
         lua_setfield(lua, -2, "__index");
+        lua_pushcfunction(lua, plugin_record_assign);
+        lua_setfield(lua, -2, "__newindex");
+        lua_pushcfunction(lua, plugin_record_show);
+        lua_setfield(lua, -2, "__tostring");
         lua_pushboolean(lua, 0);
         lua_setfield(lua, -2, "__metatable");
     }

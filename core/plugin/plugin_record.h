@@ -6,6 +6,7 @@
 #ifndef PLUGIN_PLUGIN_RECORD_H
 #define PLUGIN_PLUGIN_RECORD_H
 
+#include "base/why.h"
 #include "tm/tm.h"
 #include "wire/batch.h"
 #include <lua.h>
@@ -28,6 +29,14 @@ struct plugin_record_field {
 /* Up to one without a name, both. */
 extern const struct plugin_record_field plugin_record_fields[];
 extern const struct tm_function plugin_record_methods[];
+
+/* The message for a script that assigns to a record. */
+#define PLUGIN_RECORD_READ_ONLY                                                \
+    "a record is read-only; a serializer changes it by returning the new "     \
+    "value, or a table such as { value = ..., headers = ... }"
+
+/* Explains that a record has no such field, in why. Returns false if it has. */
+bool plugin_record_lacks(const char *name, struct why *why);
 
 /* Pushes the userdata. MAY_LJMP. */
 struct plugin_record *plugin_record_new(lua_State *lua);

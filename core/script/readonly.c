@@ -20,6 +20,31 @@ static int readonly_assign(lua_State *lua)
                       lua_tostring(lua, lua_upvalueindex(1)));
 }
 
+/* What to write in place of a name that people know from elsewhere; or NULL. */
+static const char *readonly_remedy(const char *table, const char *name)
+{
+    static const char random[] =
+        "use tm.random, with needs = { \"random\" }";
+    static const char hashes[] =
+        "use tm.hash.sha256, or a faster hash such as tm.hash.xxh64";
+    static const char *const known[][3] = {
+        {"math", "random", random},
+        {"math", "randomseed", random},
+        {"math", "pow", "write x ^ y"},
+        {"math", "round", "write math.floor(x + 0.5)"},
+        {"table", "getn", "write #list"},
+        {"tm.hash", "md5", hashes},
+        {"tm.hash", "sha1", hashes},
+    };
+
+    for (size_t i = 0; i < ARRAY_COUNT(known); i++) {
+        if (strcmp(table, known[i][0]) == 0 && strcmp(name, known[i][1]) == 0) {
+            return known[i][2];
+        }
+    }
+    return NULL;
+}
+
 /* __index of the real table, for a name that it does not have. */
 static int readonly_unknown(lua_State *lua)
 {
@@ -29,11 +54,16 @@ static int readonly_unknown(lua_State *lua)
     size_t bytes;
     const char *name;
     const char *nearest;
+    const char *remedy;
 
     if (lua_type(lua, 2) != LUA_TSTRING) {
         return luaL_error(lua, "%s has names, not numbers", table);
     }
     name = lua_tolstring(lua, 2, &bytes);
+    remedy = readonly_remedy(table, name);
+    if (remedy != NULL) {
+        return luaL_error(lua, "%s has no \"%s\"; %s", table, name, remedy);
+    }
     for (lua_pushnil(lua); lua_next(lua, 1) != 0; lua_pop(lua, 1)) {
         if (count < READONLY_NAMES_MAX) {
             names[count++] = lua_tostring(lua, -2); /* the table keeps it */

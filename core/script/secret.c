@@ -6,7 +6,9 @@
 #include "run/file.h"
 #include "script/value.h"
 #include <lauxlib.h>
+#include <limits.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 enum { SECRET_BYTES_MAX = 64 << 10 };
 
@@ -75,23 +77,17 @@ static enum err secret_read(struct arena *arena, const char *where,
     return ERR_NONE;
 }
 
-/* Reads the reference at the scan; *json is its secret as a JSON string. */
-static enum err secret_take(struct arena *arena, struct jsonscan *scan,
-                            struct str *json, struct why *why)
+/* Reads and checks a secret; *json is the same as a JSON string. */
+static enum err secret_load(struct arena *arena, const char *where,
+                            struct str *text, struct str *json, struct why *why)
 {
     struct value secret = {.kind = VALUE_TEXT};
     const struct value *refused = NULL;
-    struct jsonscan_value given;
-    char *where;
 
-    if (!jsonscan_read(scan, &given) || given.kind != JSONSCAN_TEXT) {
-        return why_set(why, ERR_INVALID, "\"$secret\" must be a text");
-    }
-    where = arena_raw(arena, given.text.len + 1);
-    where[jsonscan_unescape(given.text, where)] = '\0';
     if (secret_read(arena, where, &secret.text, why)) {
         return why_wrap(why, ERR_INVALID, "cannot read the secret %s", where);
     }
+    *text = secret.text;
     *json = value_json(arena, &secret, &refused);
     if (refused != NULL || secret.text.len == 0) {
         return why_set(why, ERR_INVALID,
@@ -100,6 +96,22 @@ static enum err secret_take(struct arena *arena, struct jsonscan *scan,
                        where);
     }
     return ERR_NONE;
+}
+
+/* Reads the reference at the scan; *json is its secret as a JSON string. */
+static enum err secret_take(struct arena *arena, struct jsonscan *scan,
+                            struct str *json, struct why *why)
+{
+    struct jsonscan_value given;
+    struct str text;
+    char *where;
+
+    if (!jsonscan_read(scan, &given) || given.kind != JSONSCAN_TEXT) {
+        return why_set(why, ERR_INVALID, "\"$secret\" must be a text");
+    }
+    where = arena_raw(arena, given.text.len + 1);
+    where[jsonscan_unescape(given.text, where)] = '\0';
+    return secret_load(arena, where, &text, json, why);
 }
 
 enum err secret_resolve(struct arena *arena, struct str *options,
@@ -126,6 +138,23 @@ enum err secret_resolve(struct arena *arena, struct str *options,
                          (int)(scan.end - scan.at), scan.at);
     }
     return ERR_NONE;
+}
+
+enum err secret_resolve_argument(struct arena *arena, struct str *text,
+                                 struct why *why)
+{
+    const char *where = arena_str(arena, *text).ptr;
+    char folder[PATH_MAX];
+    struct str json;
+
+    if (strncmp(where, "env:", 4) != 0 && strncmp(where, "file:", 5) != 0) {
+        return ERR_NONE;
+    }
+    if (where[0] == 'f' && where[5] != '/' &&
+        getcwd(folder, sizeof(folder)) != NULL) {
+        where = arena_printf(arena, "file:%s/%s", folder, where + 5).ptr;
+    }
+    return secret_load(arena, where, text, &json, why);
 }
 
 void secret_wrap_all(lua_State *lua)

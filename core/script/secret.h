@@ -15,6 +15,10 @@
  * Reads files. The result must never be stored or printed. */
 MUST_USE enum err secret_resolve(struct arena *arena, struct str *options,
                                  struct why *why);
+/* Replaces a text of the command line by the secret that it refers to, if it is
+ * "env:NAME" or "file:PATH". A relative path starts at the current folder. */
+MUST_USE enum err secret_resolve_argument(struct arena *arena, struct str *text,
+                                          struct why *why);
 /* Makes the secrets opaque in the value at the top, which was decoded from the
  * result of secret_resolve(). MAY_LJMP. */
 void secret_wrap_all(lua_State *lua);

@@ -3,6 +3,7 @@
 
 #include "base/jsonscan.h"
 #include "script/vm.h"
+#include "tm/json_path.h"
 #include "tm/decimal.h"
 #include <lauxlib.h>
 
@@ -323,13 +324,27 @@ static int luajson_push_failed(lua_State *lua)
     return 2;
 }
 
+/* A member whose name only looks like JSONPath comes first. MAY_LJMP. */
+static bool luajson_find(lua_State *lua, struct str text, struct str path,
+                         struct jsonscan_value *out, bool *failed)
+{
+    char room[JSON_PATH_BYTES_MAX];
+    struct str plain;
+
+    if (jsonscan_find(text, path, out, failed)) {
+        return true;
+    }
+    plain = json_path_plain(lua, text, path, room);
+    return plain.ptr != path.ptr && jsonscan_find(text, plain, out, failed);
+}
+
 int luajson_push_at(lua_State *lua, struct str text, struct str path,
                     bool is_big_text)
 {
     struct jsonscan_value value;
     bool failed = false;
 
-    if (!str_is_null(text) && jsonscan_find(text, path, &value, &failed)) {
+    if (!str_is_null(text) && luajson_find(lua, text, path, &value, &failed)) {
         luajson_push_root(lua, &value, NULL, is_big_text);
         return 1;
     }

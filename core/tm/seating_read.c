@@ -395,7 +395,8 @@ enum err seating_read_plan(lua_State *lua, int index, struct seating *seating,
         member = seating_find_member(seating, tm_check_str(lua, -2));
         if (member == SEATING_NONE) {
             return why_set(why, ERR_INVALID,
-                           "the plan names \"%s\", which is not a member's id",
+                           "the plan names \"%s\", which is not a member's id; "
+                           "the keys of a plan are member.id, not client_id",
                            lua_tostring(lua, -2));
         }
         if (seating_read_share(lua, seating, member, why)) {

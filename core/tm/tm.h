@@ -59,6 +59,7 @@ struct tm_shared;
 
 enum {
     TM_LOG_GATES = 64,
+    TM_WARNINGS_MAX = 16, /* different ones of a Lua state */
     TM_BYTES_MAX = 1 << 20, /* of what a function makes */
     TM_DEPTH_MAX = 100,     /* of tables in it */
 };
@@ -75,9 +76,13 @@ struct tm_host {
     unsigned needs;     /* of enum tm_need; nothing while the file runs */
     const char *plugin; /* its name, for the log */
     bool is_silent;     /* tm.log writes nothing */
+    bool logs_all;      /* tm.log has no limit of lines a second */
     struct tm_shared *shared;
     uint64_t random; /* state of tm.random */
     struct trace_gate gates[TM_LOG_GATES];
+    uint64_t warned[TM_WARNINGS_MAX]; /* hashes of tm_log_pitfall()'s lines */
+    size_t warned_count;
+    bool has_made_verdict; /* for the current record */
     struct tm_out out; /* kept here, so that an error does not lose it */
     struct arena scratch;
     struct spellings spellings;
@@ -100,6 +105,8 @@ struct str tm_check_str(lua_State *lua, int index);
 int64_t tm_now_ms(void);
 /* Lua's print(), into the log. */
 int tm_log_print(lua_State *lua);
+/* Logs a mistake of the script that is not an error, once for each text. */
+void tm_log_pitfall(lua_State *lua, const char *format, ...) PRINTF_LIKE(2, 3);
 
 /* The one output of a state: begin, add, push. Adding raises above TM_BYTES_MAX
  * in all. MAY_LJMP. */

@@ -9,6 +9,7 @@
 #include "base/registry.h"
 #include "base/text.h"
 #include "script/vm.h"
+#include "tm/json_path.h"
 #include "tm/luajson.h"
 #include <lauxlib.h>
 
@@ -132,6 +133,17 @@ static struct str tm_json_parent(struct str path, struct str *name)
     return str_sub(path.ptr, at == 0 ? 0 : at - 1);
 }
 
+/* The plain form of a path to edit in the text at the top. Without a root,
+ * "a[0]" stays a name: it may be that of a new member. MAY_LJMP. */
+static struct str tm_json_plain(lua_State *lua, struct str path, char *room)
+{
+    struct str text = tm_check_str(lua, -1);
+
+    return path.len > 1 && json_path_has_root(text, path)
+               ? json_path_plain(lua, text, path, room)
+               : path;
+}
+
 /* Finds the table that has, or could have, the last name of the path. False:
  * there is none. MAY_LJMP. */
 static bool tm_json_find_parent(lua_State *lua, struct str path,
@@ -189,8 +201,10 @@ static void tm_json_remove(lua_State *lua, struct str path)
     const char *begin;
     const char *end;
     const char *next;
+    char room[JSON_PATH_BYTES_MAX];
     bool failed;
 
+    path = tm_json_plain(lua, path, room);
     if (!tm_json_find_parent(lua, path, &in, &name) ||
         !jsonscan_find(in.text, name, &value, &failed)) {
         return;
@@ -217,8 +231,10 @@ static void tm_json_set(lua_State *lua, struct str path, struct str json)
     struct jsonscan_value value;
     struct str name;
     const char *end;
+    char room[JSON_PATH_BYTES_MAX];
     bool failed;
 
+    path = tm_json_plain(lua, path, room);
     if (!tm_json_find_parent(lua, path, &in, &name)) {
         luaL_error(lua, "there is no object for \"%s\"", path.ptr);
     }

@@ -6,7 +6,9 @@
 
 #include "base/map.h"
 #include "script/vm.h"
+#include "tm/show.h"
 #include <lauxlib.h>
+#include <stdarg.h>
 #include <stdio.h>
 
 enum { TM_LOG_A_SECOND = 5, TM_LOG_BYTES_MAX = 1024 };
@@ -33,8 +35,14 @@ static void tm_log_push_text(lua_State *lua)
 
     if (count <= 1) {
         lua_settop(lua, 1);
-        luaL_tolstring(lua, 1, NULL);
+        show_push(lua, 1);
         return;
+    }
+    for (int i = 2; i <= count; i++) {
+        if (lua_istable(lua, i) || lua_islightuserdata(lua, i)) {
+            show_push(lua, i);
+            lua_replace(lua, i);
+        }
     }
     lua_pushliteral(lua, "");
     luaL_getmetafield(lua, -1, "__index");
@@ -45,50 +53,8 @@ static void tm_log_push_text(lua_State *lua)
     lua_call(lua, count, 1);
 }
 
-static int tm_log_write(lua_State *lua, enum trace_level level)
-{
-    const char *plugin = tm_host_of(lua)->plugin;
-    char more[64] = "";
-    uint32_t held;
-    struct str text;
-
-    if (tm_host_of(lua)->is_silent ||
-        !trace_gate_pass(tm_log_gate(lua), tm_now_ms(), TM_LOG_A_SECOND,
-                         &held)) {
-        return 0;
-    }
-    tm_log_push_text(lua);
-    text = tm_check_str(lua, -1);
-    if (held > 0) {
-        snprintf(more, sizeof(more), " (and %u lines like it)", held);
-    }
-    trace(level, "plugin %s: %.*s%s%s", plugin,
-          (int)MIN(text.len, (size_t)TM_LOG_BYTES_MAX), text.ptr,
-          text.len > TM_LOG_BYTES_MAX ? "..." : "", more);
-    return 0;
-}
-
-static int tm_log_debug(lua_State *lua)
-{
-    return tm_log_write(lua, TRACE_DEBUG);
-}
-
-static int tm_log_info(lua_State *lua)
-{
-    return tm_log_write(lua, TRACE_INFO);
-}
-
-static int tm_log_warn(lua_State *lua)
-{
-    return tm_log_write(lua, TRACE_WARN);
-}
-
-static int tm_log_error(lua_State *lua)
-{
-    return tm_log_write(lua, TRACE_ERROR);
-}
-
-int tm_log_print(lua_State *lua)
+/* Pushes the arguments with spaces between them. */
+static void tm_log_push_joined(lua_State *lua)
 {
     int count = lua_gettop(lua);
     luaL_Buffer out;
@@ -98,18 +64,87 @@ int tm_log_print(lua_State *lua)
         if (i > 1) {
             luaL_addchar(&out, ' ');
         }
-        luaL_tolstring(lua, i, NULL);
+        show_push(lua, i);
         luaL_addvalue(&out);
     }
     luaL_pushresult(&out);
-    lua_replace(lua, 1);
-    lua_settop(lua, 1);
-    return tm_log_write(lua, TRACE_INFO);
+}
+
+static int tm_log_write(lua_State *lua, enum trace_level level,
+                        void (*push_text)(lua_State *lua))
+{
+    const struct tm_host *host = tm_host_of(lua);
+    char more[64] = "";
+    uint32_t held = 0;
+    struct str text;
+
+    if (host->is_silent ||
+        (!host->logs_all && !trace_gate_pass(tm_log_gate(lua), tm_now_ms(),
+                                             TM_LOG_A_SECOND, &held))) {
+        return 0;
+    }
+    push_text(lua);
+    text = tm_check_str(lua, -1);
+    if (held > 0) {
+        snprintf(more, sizeof(more), " (and %u lines like it)", held);
+    }
+    trace(level, "plugin %s: %.*s%s%s", host->plugin,
+          (int)MIN(text.len, (size_t)TM_LOG_BYTES_MAX), text.ptr,
+          text.len > TM_LOG_BYTES_MAX ? "..." : "", more);
+    return 0;
+}
+
+static int tm_log_debug(lua_State *lua)
+{
+    return tm_log_write(lua, TRACE_DEBUG, tm_log_push_text);
+}
+
+static int tm_log_info(lua_State *lua)
+{
+    return tm_log_write(lua, TRACE_INFO, tm_log_push_text);
+}
+
+static int tm_log_warn(lua_State *lua)
+{
+    return tm_log_write(lua, TRACE_WARN, tm_log_push_text);
+}
+
+static int tm_log_error(lua_State *lua)
+{
+    return tm_log_write(lua, TRACE_ERROR, tm_log_push_text);
+}
+
+int tm_log_print(lua_State *lua)
+{
+    return tm_log_write(lua, TRACE_INFO, tm_log_push_joined);
+}
+
+void tm_log_pitfall(lua_State *lua, const char *format, ...)
+{
+    struct tm_host *host = tm_host_of(lua);
+    char text[TM_LOG_BYTES_MAX];
+    uint64_t hash;
+    va_list args;
+
+    if (host->is_silent || host->warned_count == TM_WARNINGS_MAX) {
+        return;
+    }
+    va_start(args, format);
+    vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    hash = map_hash(str_of(text));
+    for (size_t i = 0; i < host->warned_count; i++) {
+        if (host->warned[i] == hash) {
+            return;
+        }
+    }
+    host->warned[host->warned_count++] = hash;
+    trace(TRACE_WARN, "plugin %s: %s", host->plugin, text);
 }
 
 static const struct tm_function functions[] = {
     {"debug", tm_log_debug, "(format: any, ...: any)",
-     "Writes a line that is seen only where the broker says more than usual."},
+     "Writes a line for `plugin run`, and for a broker with log_level debug."},
     {"info", tm_log_info, "(format: any, ...: any)",
      "Writes a line, formatted as string.format does; print() does it too."},
     {"warn", tm_log_warn, "(format: any, ...: any)", "Writes a warning."},

@@ -15,6 +15,7 @@ static int tm_verdict_push(lua_State *lua, enum chain_fate fate)
     lua_settop(lua, 1);
     verdict = lua_newuserdatauv(lua, sizeof(*verdict), 1);
     *verdict = fate;
+    tm_host_of(lua)->has_made_verdict = true;
     luaL_where(lua, 1);
     lua_pushstring(lua, luaL_optstring(lua, 1, "no reason given"));
     lua_concat(lua, 2);
