@@ -359,6 +359,13 @@ static void plugins_error(void *arg,
     plugins_text(call, ",\"topic\":", e->topic);
     fprintf(call->out, ",\"partition\":%" PRId32 ",\"record\":%" PRId32,
             e->partition, e->record);
+    fputc(',', call->out);
+    jsonwrite_bytes(call->out, "key", e->key);
+    if (e->offset < 0) {
+        fputs(",\"offset\":null", call->out);
+    } else {
+        fprintf(call->out, ",\"offset\":%" PRId64, e->offset);
+    }
     plugins_text(call, ",\"plugin\":", e->plugin);
     fprintf(call->out, ",\"generation\":%" PRId32, e->generation);
     plugins_text(call, ",\"client_id\":", e->client_id);

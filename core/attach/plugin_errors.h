@@ -17,6 +17,8 @@ struct plugin_error {
     struct str topic;
     int32_t partition; /* that the client addressed */
     int32_t record;    /* its place in the batch; -1: not a single one */
+    struct str key;    /* of that record; may be null */
+    int64_t offset;    /* of that record; -1: it is not stored yet */
     struct str plugin;
     int32_t generation;
     struct str client_id; /* may be null */

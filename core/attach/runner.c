@@ -229,6 +229,8 @@ static void runner_note(struct runner *runner, const struct runner_call *call)
                 str_is_null(call->group_id) ? runner->subject : call->group_id,
             .partition = call->partition,
             .record = call->failed_record,
+            .key = call->failed_key,
+            .offset = call->is_stored ? call->failed_offset : -1,
             .plugin = runner->attachment.plugin,
             .generation = runner->attachment.generation,
             .client_id = context == NULL ? STR_NULL : context->client_id,

@@ -60,6 +60,9 @@ struct runner_call {
     int32_t records;                      /* 1 for a rebalance */
     int32_t failures;                     /* errors; a verdict is not one */
     int32_t failed_record;                /* the first; -1: not a single one */
+    struct str failed_key;                /* of that record; may be null */
+    bool is_stored;                       /* that record has an offset ... */
+    int64_t failed_offset;                /* ... which is this */
     bool timed_out;                       /* or ran out of memory */
     bool ran_away; /* it counts for the breaker (struct plugin_overruns) */
     const char *message; /* of the first failure */

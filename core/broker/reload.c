@@ -259,6 +259,7 @@ static void reload_tell_waiting(struct reload *reload)
 
     running.cluster.mesh.secret =
         mesh_secret(controller_mesh(reload->options.controller));
+    running.log_level = reload->read->log_level;
     reload->waiting = 0;
     settings_compare(&running, reload->read, reload_tell, reload);
 }
@@ -332,6 +333,7 @@ static void reload_take(struct work *work)
     }
     plugin_manager_retry(reload->options.plugins);
     (void)reload_tell_lines(TRACE_WARN, reload->read->warnings);
+    settings_set_log_level(reload->read);
     reload_tell_waiting(reload);
     reload->barrier = (struct controller_barrier){
         .controller = reload->options.controller, .done = reload_caught_up};

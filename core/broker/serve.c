@@ -118,6 +118,7 @@ static int serve_run(const struct args *args)
     }
     fputs(settings->warnings, stderr);
     input.skips_broken_plugins = false; /* SIGHUP refuses them */
+    settings_set_log_level(settings);
     code = broker_serve(settings, &input);
     if (fflush(stdout) != 0 && errno == EBADF) {
         clearerr(stdout); /* a broker may be started without a place to print */

@@ -22,7 +22,7 @@ static int64_t input_now_ms(void)
 static enum err input_add(struct input *input, struct sender_record *record,
                           struct why *why)
 {
-    record->line = input->lines.number;
+    record->line = input->lines.number - input->blank_count;
     return input->add(input->arg, record, why);
 }
 
@@ -167,8 +167,10 @@ static enum err input_blanks(struct input *input, struct why *why)
 
         err = input_value(input, str_sub(at, (size_t)(next - at)), why);
         at = next + 1;
+        input->blank_count--;
     }
     input->blank_bytes = 0;
+    input->blank_count = 0;
     return err;
 }
 
@@ -184,6 +186,7 @@ static enum err input_keep(struct input *input, struct str line,
     input->blank = mem_realloc(input->blank, input->blank_bytes + line.len + 1);
     memcpy(input->blank + input->blank_bytes, line.ptr, line.len);
     input->blank_bytes += line.len + 1;
+    input->blank_count++;
     input->blank[input->blank_bytes - 1] = '\n';
     return err;
 }
@@ -223,6 +226,7 @@ enum err input_line(struct input *input, struct str line, struct why *why)
     }
     err = input_decide(input, line, why);
     if (!err && input->form == INPUT_RECORDS) {
+        input->blank_count = 0; /* those before the first record are none */
         return input_json(input, line, why);
     }
     if (!err) {
@@ -240,8 +244,34 @@ static struct str input_separator(const char *text)
     return strcmp(text, "\\t") == 0 ? STR_LIT("\t") : str_of(text);
 }
 
+/* Reads --header. False: misuse, which it has reported. */
+static bool input_headers(struct input *input, const struct args *args)
+{
+    const char *const *headers =
+        args_values(args, "header", &input->header_count);
+    struct record_header *taken =
+        arena_array(args->arena, input->header_count, sizeof(*taken));
+
+    input->headers = taken;
+    for (size_t i = 0; i < input->header_count; i++) {
+        const char *equal = strchr(headers[i], '=');
+
+        if (equal == NULL) {
+            args_misused(args->command,
+                         "--header: expected NAME=VALUE, got \"%s\"",
+                         headers[i]);
+            return false;
+        }
+        taken[i] = (struct record_header){
+            str_sub(headers[i], (size_t)(equal - headers[i])),
+            str_of(equal + 1)};
+    }
+    return true;
+}
+
 bool input_options(struct input *input, const struct args *args, bool either)
 {
+    input->key = str_of(args_value(args, "key"));
     input->separator = input_separator(args_value(args, "keys"));
     input->form = INPUT_VALUES;
     if (input->separator.ptr != NULL && input->separator.len == 0) {
@@ -259,7 +289,7 @@ bool input_options(struct input *input, const struct args *args, bool either)
                input->key.ptr == NULL) {
         input->form = INPUT_EITHER;
     }
-    return true;
+    return input_headers(input, args);
 }
 
 enum err input_operand(struct input *input, struct str value, struct why *why)

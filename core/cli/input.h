@@ -31,11 +31,12 @@ struct input {
     struct arena arena; /* private from here on: of the record that is read */
     char *blank; /* blank lines with their ends: records if more follows */
     size_t blank_bytes;
+    int64_t blank_count;
 };
 
-/* Reads --keys and --records, which the command has. either: without them the
- * first line decides about records in JSON. False: misuse, which it has
- * reported. */
+/* Reads --key, --keys, --header and --records, which the command has. either:
+ * without them the first line decides about records in JSON. False: misuse,
+ * which it has reported. */
 MUST_USE bool input_options(struct input *input, const struct args *args,
                             bool either);
 /* One line of the input, without its end.

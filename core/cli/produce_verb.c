@@ -234,39 +234,12 @@ static void produce_summary(const struct produce_job *job)
     fputs("]}\n", stdout);
 }
 
-/* Reads --header. False: misuse, which it has reported. */
-static bool produce_headers(struct produce_job *job)
-{
-    const struct args *args = job->args;
-    const char *const *headers =
-        args_values(args, "header", &job->input.header_count);
-    struct record_header *taken;
-
-    taken = arena_array(args->arena, job->input.header_count, sizeof(*taken));
-    job->input.headers = taken;
-    for (size_t i = 0; i < job->input.header_count; i++) {
-        const char *equal = strchr(headers[i], '=');
-
-        if (equal == NULL) {
-            args_misused(args->command,
-                         "--header: expected NAME=VALUE, got \"%s\"",
-                         headers[i]);
-            return false;
-        }
-        taken[i] = (struct record_header){
-            str_sub(headers[i], (size_t)(equal - headers[i])),
-            str_of(equal + 1)};
-    }
-    return true;
-}
-
 /* Reads the options that say how a line becomes a record. False: misuse, which
  * it has reported. */
 static bool produce_input_options(struct produce_job *job)
 {
     const struct args *args = job->args;
 
-    job->input.key = str_of(args_value(args, "key"));
     if (!input_options(&job->input, args, args_has(args, "json"))) {
         return false;
     }
@@ -275,8 +248,7 @@ static bool produce_input_options(struct produce_job *job)
                                     "for values of the command line");
         return false;
     }
-    return args_number(args, "from-line", 1, INT64_MAX, 1, &job->from_line) &&
-           produce_headers(job);
+    return args_number(args, "from-line", 1, INT64_MAX, 1, &job->from_line);
 }
 
 /* Reads the options. False: misuse, which it has reported. */

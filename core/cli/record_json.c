@@ -3,6 +3,7 @@
  * {"topic":"t","partition":0,"offset":7,"timestamp":1766069190000,
  *  "key":null,"value_base64":"//4=","headers":[{"name":"h","value":"1"}]}
  *
+ * Headers may also be an object, as in SQL: {"h":"1"}.
  * Bytes that are not UTF-8 are in a member with "_base64" behind its name. */
 #include "cli/record_json.h"
 #include "base/base64.h"
@@ -101,6 +102,20 @@ static enum err record_json_header(const struct jsontree *in,
     return err;
 }
 
+/* One "name":"value" of an object. */
+static enum err record_json_named_header(const struct jsontree *in,
+                                         struct record_header *out,
+                                         struct why *why)
+{
+    *out = (struct record_header){in->name, in->text};
+    return in->kind == JSONTREE_TEXT || in->kind == JSONTREE_NULL
+               ? ERR_NONE
+               : why_set(why, ERR_INVALID,
+                         "the header \"%.*s\" is not a text or null; put "
+                         "quotes around it",
+                         STR_ARG(in->name));
+}
+
 static enum err record_json_headers(const struct jsontree *in,
                                     struct arena *arena,
                                     struct batch_record *out, struct why *why)
@@ -109,8 +124,10 @@ static enum err record_json_headers(const struct jsontree *in,
     size_t count = 0;
     enum err err = ERR_NONE;
 
-    if (in->kind != JSONTREE_ARRAY) {
-        return why_set(why, ERR_INVALID, "\"headers\" is not a list");
+    if (in->kind != JSONTREE_ARRAY && in->kind != JSONTREE_OBJECT) {
+        return why_set(why, ERR_INVALID,
+                       "\"headers\" is not a list, or an object such as "
+                       "{\"tenant\":\"a\"}");
     }
     for (const struct jsontree *at = in->first; at != NULL; at = at->next) {
         count++;
@@ -120,7 +137,9 @@ static enum err record_json_headers(const struct jsontree *in,
     out->headers_count = (int32_t)count;
     for (const struct jsontree *at = in->first; !err && at != NULL;
          at = at->next) {
-        err = record_json_header(at, arena, headers++, why);
+        err = in->kind == JSONTREE_OBJECT
+                  ? record_json_named_header(at, headers++, why)
+                  : record_json_header(at, arena, headers++, why);
     }
     return err;
 }

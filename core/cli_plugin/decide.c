@@ -1,4 +1,5 @@
-/* decide.c - asks a plugin about records, without a broker. */
+/* decide.c - asks plugins about records, without a broker. */
+#include "attach/policy.h"
 #include "base/mem.h"
 #include "base/murmur2.h"
 #include "cli_plugin/decide.h"
@@ -12,6 +13,14 @@ struct decide_item {
     struct decision decision;
     struct decide_item *next; /* of the same partition; in a ring */
 };
+
+const char *decide_part_name(enum decide_part part)
+{
+    static const char *const names[DECIDE_PARTS] = {"key", "value", "headers",
+                                                    "timestamp"};
+
+    return names[part];
+}
 
 static size_t decide_bytes(const struct batch_record *record)
 {
@@ -82,7 +91,11 @@ enum err decide_add(struct decide *decide, const struct batch_record *record,
     }
     *last = item;
     decide->bytes += decide_bytes(record);
+    /* A partitioner must not see the records that serializers remove from a
+     * batch. With both, each record is a batch. */
     return decide->count >= decide->records_max ||
+                   (decide->serializers_count > 0 &&
+                    decide->partitioner.plugin != NULL) ||
                    decide->bytes >= DECIDE_BYTES_MAX
                ? decide_flush(decide, why)
                : ERR_NONE;
@@ -96,50 +109,79 @@ static int64_t decide_now_ns(void)
     return now.tv_sec * INT64_C(1000000000) + now.tv_nsec;
 }
 
-/* Calls a partitioner for a batch. item: the last of the batch's ring. */
-static void decide_ask(struct decide *decide, struct plugin_batch *batch,
-                       struct decide_item *item)
+/* Applies the partitioner's on_error to a failure or a verdict. */
+static void decide_settle(const struct decide *decide, int32_t home,
+                          struct str key, struct decision *decision)
 {
-    int64_t begin_ns = decide_now_ns();
+    enum attachment_on_error on_error =
+        decide->partitioner.attachment->on_error;
 
-    plugin_partition(decide->plugin, batch);
+    if (home == PLUGIN_DEAD_LETTER || on_error == ATTACHMENT_DEAD_LETTER) {
+        decision->fate = CHAIN_DEAD_LETTER;
+    } else if (home == PLUGIN_REJECTED || on_error == ATTACHMENT_REJECT) {
+        decision->fate = CHAIN_REJECT;
+    } else if (on_error == ATTACHMENT_MURMUR2 && !str_is_null(key)) {
+        decision->to = murmur2_partition(key, decide->partitions);
+    }
+}
+
+/* Calls the partitioner for a batch. item: the last of the batch's ring. */
+static void decide_place(struct decide *decide, struct arena *arena,
+                         struct plugin_batch *batch, struct decide_item *item)
+{
+    enum attachment_apply_to apply_to =
+        decide->partitioner.attachment->apply_to;
+    struct record_iter iter;
+    struct record record;
+    int64_t begin_ns;
+
+    batch->store.arena = arena;
+    batch->homes = arena_array(arena, (size_t)batch->header->record_count,
+                               sizeof(*batch->homes));
+    batch->skips_keyed = apply_to == ATTACHMENT_UNKEYED;
+    batch->skips_unkeyed = apply_to == ATTACHMENT_KEYED;
+    begin_ns = decide_now_ns();
+    plugin_partition(decide->partitioner.plugin, batch);
     decide->spent_ns += decide_now_ns() - begin_ns;
-    decide->failed += batch->failures;
-    for (int32_t i = 0; i < batch->header->record_count; i++) {
+    record_iter_init(&iter, batch->header, batch->payload);
+    for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
+        struct decision *decision = &item->next->decision;
         int32_t home = batch->homes[i];
 
-        item = item->next; /* from the first one on */
+        item = item->next;
         if (home >= 0) {
-            item->decision.to = home;
-            decide->moved += home != item->decision.from;
-        } else if (home == PLUGIN_FAILED) {
-            item->decision.why =
-                arena_str(&decide->arena, batch->reasons[i]).ptr;
+            decision->to = home;
         } else if (home != PLUGIN_KEEP) {
-            item->decision.fate =
-                home == PLUGIN_REJECTED ? CHAIN_REJECT : CHAIN_DEAD_LETTER;
-            item->decision.reason =
+            const char *reason =
                 arena_str(&decide->arena, batch->reasons[i]).ptr;
+
+            decide_settle(decide, home, record.key, decision);
+            decision->why = home == PLUGIN_FAILED ? reason : decision->why;
+            decision->reason =
+                decision->fate > CHAIN_MARKED ? reason : decision->reason;
         }
     }
 }
 
-static bool decide_is_same(struct str a, struct str b)
+/* Notes a failure that on_error has let pass. item: the last of the ring. */
+static void decide_note_tally(struct decide *decide,
+                              const struct chain_tally *tally,
+                              struct decide_item *item)
 {
-    return str_is_null(a) == str_is_null(b) &&
-           (a.len + b.len == 0 || str_eq(a, b));
+    for (int32_t i = 0; i <= tally->failed_record; i++) {
+        item = item->next;
+    }
+    if (item->decision.why == NULL && item->decision.fate <= CHAIN_MARKED) {
+        item->decision.why = arena_str(&decide->arena, tally->failure).ptr;
+    }
 }
 
 /* Notes the verdicts of produce or fetch. item: the last of the ring. */
-static void decide_note(struct decide *decide,
-                        const struct chain_result *result, bool is_fetch,
-                        struct decide_item *item)
+static void decide_note_verdicts(struct decide *decide,
+                                 const struct chain_result *result,
+                                 struct decide_item *item)
 {
-    struct record_iter iter;
-    struct record record;
-
-    record_iter_init(&iter, &result->header, result->payload);
-    for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
+    for (int32_t i = 0; i < result->header.record_count; i++) {
         const struct chain_verdict *verdict = &result->verdicts[i];
         struct decision *decision = &item->next->decision;
 
@@ -147,44 +189,131 @@ static void decide_note(struct decide *decide,
         if (decision->fate <= CHAIN_MARKED && verdict->fate != CHAIN_KEEP) {
             decision->fate = verdict->fate;
             decision->reason = arena_str(&decide->arena, verdict->reason).ptr;
-            decision->why = verdict->is_failure ? decision->reason : NULL;
-            decide->failed += verdict->is_failure;
-        }
-        if (decision->fate > CHAIN_MARKED) {
-            continue;
-        }
-        if (is_fetch) {
-            decision->result = arena_str(&decide->arena, record.value);
-            decision->is_changed =
-                !decide_is_same(record.value, decision->value);
-        } else {
-            decision->stored_bytes = record.value.len;
+            decision->why =
+                verdict->is_failure ? decision->reason : decision->why;
         }
     }
 }
 
-/* Takes a batch through a serializer: produce, then fetch. */
+/* Takes the batch through the serializers, and replaces its records. */
 static enum err decide_serialize(struct decide *decide, struct arena *arena,
-                                 const struct plugin_batch *sent,
-                                 struct decide_item *last, struct why *why)
+                                 struct plugin_batch *batch, bool is_fetch,
+                                 struct decide_item *last)
 {
+    struct chain_member members[LINEUP_SERIALIZERS_MAX];
+    struct chain_result *result = ARENA_NEW(arena, struct chain_result);
+    struct chain_input input = trial_chain_input(batch, is_fetch);
     int64_t begin_ns = decide_now_ns();
-    struct plugin_batch batch = *sent;
-    struct chain_result stored;
-    struct chain_result read;
-    enum err err =
-        trial_serialize(decide->plugin, &batch, false, arena, &stored);
+    enum err err;
 
-    batch.header = &stored.header;
-    batch.payload = stored.payload;
-    err =
-        err ? err : trial_serialize(decide->plugin, &batch, true, arena, &read);
+    for (int32_t i = 0; i < decide->serializers_count; i++) {
+        members[i] = policy_member(decide->serializers[i].attachment, is_fetch);
+        members[i].plugin = decide->serializers[i].plugin;
+        members[i].hooks = decide->serializers[i].hooks;
+    }
+    input.members = members;
+    input.members_count = decide->serializers_count;
+    input.wants_plain_values = !is_fetch && decide->partitioner.plugin != NULL;
+    err = (is_fetch ? chain_fetch : chain_produce)(&input, arena, result,
+                                                   &batch->why);
+    if (err) {
+        return err;
+    }
+    decide->spent_ns += decide_now_ns() - begin_ns;
+    decide_note_verdicts(decide, result, last);
+    for (int32_t i = 0; i < decide->serializers_count; i++) {
+        if (members[i].tally.failures > 0) {
+            decide_note_tally(decide, &members[i].tally, last);
+        }
+    }
+    batch->header = &result->header;
+    batch->payload = result->payload;
+    batch->plain_values = result->plain_values;
+    return ERR_NONE;
+}
+
+/* Notes the sizes of the stored records, and tells whether there are any. */
+static bool decide_note_stored(const struct plugin_batch *stored,
+                               struct decide_item *item)
+{
+    struct record_iter iter;
+    struct record record;
+    bool has_any = false;
+
+    record_iter_init(&iter, stored->header, stored->payload);
+    while (record_iter_next(&iter, &record)) {
+        item = item->next;
+        if (item->decision.fate <= CHAIN_MARKED) {
+            item->decision.stored_bytes = record.value.len;
+            has_any = true;
+        }
+    }
+    return has_any;
+}
+
+/* Notes what consumers get, and how it differs from the sent records. */
+static void decide_note_read(struct decide *decide,
+                             const struct plugin_batch *sent,
+                             const struct plugin_batch *read,
+                             struct decide_item *item)
+{
+    struct record_iter olds;
+    struct record_iter news;
+    struct record old;
+    struct record record;
+
+    record_iter_init(&olds, sent->header, sent->payload);
+    record_iter_init(&news, read->header, read->payload);
+    while (record_iter_next(&olds, &old) && record_iter_next(&news, &record)) {
+        struct decision *decision = &item->next->decision;
+        bool *is_changed = decision->is_changed;
+
+        item = item->next;
+        if (decision->fate > CHAIN_MARKED) {
+            continue;
+        }
+        decision->result = decide_copy(
+            &decide->arena,
+            &(struct batch_record){.timestamp =
+                                       record_timestamp(read->header, &record),
+                                   .key = record.key,
+                                   .value = record.value,
+                                   .headers_count = record.headers_count,
+                                   .headers_encoded = record.headers});
+        is_changed[DECIDE_KEY] = !str_eq(record.key, old.key);
+        is_changed[DECIDE_VALUE] = !str_eq(record.value, old.value);
+        is_changed[DECIDE_HEADERS] = record.headers.len + old.headers.len > 0 &&
+                                     !str_eq(record.headers, old.headers);
+        is_changed[DECIDE_TIMESTAMP] =
+            decision->result.timestamp != record_timestamp(sent->header, &old);
+    }
+}
+
+/* Takes a batch on its way through a topic, in the broker's order. */
+static enum err decide_batch(struct decide *decide, struct arena *arena,
+                             const struct plugin_batch *sent,
+                             struct decide_item *last, struct why *why)
+{
+    struct plugin_batch batch = *sent;
+    enum err err;
+
+    if (decide->serializers_count == 0) {
+        decide_place(decide, arena, &batch, last);
+        return ERR_NONE;
+    }
+    err = decide_serialize(decide, arena, &batch, false, last);
+    if (!err && decide->partitioner.plugin != NULL &&
+        last->decision.fate <= CHAIN_MARKED) {
+        decide_place(decide, arena, &batch, last);
+        batch.lane = last->decision.to;
+    }
+    if (!err && decide_note_stored(&batch, last)) {
+        err = decide_serialize(decide, arena, &batch, true, last);
+    }
     if (err) {
         return why_set(why, err, "%s", batch.why.text);
     }
-    decide->spent_ns += decide_now_ns() - begin_ns;
-    decide_note(decide, &stored, false, last);
-    decide_note(decide, &read, true, last);
+    decide_note_read(decide, sent, &batch, last);
     return ERR_NONE;
 }
 
@@ -214,13 +343,7 @@ static enum err decide_lane(struct decide *decide, struct arena *arena,
         return why_set(why, err, "the records are too large for a batch");
     }
     decide->records += count;
-    if (decide->is_serializer) {
-        return decide_serialize(decide, arena, &batch, last, why);
-    }
-    batch.store.arena = arena;
-    batch.homes = arena_array(arena, (size_t)count, sizeof(*batch.homes));
-    decide_ask(decide, &batch, last);
-    return ERR_NONE;
+    return decide_batch(decide, arena, &batch, last, why);
 }
 
 enum err decide_flush(struct decide *decide, struct why *why)
@@ -239,7 +362,11 @@ enum err decide_flush(struct decide *decide, struct why *why)
         arena_reset(&arena);
     }
     for (int32_t i = 0; !err && i < decide->count; i++) {
-        decide->take(decide->arg, &decide->items[i].decision);
+        const struct decision *decision = &decide->items[i].decision;
+
+        decide->failed += decision->why != NULL;
+        decide->moved += decision->to != decision->from;
+        decide->take(decide->arg, decision);
     }
     arena_reset(&decide->arena);
     decide->count = 0;

@@ -1,4 +1,4 @@
-/* decide.h - asks a plugin about records, without a broker.
+/* decide.h - asks plugins about records, without a broker.
  *
  * Records are queued, and go to the plugin in batches as clients make them: one
  * for each partition that a client would choose. Records without a key take
@@ -7,9 +7,22 @@
 #define CLI_PLUGIN_DECIDE_H
 
 #include "base/arena.h"
+#include "meta/lineup_core.h"
 #include "plugin/chain.h"
 
 enum { DECIDE_RECORDS_MAX = 1000, DECIDE_PARTITIONS_MAX = 100000 };
+
+/* The parts of a record. */
+enum decide_part {
+    DECIDE_KEY,
+    DECIDE_VALUE,
+    DECIDE_HEADERS,
+    DECIDE_TIMESTAMP,
+    DECIDE_PARTS,
+};
+
+/* "key" */
+const char *decide_part_name(enum decide_part part);
 
 struct decision {
     int64_t line; /* as it was given */
@@ -21,14 +34,24 @@ struct decision {
     enum chain_fate fate;
     const char *reason; /* NULL: none */
     /* The rest is set for serializers. */
-    struct str result;   /* the value that a consumer gets */
-    size_t stored_bytes; /* of the value */
-    bool is_changed;     /* result differs from value */
+    struct batch_record result; /* what a consumer gets; headers are encoded */
+    size_t stored_bytes;        /* of the value */
+    bool is_changed[DECIDE_PARTS];
+};
+
+/* A plugin and its settings, both borrowed. */
+struct decide_plugin {
+    struct plugin *plugin;
+    const struct attachment *attachment;
+    unsigned hooks; /* as in its manifest */
 };
 
 struct decide {
-    struct plugin *plugin; /* borrowed */
-    bool is_serializer;    /* records are produced, then fetched */
+    /* Records are produced, placed, and then fetched. */
+    struct decide_plugin serializers[LINEUP_SERIALIZERS_MAX];
+    int32_t serializers_count;
+    struct decide_plugin partitioner; /* its plugin may be NULL */
+    bool is_declared; /* the settings are the config's, and not made up */
     struct plugin_context context;
     int32_t partitions;
     /* So many make a batch at most: 1 to DECIDE_RECORDS_MAX. */

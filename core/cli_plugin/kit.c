@@ -1,9 +1,8 @@
 /* kit.c - a plugin's file, loaded for the verbs that try it. */
+#include "attach/runner.h"
 #include "base/mem.h"
-#include "cli/cli_private.h"
-#include "cli/print.h"
+#include "cli_plugin/decide.h"
 #include "cli_plugin/kit.h"
-#include "cli_plugin/option_json.h"
 #include "plugin/message.h"
 #include "plugin/plugin_shipped.h"
 #include "run/installed.h"
@@ -77,15 +76,26 @@ enum err kit_load(struct kit *kit, struct str options, int32_t partitions,
     struct plugin_spec spec = {.files = kit->files.items,
                                .files_count = kit->files.count,
                                .options = options,
-                               .topic = STR_LIT("test"),
+                               .topic = kit->topic,
                                .partitions = partitions,
                                .generation = 1,
                                .kind = PLUGIN_ANY_KIND,
                                .is_check = str_is_null(options),
                                .splits_lists = true,
                                .logs_load_once = true,
+                               .logs_all = kit->logs_all,
                                .complaints = &kit->complaints};
 
+    if (kit->declared != NULL) {
+        enum attachment_stage stage = kit->declared->spec.stage;
+
+        runner_specify(stage, kit->settings->limits.plugin_memory_bytes, &spec);
+        spec.node_id = kit->settings->node.id;
+        spec.splits_lists = options.ptr != kit->declared->spec.options.ptr;
+    }
+    if (str_is_null(spec.topic) && spec.kind != PLUGIN_ASSIGNOR) {
+        spec.topic = STR_LIT("test");
+    }
     kit->complaints.arena = &kit->arena;
     return plugin_program_new(&spec, &kit->program, why);
 }
@@ -93,6 +103,10 @@ enum err kit_load(struct kit *kit, struct str options, int32_t partitions,
 struct str kit_report(struct kit *kit, const struct why *why)
 {
     struct str out = STR_LIT("");
+    const char *given =
+        kit->declared == NULL
+            ? "--option "
+            : arena_printf(&kit->arena, "%s: option ", kit->name.ptr).ptr;
     char *report;
 
     if (kit->complaints.count == 0) {
@@ -103,13 +117,26 @@ struct str kit_report(struct kit *kit, const struct why *why)
         struct str line = str_sub(at, strcspn(at, "\n"));
         bool has_place = !str_is_null(message_split(line).file);
 
-        /* What has no place was given on the command line. */
+        /* A complaint without a place is about an option. */
         out = arena_printf(&kit->arena, "%s%s%.*s\n", out.ptr,
-                           has_place ? "" : "--option ", STR_ARG(line));
+                           has_place ? "" : given, STR_ARG(line));
         at += line.len + (at[line.len] == '\n');
     }
     mem_free(report);
     return out;
+}
+
+void kit_warn(const struct complaints *complaints)
+{
+    char *report = complaint_report(complaints);
+
+    for (const char *at = report; *at != '\0';) {
+        size_t bytes = strcspn(at, "\n");
+
+        fprintf(stderr, "warning: %.*s\n", (int)bytes, at);
+        at += bytes + (at[bytes] == '\n');
+    }
+    mem_free(report);
 }
 
 void kit_free(struct kit *kit)
@@ -119,49 +146,14 @@ void kit_free(struct kit *kit)
     arena_reset(&kit->arena);
 }
 
-bool kit_partitions(const struct args *args, int32_t *out)
+bool kit_partitions(const struct args *args, int32_t declared, int32_t *out)
 {
     int64_t partitions;
 
     if (!args_number(args, "partitions", 1, DECIDE_PARTITIONS_MAX,
-                     KIT_PARTITIONS, &partitions)) {
+                     declared > 0 ? declared : KIT_PARTITIONS, &partitions)) {
         return false;
     }
     *out = (int32_t)partitions;
-    return true;
-}
-
-bool kit_open(struct kit *kit, const struct args *args, struct decide *decide,
-              int *code)
-{
-    size_t count;
-    const char *const *given = args_values(args, "option", &count);
-    struct str options;
-    struct why why = {{0}};
-
-    if (option_json(given, count, args->arena, &options, &why)) {
-        *code = args_misused(args->command, "--option: %s", why.text);
-        return false;
-    }
-    if (kit_find(kit, args->operands[0], &why)) {
-        *code = cli_failed(&why);
-        return false;
-    }
-    if (kit_load(kit, options, decide->partitions, &why) ||
-        plugin_open(kit->program, &kit->plugin, &why)) {
-        print_text(stderr, kit_report(kit, &why));
-        *code = ARGS_FAILED;
-        return false;
-    }
-    decide->plugin = kit->plugin;
-    decide->is_serializer =
-        plugin_program_manifest(kit->program)->kind_id == PLUGIN_SERIALIZER;
-    decide->context =
-        (struct plugin_context){.topic = STR_LIT("test"),
-                                .client_id = STR_LIT("tidemark"),
-                                .principal = STR_LIT("User:ANONYMOUS"),
-                                .host = STR_LIT("127.0.0.1"),
-                                .listener = STR_LIT("PLAINTEXT"),
-                                .is_idempotent = true};
     return true;
 }

@@ -4,9 +4,9 @@
 #define CLI_PLUGIN_KIT_H
 
 #include "base/args.h"
-#include "cli_plugin/decide.h"
 #include "plugin/plugin_files.h"
 #include "script/complaint.h"
+#include "settings/settings.h"
 
 /* Zero is ready for kit_find(). */
 struct kit {
@@ -17,6 +17,12 @@ struct kit {
     struct complaints complaints;
     struct plugin_program *program; /* NULL: not loaded */
     struct plugin *plugin;          /* NULL: not started */
+    /* May be set before kit_load(). */
+    struct str topic;                       /* for init(); null: "test" */
+    bool logs_all;                          /* as in struct plugin_spec */
+    const struct settings *settings;        /* NULL: the default limits */
+    const struct settings_plugin *declared; /* in the settings, or NULL */
+    struct attachment attachment;           /* its settings */
 };
 
 /* "plugins/x.lua", also for its tests, "plugins/x_test.lua"; other texts as
@@ -36,14 +42,13 @@ MUST_USE enum err kit_load(struct kit *kit, struct str options,
                            int32_t partitions, struct why *why);
 /* What is wrong, a line for each fault: in the arena. */
 struct str kit_report(struct kit *kit, const struct why *why);
+/* Prints each complaint to stderr as a warning. */
+void kit_warn(const struct complaints *complaints);
 void kit_free(struct kit *kit);
 
-/* For verbs that have --option: finds the plugin of the first operand, loads it
- * with these options, and starts it to decide about records. Says on stderr
- * what is wrong. False: *code is the exit code. */
-MUST_USE bool kit_open(struct kit *kit, const struct args *args,
-                       struct decide *decide, int *code);
-/* --partitions. False: misuse, which it has reported. */
-MUST_USE bool kit_partitions(const struct args *args, int32_t *out);
+/* --partitions; without it `declared`, or 12 if that is 0. False: misuse, which
+ * it has reported. */
+MUST_USE bool kit_partitions(const struct args *args, int32_t declared,
+                             int32_t *out);
 
 #endif

@@ -1,12 +1,16 @@
-/* kit_assignor.c - `plugin run` and `plugin bench` for assignors. */
+/* kit_assignor.c - `plugin run`, `bench` and `replay` for assignors. */
 #include "cli_plugin/kit_assignor.h"
 
+#include "base/must.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
+#include "cli_plugin/live_group.h"
+#include "coord/round_core.h"
 #include "plugin/assignor.h"
 #include "script/source.h"
 #include "script/watchdog.h"
 #include <inttypes.h>
+#include <time.h>
 
 enum {
     KIT_MEMBERS = 3,
@@ -22,21 +26,25 @@ bool kit_is_assignor(const struct kit *kit)
     return plugin_program_manifest(kit->program)->kind_id == PLUGIN_ASSIGNOR;
 }
 
+/* As in a real group, a member's id is not its client_id. */
 static void kit_invent_members(struct arena *arena, struct seating *seating)
 {
     int digits = snprintf(NULL, 0, "%" PRId32, seating->members_count);
+    int64_t begin_ms = (int64_t)time(NULL) * 1000 - seating->members_count;
 
     seating->members = arena_array(arena, (size_t)seating->members_count,
                                    sizeof(*seating->members));
     for (int32_t m = 0; m < seating->members_count; m++) {
         struct str id = arena_printf(arena, "member-%0*" PRId32, digits, m + 1);
+        struct str client_id =
+            arena_printf(arena, "client-%0*" PRId32, digits, m + 1);
 
         seating->members[m] =
             (struct seating_member){.id = id,
-                                    .client_id = id,
+                                    .client_id = client_id,
                                     .host = STR_LIT("127.0.0.1"),
                                     .rack = kit_racks[m % KIT_RACKS],
-                                    .joined_at_ms = -1,
+                                    .joined_at_ms = begin_ms + m,
                                     .topics = ARENA_NEW(arena, int32_t),
                                     .topics_count = 1};
     }
@@ -83,7 +91,7 @@ static int kit_find_group(struct kit *kit, const struct args *args,
     struct str json;
     struct why why;
 
-    if (!kit_partitions(args, &partitions) ||
+    if (!kit_partitions(args, 0, &partitions) ||
         !args_number(args, "members", 1, SEATING_ITEMS_MAX, KIT_MEMBERS,
                      &members)) {
         return ARGS_MISUSED;
@@ -93,6 +101,13 @@ static int kit_find_group(struct kit *kit, const struct args *args,
                                 &why)
                    ? cli_failed(&why)
                    : ARGS_DONE;
+    }
+    if (!disk_exists(disk_real(), path)) {
+        why_set(&why, ERR_NOT_FOUND,
+                "--group: there is no file \"%s\"; for a running group, use "
+                "`tidemark plugin replay %s --group %s`",
+                path, kit->name.ptr, path);
+        return cli_failed(&why);
     }
     if (source_read(disk_real(), path, KIT_GROUP_BYTES_MAX, &kit->arena, &json,
                     &why)) {
@@ -122,7 +137,11 @@ static void kit_print_plan_json(const struct seating *seating)
         print_json_text(stdout, kit_name_member(seating, p->owner, STR_NULL));
         fputs(",\"to\":", stdout);
         print_json_text(stdout, kit_name_member(seating, p->planned, STR_NULL));
-        fputs("}\n", stdout);
+        if (p->lag < 0) {
+            fputs(",\"lag\":null}\n", stdout);
+        } else {
+            printf(",\"lag\":%" PRId64 "}\n", p->lag);
+        }
     }
 }
 
@@ -148,28 +167,118 @@ static void kit_print_plan(struct arena *arena, const struct seating *seating)
     print_table_out(&table, stdout);
 }
 
-int kit_assignor_run(struct kit *kit, const struct args *args)
+/* Asks the assignor, and prints its plan. Returns the exit code. */
+static int kit_plan(struct kit *kit, const struct args *args,
+                    struct seating *seating)
 {
-    struct seating seating = {0};
-    struct assignor_call call = {.seating = &seating};
-    int code = kit_find_group(kit, args, &seating);
+    struct assignor_call call = {
+        .seating = seating,
+        .allows_unassigned =
+            (kit->attachment.flags & ATTACHMENT_ALLOWS_UNASSIGNED) != 0};
     struct why why;
 
-    if (code != ARGS_DONE) {
-        return code;
-    }
     if (assignor_run(kit->plugin, &call, &why)) {
         return cli_failed(&why);
     }
     if (args_has(args, "json")) {
-        kit_print_plan_json(&seating);
+        kit_print_plan_json(seating);
     } else {
-        kit_print_plan(&kit->arena, &seating);
+        kit_print_plan(&kit->arena, seating);
     }
     if (call.repaired > 0) {
         print_text(stderr, arena_printf(&kit->arena, "note: %s\n", why.text));
     }
     return ARGS_DONE;
+}
+
+int kit_assignor_run(struct kit *kit, const struct args *args)
+{
+    struct seating seating = {0};
+    int code = kit_find_group(kit, args, &seating);
+
+    return code != ARGS_DONE ? code : kit_plan(kit, args, &seating);
+}
+
+/* Prints each member's share of the plan, and how much would move. */
+static void kit_print_members(struct arena *arena,
+                              const struct seating *seating)
+{
+    struct seating_lists lists = seating_list_plan(seating, arena);
+    struct print_table table = {.arena = arena,
+                                .titles = {"member", "partitions", "lag"},
+                                .columns = 3};
+
+    for (int32_t m = 0; m < seating->members_count; m++) {
+        int64_t count = 0;
+        int64_t lag = 0;
+
+        for (int32_t p = lists.first[m]; p != SEATING_NONE; p = lists.next[p]) {
+            count++;
+            lag += MAX(seating->partitions[p].lag, (int64_t)0);
+        }
+        print_table_add(&table, (struct str[]){seating->members[m].id,
+                                               print_number(arena, count),
+                                               print_number(arena, lag)});
+    }
+    fputc('\n', stdout);
+    print_table_out(&table, stdout);
+    printf("\n%s of %s partitions would move; the group was not changed\n",
+           print_number(arena, seating_count_moves(seating)).ptr,
+           print_number(arena, seating->partitions_count).ptr);
+}
+
+/* Takes a running group through the steps of a rebalance, up to the script. */
+static enum err kit_read_group(struct client *client, struct str name,
+                               struct round *round, struct why *why)
+{
+    struct live_group live;
+    enum err err = live_group_ask(client, name, &round->arena, &live, why);
+
+    if (err) {
+        return err;
+    }
+    err = round_check_protocol(
+        &(struct group){.protocol_type = live.described->protocol_type,
+                        .protocol = live.described->protocol_data},
+        why);
+    if (err) {
+        return why_wrap(why, err, "no assignor would run for group \"%s\"",
+                        name.ptr);
+    }
+    round_begin_described(round, live.described);
+    err = round_read(round, why);
+    err = err ? err
+              : live_group_survey(client, &live, &round->seating, &round->arena,
+                                  why);
+    if (!err) {
+        bool has_plan = round_resume(round); /* finds the owners */
+
+        must(!has_plan);
+    }
+    return err;
+}
+
+int kit_assignor_replay(struct kit *kit, const struct args *args,
+                        struct client *client)
+{
+    const char *servers = args_value(args, "server");
+    struct round round = {.is_cooperative = false};
+    struct why why = {{0}};
+    int code;
+
+    if (kit_read_group(client, str_of(args_value(args, "group")), &round,
+                       &why)) {
+        code = cli_failed(&why);
+    } else {
+        live_group_add_join_times(servers == NULL ? "127.0.0.1:9092" : servers,
+                                  &round.seating);
+        code = kit_plan(kit, args, &round.seating);
+    }
+    if (code == ARGS_DONE && !args_has(args, "json")) {
+        kit_print_members(&kit->arena, &round.seating);
+    }
+    arena_reset(&round.arena);
+    return code;
 }
 
 static void kit_print_cost(const struct args *args,

@@ -71,6 +71,22 @@ static enum err option_write_file(FILE *out, struct arena *arena,
     return ERR_NONE;
 }
 
+static enum err option_refuse_json(struct str value, struct why *why)
+{
+    struct jsonscan scan = {.at = value.ptr, .end = value.ptr + value.len};
+    struct jsonscan_value scanned;
+
+    if (memchr(value.ptr, '\n', value.len) == NULL) {
+        return why_set(why, ERR_INVALID,
+                       "the value %.400s begins like JSON, but is not JSON",
+                       value.ptr);
+    }
+    (void)(jsonscan_read(&scan, &scanned) && jsonscan_ends(&scan));
+    return why_set(why, ERR_INVALID,
+                   "the value begins like JSON, but is not JSON at line %d",
+                   text_line_at(value, (size_t)(scan.at - value.ptr)));
+}
+
 static enum err option_write_value(FILE *out, struct arena *arena,
                                    struct str value, struct why *why)
 {
@@ -91,10 +107,15 @@ static enum err option_write_value(FILE *out, struct arena *arena,
     } else if (option_is_numbers(arena, value, &list)) {
         fwrite(list.ptr, 1, list.len, out);
     } else if (value.len > 0 && strchr("[{\"", value.ptr[0]) != NULL) {
-        return why_set(why, ERR_INVALID,
-                       "the value %.*s begins like JSON, but is not JSON",
-                       STR_ARG(value));
+        return option_refuse_json(value, why);
     } else {
+        if (value.len > 1 && value.ptr[0] == '@') {
+            fprintf(stderr,
+                    "warning: --option: there is no file \"%s\", so the plugin "
+                    "gets the text \"%s\"; if you mean that, write "
+                    "NAME='\"%s\"'\n",
+                    value.ptr + 1, value.ptr, value.ptr);
+        }
         print_json_text(out, value);
     }
     return ERR_NONE;
@@ -211,4 +232,38 @@ enum err option_json(const char *const *given, size_t count,
     }
     free(text);
     return err;
+}
+
+static bool option_has_member(struct str object, struct str name)
+{
+    struct jsonscan scan = {.at = object.ptr, .end = object.ptr + object.len};
+    struct jsonscan_value key;
+    struct jsonscan_value value;
+
+    while (jsonscan_next(&scan, &key, &value)) {
+        if (str_eq(key.text, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct str option_json_merge(struct arena *arena, struct str base,
+                             struct str over)
+{
+    struct jsonscan scan = {.at = base.ptr, .end = base.ptr + base.len};
+    struct str out = str_sub(over.ptr, over.len - 1); /* without the "}" */
+    struct jsonscan_value key;
+    struct jsonscan_value value;
+
+    while (jsonscan_next(&scan, &key, &value)) {
+        const char *quote = value.kind == JSONSCAN_TEXT ? "\"" : "";
+
+        if (!option_has_member(over, key.text)) {
+            out = arena_printf(arena, "%.*s%s\"%.*s\":%s%.*s%s", STR_ARG(out),
+                               out.len > 1 ? "," : "", STR_ARG(key.text), quote,
+                               STR_ARG(value.text), quote);
+        }
+    }
+    return arena_printf(arena, "%.*s}", STR_ARG(out));
 }

@@ -8,8 +8,8 @@
 #include "cli/cli_private.h"
 #include "cli/input.h"
 #include "cli/print.h"
-#include "cli_plugin/decide.h"
 #include "cli_plugin/kit_assignor.h"
+#include "cli_plugin/kit_chain.h"
 #include "cli_plugin/plugin_verb.h"
 #include "cli_plugin/verdicts.h"
 #include "client/client_topic.h"
@@ -46,7 +46,7 @@ static void bench_take(void *arg, const struct decision *decision)
     verdicts_add(&job->verdicts, decision);
     job->from[decision->from]++;
     job->to[decision->to] +=
-        job->decide.is_serializer || decision->fate == CHAIN_KEEP;
+        job->decide.serializers_count > 0 || decision->fate == CHAIN_KEEP;
     if (decision->why != NULL && job->first_error.text[0] == '\0') {
         why_set(&job->first_error, ERR_INVALID, "line %" PRId64 ": %s",
                 decision->line, decision->why);
@@ -132,7 +132,7 @@ static enum err bench_rounds(struct bench_job *job, int fd, struct why *why)
 
 static void bench_print_json(const struct bench_job *job, size_t memory)
 {
-    if (job->decide.is_serializer) {
+    if (job->decide.serializers_count > 0) {
         printf("{\"record_ns\":%.0f,\"memory_bytes\":%zu", job->record_ns,
                memory);
         verdicts_print_json(&job->verdicts, job->first_error.text);
@@ -164,7 +164,7 @@ static void bench_print(const struct bench_job *job, struct arena *arena,
     printf("%s records: %.0f ns each, with %s KiB of memory\n",
            print_number(arena, job->records).ptr, job->record_ns,
            print_number(arena, (int64_t)(memory + 1023) / 1024).ptr);
-    if (job->decide.is_serializer) {
+    if (job->decide.serializers_count > 0) {
         verdicts_print(&job->verdicts, job->first_error.text, arena);
         return;
     }
@@ -192,7 +192,7 @@ static void bench_print(const struct bench_job *job, struct arena *arena,
 }
 
 /* Measures and prints. */
-static enum err bench_run(struct bench_job *job, const struct kit *kit,
+static enum err bench_run(struct bench_job *job, const struct kit_chain *chain,
                           struct why *why)
 {
     struct arena *arena = job->args->arena;
@@ -210,8 +210,11 @@ static enum err bench_run(struct bench_job *job, const struct kit *kit,
     err = bench_rounds(job, fd, why);
     close(fd);
     if (!err && !client_stop) {
-        size_t memory = plugin_memory_bytes(kit->plugin);
+        size_t memory = 0;
 
+        for (int32_t i = 0; i < chain->count; i++) {
+            memory += plugin_memory_bytes(chain->kits[i].plugin);
+        }
         if (args_has(job->args, "json")) {
             bench_print_json(job, memory);
         } else {
@@ -221,41 +224,48 @@ static enum err bench_run(struct bench_job *job, const struct kit *kit,
     return err;
 }
 
+/* With the plugins started. Returns the exit code. */
+static int bench_chain(struct bench_job *job, struct kit_chain *chain)
+{
+    const struct args *args = job->args;
+    struct why why = {{0}};
+
+    if (kit_is_assignor(chain->kits)) {
+        return args_has(args, "input")
+                   ? args_misused(
+                         args->command,
+                         "an assignor reads no records: use --group FILE")
+                   : kit_assignor_bench(chain->kits, args);
+    }
+    if (!args_has(args, "input")) {
+        return args_misused(args->command, "--input FILE is missing: a file "
+                                           "with a record in each line");
+    }
+    cli_catch_signals();
+    if (bench_run(job, chain, &why)) {
+        return cli_failed(&why);
+    }
+    return job->failed > 0 ? ARGS_FAILED : ARGS_DONE;
+}
+
 int plugin_verb_bench(const struct args *args)
 {
     struct bench_job job = {
         .args = args,
         .decide = {.records_max = DECIDE_RECORDS_MAX, .take = bench_take}};
+    struct kit_chain chain = {.topic = str_of(args_value(args, "topic"))};
     struct input input = {.arg = NULL};
-    struct kit kit = {.program = NULL};
-    struct why why = {{0}};
-    int code = ARGS_MISUSED;
+    int code;
 
     job.decide.arg = &job;
-    if (!kit_partitions(args, &job.decide.partitions) ||
-        !input_options(&input, args, true)) {
+    if (!input_options(&input, args, true)) {
         return ARGS_MISUSED;
     }
-    if (!kit_open(&kit, args, &job.decide, &code)) {
-        kit_free(&kit);
-        return code;
-    }
-    if (kit_is_assignor(&kit)) {
-        code =
-            args_has(args, "input")
-                ? args_misused(args->command,
-                               "an assignor reads no records: use --group FILE")
-                : kit_assignor_bench(&kit, args);
-    } else if (!args_has(args, "input")) {
-        code = args_misused(args->command, "--input FILE is missing: a file "
-                                           "with a record in each line");
-    } else {
-        cli_catch_signals();
-        code = bench_run(&job, &kit, &why) ? cli_failed(&why)
-               : job.failed > 0            ? ARGS_FAILED
-                                           : ARGS_DONE;
+    code = kit_chain_open(&chain, args, &job.decide);
+    if (code == ARGS_DONE) {
+        code = bench_chain(&job, &chain);
     }
     decide_free(&job.decide);
-    kit_free(&kit);
+    kit_chain_free(&chain);
     return code;
 }

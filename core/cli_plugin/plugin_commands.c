@@ -11,11 +11,23 @@
         "option", "NAME=VALUE",                                                \
             "an option of the plugin, e.g. regions.eu=0,1; may be\n"           \
             "repeated; JSON works, too: 'regions.us=[2]';\n"                   \
-            "NAME=@FILE takes the content of a file"                           \
+            "NAME=@FILE takes the content of a file;\n"                        \
+            "a secret may be file:PATH or env:NAME"                            \
+    }
+#define PLUGIN_TOPIC                                                           \
+    {                                                                          \
+        "topic", "TOPIC",                                                      \
+            "take options, settings and partitions from this\ntopic of the "   \
+            "config"                                                           \
+    }
+#define PLUGIN_CONFIG                                                          \
+    {                                                                          \
+        "config", "FILE",                                                      \
+            "the config file; by default that of `tidemark serve`"             \
     }
 #define PLUGIN_PARTITIONS                                                      \
     {                                                                          \
-        "partitions", "N", "of the topic (default: 12)"                        \
+        "partitions", "N", "of the topic (default: as declared, or 12)"        \
     }
 #define PLUGIN_GROUP                                                           \
     {"members", "N", "assignors: size of a made-up group (default: 3)"},       \
@@ -25,7 +37,11 @@
             "{\"members\":[\"a\",\"b\"],\"topics\":{\"orders\":6}}"            \
     }
 #define PLUGIN_INPUT                                                           \
-    {"keys", "SEPARATOR", "lines are KEY SEPARATOR VALUE; '\\t' is a tab"},    \
+    {"key", "TEXT", "the key of every record"},                                \
+        {"header", "NAME=VALUE",                                               \
+         "a header for every record; may be repeated"},                        \
+        {"keys", "SEPARATOR",                                                  \
+         "lines are KEY SEPARATOR VALUE; '\\t' is a tab"},                     \
     {                                                                          \
         "records", NULL,                                                       \
             "lines are records in JSON; lines of `consume --json`\n"           \
@@ -46,11 +62,14 @@ static const struct args_option plugin_test_options[] = {
 };
 
 static const struct args_option plugin_run_options[] = {
-    PLUGIN_PARTITIONS, PLUGIN_OPTION, PLUGIN_INPUT, PLUGIN_GROUP, PLUGIN_JSON,
+    PLUGIN_TOPIC, PLUGIN_CONFIG, PLUGIN_PARTITIONS, PLUGIN_OPTION,
+    PLUGIN_INPUT, PLUGIN_GROUP,  PLUGIN_JSON,
 };
 
 static const struct args_option plugin_bench_options[] = {
     {"input", "FILE", "a file with a record in each line"},
+    PLUGIN_TOPIC,
+    PLUGIN_CONFIG,
     PLUGIN_PARTITIONS,
     PLUGIN_OPTION,
     PLUGIN_INPUT,
@@ -61,6 +80,8 @@ static const struct args_option plugin_bench_options[] = {
 static const struct args_option plugin_replay_options[] = {
     {"topic", "TOPIC", "whose records are read"},
     {"last", "N", "about so many of its latest records (default: 10000)"},
+    {"group", "GROUP", "assignors: the running group to plan for"},
+    PLUGIN_CONFIG,
     PLUGIN_OPTION,
     PLUGIN_JSON,
     {"server", "HOST:PORT", "a broker (default: 127.0.0.1:9092)"},
@@ -133,20 +154,19 @@ static const struct args_command plugin_table[] = {
      OPTIONS(plugin_test_options),
      .run = plugin_verb_test},
     {.name = "plugin run",
-     .operands = "FILE",
-     .operands_min = 1,
+     .operands = "[FILE]",
      .operands_max = 1,
      .about = "Shows what a plugin does with records. Each line of standard "
               "input is a\nrecord, as for `tidemark produce`. Exits with 1 "
               "when the plugin fails for one.\nFor an assignor, it shows the "
-              "plan for a group.",
+              "plan for a group. Without FILE, it runs all\nplugins that the "
+              "config declares for --topic.",
      .example = "echo '{\"country\":\"de\"}' | tidemark plugin run "
                 "plugins/by-country.lua",
      OPTIONS(plugin_run_options),
      .run = plugin_verb_run},
     {.name = "plugin bench",
-     .operands = "FILE",
-     .operands_min = 1,
+     .operands = "[FILE]",
      .operands_max = 1,
      .about = "Measures a plugin with the records of a file. Prints time "
               "and memory,\nand how many records are moved, changed or "
@@ -156,12 +176,13 @@ static const struct args_command plugin_table[] = {
      OPTIONS(plugin_bench_options),
      .run = plugin_verb_bench},
     {.name = "plugin replay",
-     .operands = "FILE",
-     .operands_min = 1,
+     .operands = "[FILE]",
      .operands_max = 1,
      .about = "Shows what a plugin would do with the latest records of a "
               "topic. Prints\nhow many it would move, change or refuse. "
-              "Changes nothing.",
+              "For an assignor, it prints the\nplan for the members and lag of "
+              "--group. Changes nothing. A plugin that the\nconfig declares "
+              "there has its options; without FILE, all such plugins run.",
      .example = "tidemark plugin replay plugins/by-country.lua --topic orders "
                 "--last 100000",
      OPTIONS(plugin_replay_options),

@@ -2,10 +2,14 @@
  *
  * Both files are made before one is written, so that no file is replaced and
  * nothing is left of an attempt that fails. */
+#include "base/mem.h"
 #include "base/must.h"
 #include "cli/cli_private.h"
 #include "cli_plugin/plugin_templates.h"
 #include "cli_plugin/plugin_verb.h"
+#include "run/installed.h"
+#include "settings/machine.h"
+#include "settings/settings.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -98,6 +102,70 @@ static bool plugin_new_is_name(const char *name)
            name[0] != '-';
 }
 
+static bool plugin_new_is_here(const char *folder)
+{
+    struct stat here;
+    struct stat there;
+
+    return stat("plugins", &here) == 0 && stat(folder, &there) == 0 &&
+           here.st_dev == there.st_dev && here.st_ino == there.st_ino;
+}
+
+/* The first folder of plugins of a config; NULL: ./plugins is one of them. If
+ * this user cannot read the config, the default is the best guess. */
+static const char *plugin_new_find_folder(struct arena *arena,
+                                          const char *config)
+{
+    const struct settings_input input = {.config_path = config,
+                                         .machine_bytes =
+                                             machine_memory_bytes(""),
+                                         .skips_broken_plugins = true,
+                                         .skips_plugin_checks = true};
+    char *parent = disk_parent(config);
+    const char *folder = arena_printf(arena, "%s/plugins", parent).ptr;
+    bool is_here = plugin_new_is_here(folder);
+    struct settings *settings;
+    char *report;
+
+    if (settings_load(&input, &settings, &report) == ERR_NONE) {
+        is_here = false;
+        for (size_t i = settings->plugins.count; i > 0; i--) {
+            folder =
+                arena_str(arena, str_of(settings->plugins.items[i - 1].path))
+                    .ptr;
+            is_here = is_here || plugin_new_is_here(folder);
+        }
+        settings_free(settings);
+    }
+    mem_free(report);
+    mem_free(parent);
+    return is_here ? NULL : folder;
+}
+
+/* Says where the file must go, if the config that `apply` reads in this folder
+ * would not find it. */
+static void plugin_new_advise(struct arena *arena, const char *path)
+{
+    const struct installed *installed = installed_find();
+    const char *config = "config.lua";
+    const char *folder;
+
+    if (access(config, F_OK) != 0) {
+        if (installed == NULL) {
+            return;
+        }
+        config = installed->config;
+    }
+    folder = plugin_new_find_folder(arena, config);
+    if (folder != NULL) {
+        printf("before you attach it in %s, copy it to the folder where the "
+               "broker looks:\n  %sinstall -D -m 644 %s %s%s\n",
+               config,
+               geteuid() != 0 && access(config, W_OK) != 0 ? "sudo " : "", path,
+               folder, strchr(path, '/'));
+    }
+}
+
 int plugin_verb_new(const struct args *args)
 {
     const char *name = args->operands[0];
@@ -133,5 +201,6 @@ int plugin_verb_new(const struct args *args)
     }
     printf("created %s and %s\nnext: tidemark plugin test %s\n", files[0].path,
            files[1].path, files[0].path);
+    plugin_new_advise(args->arena, files[0].path);
     return ARGS_DONE;
 }

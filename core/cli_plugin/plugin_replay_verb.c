@@ -1,5 +1,5 @@
 /* plugin_replay_verb.c - plugin replay: what a plugin would do with the
- * latest records of a topic. Only reads.
+ * latest records of a topic, or with a group. Only reads.
  *
  * 1. replay_place(): of each partition so large a part of its records as of the
  *    whole topic, so that busy partitions count more.
@@ -8,8 +8,8 @@
 #include "base/map.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
-#include "cli_plugin/decide.h"
 #include "cli_plugin/kit_assignor.h"
+#include "cli_plugin/kit_chain.h"
 #include "cli_plugin/plugin_verb.h"
 #include "cli_plugin/verdicts.h"
 #include "client/client_topic.h"
@@ -32,6 +32,7 @@ struct replay_job {
     const struct args *args;
     struct client *client;
     struct receiver receiver;
+    struct kit_chain chain;
     struct decide decide;
     struct verdicts verdicts;
     struct map moves; /* by the bytes of from and to */
@@ -168,7 +169,7 @@ static void replay_print_json(struct replay_job *job)
 
     fputs("{\"topic\":", stdout);
     print_json_text(stdout, job->receiver.topic);
-    if (job->decide.is_serializer) {
+    if (job->decide.serializers_count > 0) {
         verdicts_print_json(&job->verdicts, job->first_error.text);
         return;
     }
@@ -197,7 +198,7 @@ static void replay_print(struct replay_job *job)
     struct print_table table = {
         .arena = arena, .titles = {"from", "to", "records"}, .columns = 3};
 
-    if (decide->is_serializer) {
+    if (decide->serializers_count > 0) {
         verdicts_print(&job->verdicts, job->first_error.text, arena);
         return;
     }
@@ -233,41 +234,51 @@ static void replay_print(struct replay_job *job)
 }
 
 /* With the client open. */
-static int replay_run(struct replay_job *job, int64_t last)
+static int replay_topic(struct replay_job *job, int64_t last)
 {
     const struct args *args = job->args;
     struct metadata_response_topic *topic;
-    struct kit kit = {.program = NULL};
     struct why why = {{0}};
-    int code = ARGS_FAILED;
-    enum err err = client_topic(job->client, job->receiver.topic, false,
-                                &job->arena, &topic, &why);
+    enum err err;
+    int code;
 
-    if (err) {
+    if (client_topic(job->client, job->receiver.topic, false, &job->arena,
+                     &topic, &why)) {
         return cli_failed(&why);
     }
     job->decide.partitions = topic->partitions_count;
-    if (!kit_open(&kit, args, &job->decide, &code)) {
-        kit_free(&kit);
+    code = kit_chain_open(&job->chain, args, &job->decide);
+    if (code != ARGS_DONE) {
         return code;
     }
-    if (kit_is_assignor(&kit)) {
-        code = args_misused(args->command, "an assignor reads no records: try "
-                                           "it with `tidemark plugin run`");
-    } else {
-        job->decide.context.topic = job->receiver.topic;
-        err = replay_place(job, topic, last, &why);
-        err = err ? err : replay_read(job, &why);
-        if (err && !client_stop) {
-            code = cli_failed(&why);
-        } else {
-            (args_has(args, "json") ? replay_print_json : replay_print)(job);
-            code = job->decide.failed == 0 ? ARGS_DONE : ARGS_FAILED;
-        }
+    if (kit_is_assignor(job->chain.kits)) {
+        return args_misused(args->command, "an assignor reads no records: pass "
+                                           "--group GROUP in place of --topic");
     }
-    decide_free(&job->decide);
-    kit_free(&kit);
-    return code;
+    err = replay_place(job, topic, last, &why);
+    err = err ? err : replay_read(job, &why);
+    if (err && !client_stop) {
+        return cli_failed(&why);
+    }
+    (args_has(args, "json") ? replay_print_json : replay_print)(job);
+    return job->decide.failed == 0 ? ARGS_DONE : ARGS_FAILED;
+}
+
+/* With the client open. */
+static int replay_group(struct replay_job *job)
+{
+    int code = kit_chain_open(&job->chain, job->args, &job->decide);
+
+    if (code != ARGS_DONE) {
+        return code;
+    }
+    if (!kit_is_assignor(job->chain.kits)) {
+        return args_misused(job->args->command,
+                            "%s is not an assignor: pass --topic TOPIC in "
+                            "place of --group",
+                            job->chain.kits->name.ptr);
+    }
+    return kit_assignor_replay(job->chain.kits, job->args, job->client);
 }
 
 int plugin_verb_replay(const struct args *args)
@@ -275,22 +286,31 @@ int plugin_verb_replay(const struct args *args)
     struct replay_job job = {
         .args = args,
         .receiver.topic = str_of(args_value(args, "topic")),
+        .chain = {.topic = str_of(args_value(args, "topic")),
+                  .group = str_of(args_value(args, "group")),
+                  .may_skip_config = true},
         .decide = {.records_max = DECIDE_RECORDS_MAX, .take = replay_count}};
+    bool is_of_group = args_has(args, "group");
     int64_t last;
     int code = ARGS_MISUSED;
 
     job.decide.arg = &job;
-    if (str_is_null(job.receiver.topic)) {
-        return args_misused(args->command, "--topic TOPIC is missing");
+    if (args_has(args, "topic") == is_of_group) {
+        return args_misused(args->command,
+                            is_of_group ? "pass --topic or --group, not both"
+                                        : "--topic TOPIC is missing; for an "
+                                          "assignor, --group GROUP");
     }
     if (!args_number(args, "last", 1, INT64_MAX, 10000, &last)) {
         return ARGS_MISUSED;
     }
     if (cli_connect(args, &job.client, &code)) {
         cli_catch_signals();
-        code = replay_run(&job, last);
+        code = is_of_group ? replay_group(&job) : replay_topic(&job, last);
         client_close(job.client);
     }
+    decide_free(&job.decide);
+    kit_chain_free(&job.chain);
     map_fini(&job.moves);
     arena_reset(&job.arena);
     return code;

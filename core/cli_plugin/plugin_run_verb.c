@@ -3,12 +3,14 @@
  * Each record is a batch of its own, so that each has its own time limit. Rows
  * are printed as soon as no more input is waiting: whoever types a line sees
  * its partition at once. */
+#include "base/trace.h"
 #include "cli/cli_private.h"
 #include "cli/input.h"
 #include "cli/print.h"
-#include "cli_plugin/decide.h"
 #include "cli_plugin/kit_assignor.h"
+#include "cli_plugin/kit_chain.h"
 #include "cli_plugin/plugin_verb.h"
+#include "cli_plugin/verdicts.h"
 #include "client/client_topic.h"
 #include "script/value.h"
 #include <inttypes.h>
@@ -99,35 +101,162 @@ static void run_take(void *arg, const struct decision *decision)
     job->rows++;
 }
 
-/* decide.take, for a serializer */
+/* Without the config, on_error is unknown, and so is the fate of a failure. */
+static const char *run_verdict(const struct run_job *job,
+                               const struct decision *decision)
+{
+    return decision->why != NULL && !job->decide.is_declared
+               ? "error"
+               : chain_fate_name(decision->fate);
+}
+
+static bool run_needs_key_change(const struct run_job *job,
+                                 const struct decision *decision)
+{
+    return decision->is_changed[DECIDE_KEY] && !job->decide.is_declared;
+}
+
+/* Prints the members for the record that consumers get. */
+static void run_json_record(const struct decision *decision)
+{
+    const struct batch_record *result = &decision->result;
+    struct record_header header;
+    struct reader r;
+
+    print_json_bytes(stdout, "key", result->key);
+    fputc(',', stdout);
+    print_json_bytes(stdout, "value", result->value);
+    if (decision->fate > CHAIN_MARKED) {
+        fputs(",\"headers\":null,\"timestamp\":null", stdout);
+        return;
+    }
+    fputs(",\"headers\":[", stdout);
+    reader_init(&r, result->headers_encoded.ptr, result->headers_encoded.len);
+    for (int32_t i = 0;
+         i < result->headers_count && record_header_next(&r, &header); i++) {
+        fputs(i == 0 ? "{" : ",{", stdout);
+        print_json_bytes(stdout, "name", header.key);
+        fputc(',', stdout);
+        print_json_bytes(stdout, "value", header.value);
+        fputc('}', stdout);
+    }
+    printf("],\"timestamp\":%" PRId64, result->timestamp);
+}
+
+static void run_json_verdict(const struct run_job *job,
+                             const struct decision *decision)
+{
+    const char *comma = "";
+
+    printf("{\"line\":%" PRId64 ",\"verdict\":\"%s\",", decision->line,
+           run_verdict(job, decision));
+    run_json_record(decision);
+    fputs(",\"changed\":[", stdout);
+    for (enum decide_part part = 0; part < DECIDE_PARTS; part++) {
+        if (decision->is_changed[part]) {
+            printf("%s\"%s\"", comma, decide_part_name(part));
+            comma = ",";
+        }
+    }
+    printf("],\"from\":%" PRId32 ",\"to\":%" PRId32
+           ",\"stored_bytes\":%zu,\"reason\":",
+           decision->from, decision->to, decision->stored_bytes);
+    print_json_text(stdout, str_of(decision->reason));
+    fputs(",\"error\":", stdout);
+    print_json_text(stdout, str_of(decision->why));
+    if (run_needs_key_change(job, decision)) {
+        fputs(",\"note\":\"the new key " VERDICTS_KEY_NOTE "\"", stdout);
+    }
+    fputs("}\n", stdout);
+}
+
+/* "a=1, b=2" */
+static struct str run_headers(struct arena *arena,
+                              const struct batch_record *record)
+{
+    struct str out = STR_LIT("none");
+    struct record_header header;
+    struct reader r;
+
+    reader_init(&r, record->headers_encoded.ptr, record->headers_encoded.len);
+    for (int32_t i = 0;
+         i < record->headers_count && record_header_next(&r, &header); i++) {
+        if (out.len > RUN_RESULT_BYTES) {
+            return arena_printf(arena, "%s, ...", out.ptr);
+        }
+        out = arena_printf(arena, "%s%s%s=%s", i == 0 ? "" : out.ptr,
+                           i == 0 ? "" : ", ",
+                           run_cell(arena, header.key, RUN_RESULT_BYTES).ptr,
+                           run_cell(arena, header.value, RUN_RESULT_BYTES).ptr);
+    }
+    return out;
+}
+
+/* Adds "label: text" to a list with semicolons. */
+static struct str run_join(struct arena *arena, struct str list,
+                           const char *label, const char *text)
+{
+    return arena_printf(arena, "%s%s%s%s", list.ptr, list.len > 0 ? "; " : "",
+                        label, text);
+}
+
+/* The reason, and each part that has changed. */
+static struct str run_result(struct run_job *job,
+                             const struct decision *decision)
+{
+    const struct batch_record *result = &decision->result;
+    const char *reason =
+        decision->reason != NULL ? decision->reason : decision->why;
+    struct arena *arena = &job->arena;
+    struct str out = arena_str(arena, str_of(reason == NULL ? "" : reason));
+
+    if (decision->is_changed[DECIDE_VALUE]) {
+        out = run_join(arena, out, out.len > 0 ? "value: " : "",
+                       run_cell(arena, result->value, RUN_RESULT_BYTES).ptr);
+    }
+    if (decision->is_changed[DECIDE_KEY]) {
+        out = run_join(arena, out, "key: ",
+                       run_cell(arena, result->key, RUN_RESULT_BYTES).ptr);
+    }
+    if (run_needs_key_change(job, decision)) {
+        out = arena_printf(arena, "%s (" VERDICTS_KEY_NOTE ")", out.ptr);
+    }
+    if (decision->is_changed[DECIDE_HEADERS]) {
+        out = run_join(arena, out, "headers: ", run_headers(arena, result).ptr);
+    }
+    if (decision->is_changed[DECIDE_TIMESTAMP]) {
+        out = run_join(arena, out, "timestamp: ",
+                       arena_printf(arena, "%" PRId64, result->timestamp).ptr);
+    }
+    return out.len > 0 || decision->is_changed[DECIDE_VALUE]
+               ? out
+               : STR_LIT("unchanged");
+}
+
+/* decide.take, with serializers */
 static void run_take_verdict(void *arg, const struct decision *decision)
 {
     struct run_job *job = arg;
     struct arena *arena = &job->arena;
-    const char *verdict =
-        decision->why != NULL ? "error" : chain_fate_name(decision->fate);
-    struct str result = STR_LIT("unchanged");
+    struct str cells[PRINT_COLUMNS_MAX];
+    size_t count = 0;
 
     if (job->json) {
-        printf("{\"line\":%" PRId64 ",\"verdict\":\"%s\",", decision->line,
-               verdict);
-        print_json_bytes(stdout, "value", decision->result);
-        printf(",\"stored_bytes\":%zu,\"reason\":", decision->stored_bytes);
-        print_json_text(stdout, str_of(decision->reason));
-        fputs("}\n", stdout);
+        run_json_verdict(job, decision);
         return;
     }
-    if (decision->reason != NULL) {
-        result = arena_str(arena, str_of(decision->reason));
-    } else if (decision->is_changed) {
-        result = run_cell(arena, decision->result, RUN_RESULT_BYTES);
+    cells[count++] = arena_printf(arena, "%" PRId64, decision->line);
+    cells[count++] = run_cell(arena, decision->key, RUN_TEXT_BYTES);
+    cells[count++] = run_cell(arena, decision->value, RUN_TEXT_BYTES);
+    if (job->decide.partitioner.plugin != NULL) {
+        cells[count++] = arena_printf(arena, "%" PRId32, decision->from);
+        cells[count++] = decision->fate > CHAIN_MARKED
+                             ? STR_LIT("-")
+                             : arena_printf(arena, "%" PRId32, decision->to);
     }
-    print_table_add(
-        &job->table,
-        (struct str[]){arena_printf(arena, "%" PRId64, decision->line),
-                       run_cell(arena, decision->key, RUN_TEXT_BYTES),
-                       run_cell(arena, decision->value, RUN_TEXT_BYTES),
-                       str_of(verdict), result});
+    cells[count++] = str_of(run_verdict(job, decision));
+    cells[count] = run_result(job, decision);
+    print_table_add(&job->table, cells);
     job->rows++;
 }
 
@@ -180,49 +309,58 @@ static enum err run_lines(struct run_job *job, struct why *why)
                : ERR_NONE;
 }
 
+/* Runs the lines through the started plugins. Returns the exit code. */
+static int run_records(struct run_job *job)
+{
+    struct why why = {{0}};
+
+    if (job->decide.serializers_count == 0) {
+        job->table = (struct print_table){
+            .titles = {"line", "key", "value", "from", "to", "result"},
+            .columns = 6};
+    } else if (job->decide.partitioner.plugin == NULL) {
+        job->table = (struct print_table){
+            .titles = {"line", "key", "value", "verdict", "result"},
+            .columns = 5};
+    } else {
+        job->table =
+            (struct print_table){.titles = {"line", "key", "value", "from",
+                                            "to", "verdict", "result"},
+                                 .columns = 7};
+    }
+    job->table.arena = &job->arena;
+    job->decide.take =
+        job->decide.serializers_count == 0 ? run_take : run_take_verdict;
+    cli_catch_signals();
+    if (run_lines(job, &why)) {
+        return cli_failed(&why);
+    }
+    return job->decide.failed == 0 ? ARGS_DONE : ARGS_FAILED;
+}
+
 int plugin_verb_run(const struct args *args)
 {
-    struct run_job job = {
-        .json = args_has(args, "json"),
-        .table = {.titles = {"line", "key", "value", "from", "to", "result"},
-                  .columns = 6},
-        .decide = {.records_max = 1, .take = run_take},
-        .input.add = run_add};
-    struct kit kit = {.program = NULL};
-    struct why why = {{0}};
-    int code = ARGS_MISUSED;
-    enum err err;
+    struct run_job job = {.json = args_has(args, "json"),
+                          .decide.records_max = 1,
+                          .input.add = run_add};
+    struct kit_chain chain = {.topic = str_of(args_value(args, "topic")),
+                              .logs_all = true};
+    int code;
 
-    job.table.arena = &job.arena;
     job.decide.arg = &job;
     job.input.arg = &job;
-    if (!kit_partitions(args, &job.decide.partitions) ||
-        !input_options(&job.input, args, true)) {
+    if (!input_options(&job.input, args, true)) {
         return ARGS_MISUSED;
     }
-    if (!kit_open(&kit, args, &job.decide, &code)) {
-        kit_free(&kit);
-        return code;
-    }
-    if (kit_is_assignor(&kit)) {
-        code = kit_assignor_run(&kit, args);
-    } else {
-        if (job.decide.is_serializer) {
-            job.decide.take = run_take_verdict;
-            job.table = (struct print_table){
-                .arena = &job.arena,
-                .titles = {"line", "key", "value", "verdict", "result"},
-                .columns = 5};
-        }
-        cli_catch_signals();
-        err = run_lines(&job, &why);
-        code = err                      ? cli_failed(&why)
-               : job.decide.failed == 0 ? ARGS_DONE
-                                        : ARGS_FAILED;
+    trace_level_set(TRACE_DEBUG);
+    code = kit_chain_open(&chain, args, &job.decide);
+    if (code == ARGS_DONE) {
+        code = kit_is_assignor(chain.kits) ? kit_assignor_run(chain.kits, args)
+                                           : run_records(&job);
     }
     decide_free(&job.decide);
     input_free(&job.input);
-    kit_free(&kit);
+    kit_chain_free(&chain);
     arena_reset(&job.arena);
     return code;
 }

@@ -186,9 +186,14 @@ static void state_errors_cells(struct arena *arena,
     cells[1] = state_cell(arena, row, "topic");
     cells[2] = state_cell(arena, row, "partition");
     cells[3] = state_cell(arena, row, "record");
-    cells[4] = state_cell(arena, row, "client_id");
-    cells[5] = state_cell(arena, row, "count");
-    cells[6] =
+    cells[4] = state_cell(arena, row, "offset");
+    cells[5] = jsontree_member(row, "key_base64")->kind == JSONTREE_TEXT
+                   ? arena_printf(arena, "base64:%s",
+                                  state_cell(arena, row, "key_base64").ptr)
+                   : state_cell(arena, row, "key");
+    cells[6] = state_cell(arena, row, "client_id");
+    cells[7] = state_cell(arena, row, "count");
+    cells[8] =
         file->kind != JSONTREE_TEXT
             ? message
             : arena_printf(arena, "%.*s:%" PRId64 ": %s", STR_ARG(file->text),
@@ -317,9 +322,9 @@ int plugin_verb_metrics(const struct args *args)
 int plugin_verb_errors(const struct args *args)
 {
     struct state_job job = {
-        .table = {.titles = {"time", "topic", "partition", "record", "client",
-                             "records", "error"},
-                  .columns = 7},
+        .table = {.titles = {"time", "topic", "partition", "record", "offset",
+                             "key", "client", "records", "error"},
+                  .columns = 9},
         .cells = state_errors_cells};
 
     return state_run(args, &job, "{\"verb\":\"plugin.errors\"}",

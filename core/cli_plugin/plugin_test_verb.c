@@ -2,6 +2,7 @@
  *
  * The tests of x.lua are in x_test.lua. Both names stand for the plugin, so
  * that "plugins/" with all its files can be given. */
+#include "base/trace.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "cli_plugin/kit.h"
@@ -87,6 +88,7 @@ static void test_one(struct test_job *job, struct kit *kit)
 {
     struct trial_spec spec = {.plugin = {.topic = STR_LIT("test"),
                                          .generation = 1,
+                                         .logs_all = true,
                                          .kind = PLUGIN_ANY_KIND}};
     struct why why = {{0}};
     enum err err = test_read(kit, &spec.test, &why);
@@ -124,6 +126,7 @@ int plugin_verb_test(const struct args *args)
 {
     struct test_job job = {.json = args_has(args, "json")};
 
+    trace_level_set(TRACE_DEBUG);
     for (size_t i = 0; i < args->operand_count; i++) {
         struct kit kit = {.program = NULL};
         struct why why = {{0}};

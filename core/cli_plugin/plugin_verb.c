@@ -1,21 +1,23 @@
 /* plugin_verb.c - plugin check: the mistakes in the files of plugins. */
+#include "base/mem.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "cli_plugin/kit.h"
 #include "cli_plugin/option_json.h"
 #include "cli_plugin/plugin_verb.h"
 #include "plugin/message.h"
+#include "plugin/review.h"
 #include <inttypes.h>
 #include <stdio.h>
 
 /* Prints the faults as a list of objects. report: a line for each. */
-static void plugin_verb_json_errors(struct str report)
+static void plugin_verb_json_faults(const char *name, struct str report)
 {
     const char *at = report.ptr;
     const char *end = at + report.len;
     const char *comma = "";
 
-    fputs(",\"errors\":[", stdout);
+    printf(",\"%s\":[", name);
     while (at < end) {
         const char *stop = memchr(at, '\n', (size_t)(end - at));
         struct message message;
@@ -58,17 +60,37 @@ static void plugin_verb_manifest(const struct plugin_manifest *manifest,
     fputc('\n', stdout);
 }
 
+/* Looks for the mistakes that a loaded plugin can still have. Errors:
+ * ERR_INVALID, with the kit's complaints. */
+static enum err plugin_verb_review(struct kit *kit, struct complaints *warnings)
+{
+    const struct value_place place = {kit->files.items[0].name.ptr, 0};
+    struct why why;
+
+    review_program(kit->program, &kit->complaints, warnings);
+    /* Only now are the kind and so its limit known. */
+    if (plugin_open(kit->program, &kit->plugin, &why) == ERR_LIMIT) {
+        complaint_add(warnings, place, NULL,
+                      "%s, so a broker with the default limits.plugin_memory "
+                      "refuses it",
+                      why.text);
+    }
+    return kit->complaints.count > 0 ? ERR_INVALID : ERR_NONE;
+}
+
 /* Checks one file; gives how many mistakes it has. */
 static size_t plugin_verb_check_one(const struct args *args,
                                     const char *operand, struct str options)
 {
     struct kit kit = {.program = NULL};
+    struct complaints warnings = {.arena = &kit.arena};
     bool json = args_has(args, "json");
     struct why why = {{0}};
     struct str report = STR_LIT("");
     size_t errors = 0;
 
-    if (kit_find(&kit, operand, &why) || kit_load(&kit, options, 0, &why)) {
+    if (kit_find(&kit, operand, &why) || kit_load(&kit, options, 0, &why) ||
+        plugin_verb_review(&kit, &warnings)) {
         report = kit_report(&kit, &why);
     }
     for (size_t i = 0; i < report.len; i++) {
@@ -86,8 +108,15 @@ static size_t plugin_verb_check_one(const struct args *args,
         print_text(stderr, report);
     }
     if (json) {
-        plugin_verb_json_errors(report);
+        char *warned = complaint_report(&warnings);
+
+        plugin_verb_json_faults("errors", report);
+        plugin_verb_json_faults("warnings", str_of(warned));
         fputs("}\n", stdout);
+        mem_free(warned);
+    } else {
+        fflush(stdout);
+        kit_warn(&warnings);
     }
     kit_free(&kit);
     return errors;

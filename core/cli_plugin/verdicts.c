@@ -9,13 +9,33 @@ void verdicts_add(struct verdicts *verdicts, const struct decision *decision)
     verdicts->records++;
     verdicts->sent_bytes += (int64_t)decision->value.len;
     verdicts->stored_bytes += (int64_t)decision->stored_bytes;
-    verdicts->changed += decision->is_changed;
+    verdicts->moved += decision->to != decision->from;
+    for (enum decide_part part = 0; part < DECIDE_PARTS; part++) {
+        verdicts->changed[part] += decision->is_changed[part];
+    }
     if (decision->why != NULL) {
         verdicts->failed++;
     } else if (verdicts->fates[decision->fate]++ == 0 &&
                decision->reason != NULL) {
         why_set(&verdicts->reasons[decision->fate], ERR_INVALID, "%s",
                 decision->reason);
+    }
+}
+
+/* Prints a line for each other part than the value that changes. */
+static void verdicts_print_parts(const struct verdicts *verdicts,
+                                 struct arena *arena)
+{
+    for (enum decide_part part = 0; part < DECIDE_PARTS; part++) {
+        if (part != DECIDE_VALUE && verdicts->changed[part] > 0) {
+            printf("%s: changed in %s records%s\n", decide_part_name(part),
+                   print_number(arena, verdicts->changed[part]).ptr,
+                   part == DECIDE_KEY ? "; this " VERDICTS_KEY_NOTE : "");
+        }
+    }
+    if (verdicts->moved > 0) {
+        printf("partition: changed for %s records\n",
+               print_number(arena, verdicts->moved).ptr);
     }
 }
 
@@ -28,11 +48,13 @@ void verdicts_print(const struct verdicts *verdicts, const char *error,
         .columns = 3};
 
     printf("%s of %s values would reach consumers changed\n"
-           "values: %s bytes sent, %s bytes stored\n\n",
-           print_number(arena, verdicts->changed).ptr,
+           "values: %s bytes sent, %s bytes stored\n",
+           print_number(arena, verdicts->changed[DECIDE_VALUE]).ptr,
            print_number(arena, verdicts->records).ptr,
            print_number(arena, verdicts->sent_bytes).ptr,
            print_number(arena, verdicts->stored_bytes).ptr);
+    verdicts_print_parts(verdicts, arena);
+    fputc('\n', stdout);
     for (enum chain_fate fate = 0; fate < CHAIN_FATES; fate++) {
         if (fate == CHAIN_KEEP || verdicts->fates[fate] > 0) {
             print_table_add(
@@ -56,9 +78,13 @@ void verdicts_print_json(const struct verdicts *verdicts, const char *error)
     printf(",\"records\":%" PRId64 ",\"changed\":%" PRId64
            ",\"sent_bytes\":%" PRId64 ",\"stored_bytes\":%" PRId64
            ",\"failed\":%" PRId64 ",\"error\":",
-           verdicts->records, verdicts->changed, verdicts->sent_bytes,
-           verdicts->stored_bytes, verdicts->failed);
+           verdicts->records, verdicts->changed[DECIDE_VALUE],
+           verdicts->sent_bytes, verdicts->stored_bytes, verdicts->failed);
     print_json_text(stdout, verdicts->failed == 0 ? STR_NULL : str_of(error));
+    printf(",\"changed_keys\":%" PRId64 ",\"changed_headers\":%" PRId64
+           ",\"changed_timestamps\":%" PRId64 ",\"moved\":%" PRId64,
+           verdicts->changed[DECIDE_KEY], verdicts->changed[DECIDE_HEADERS],
+           verdicts->changed[DECIDE_TIMESTAMP], verdicts->moved);
     fputs(",\"verdicts\":{", stdout);
     for (enum chain_fate fate = 0; fate < CHAIN_FATES; fate++) {
         printf("%s\"%s\":%" PRId64, fate == CHAIN_KEEP ? "" : ",",

@@ -10,13 +10,17 @@ struct verdicts {
     int64_t records;
     int64_t fates[CHAIN_FATES];
     struct why reasons[CHAIN_FATES]; /* the first of each fate */
-    int64_t changed;
+    int64_t changed[DECIDE_PARTS];
     int64_t failed;
     int64_t sent_bytes; /* of values */
     int64_t stored_bytes;
+    int64_t moved;
 };
 
 void verdicts_add(struct verdicts *verdicts, const struct decision *decision);
+/* What a config needs for a serializer that changes keys. */
+#define VERDICTS_KEY_NOTE "needs allow_key_change = true in config.lua"
+
 /* Prints a table. error: the first failure, if there is one. */
 void verdicts_print(const struct verdicts *verdicts, const char *error,
                     struct arena *arena);

@@ -15,6 +15,7 @@ struct round_member {
     struct str metadata;
     struct str assignment; /* of the last generation that had one */
     struct consumer_protocol_subscription subscription;
+    int32_t generation; /* in which it got the partitions that it claims */
 };
 
 static const char round_cooperative[] = "cooperative-sticky";
@@ -64,6 +65,14 @@ static const char *round_name_reason(enum group_reason reason)
     }
 }
 
+/* Kafka writes an address as "/127.0.0.1". */
+static struct str round_trim_host(struct str host)
+{
+    return host.len > 0 && host.ptr[0] == '/'
+               ? str_sub(host.ptr + 1, host.len - 1)
+               : host;
+}
+
 static void round_copy_member(struct round *round, int32_t m,
                               const struct group *group,
                               const struct round *before)
@@ -71,12 +80,8 @@ static void round_copy_member(struct round *round, int32_t m,
     struct arena *arena = &round->arena;
     struct seating_member *to = &round->seating.members[m];
     const struct group_member *from = group_find_member(group, to->id);
-    struct str host = from->client_host;
     struct str assignment = from->assignment;
 
-    if (host.len > 0 && host.ptr[0] == '/') { /* Kafka's form of an address */
-        host = str_sub(host.ptr + 1, host.len - 1);
-    }
     if (assignment.len == 0 && before != NULL) {
         int32_t old = seating_find_member(&before->seating, to->id);
 
@@ -87,7 +92,7 @@ static void round_copy_member(struct round *round, int32_t m,
     to->instance_id = arena_str(arena, from->instance_id);
     to->client_id = arena_str(
         arena, str_is_null(from->client_id) ? STR_LIT("") : from->client_id);
-    to->host = arena_str(arena, host);
+    to->host = arena_str(arena, round_trim_host(from->client_host));
     to->joined_at_ms = from->joined_at_ms;
     round->members[m].metadata =
         arena_str(arena, group_member_metadata(group, from));
@@ -117,6 +122,38 @@ void round_begin(struct round *round, const struct group *group,
                  sizeof(*seating->members));
     for (int32_t m = 0; m < seating->members_count; m++) {
         round_copy_member(round, m, group, before);
+    }
+}
+
+void round_begin_described(
+    struct round *round,
+    const struct describe_groups_response_described_group *group)
+{
+    struct seating *seating = &round->seating;
+    size_t count = (size_t)group->members_count;
+
+    round->members = arena_array(&round->arena, count, sizeof(*round->members));
+    seating->group_id = group->group_id;
+    seating->generation = 1;
+    seating->reason = round_name_reason(GROUP_REASON_ASSIGNOR_CHANGED);
+    seating->members =
+        arena_array(&round->arena, count, sizeof(*seating->members));
+    seating->members_count = group->members_count;
+    for (size_t i = 0; i < count; i++) {
+        seating->members[i] = (struct seating_member){
+            .id = group->members[i].member_id,
+            .instance_id = group->members[i].group_instance_id,
+            .client_id = group->members[i].client_id,
+            .host = round_trim_host(group->members[i].client_host),
+            .joined_at_ms = -1};
+    }
+    seating_sort(seating->members, seating->members_count,
+                 sizeof(*seating->members));
+    for (size_t i = 0; i < count; i++) {
+        int32_t m = seating_find_member(seating, group->members[i].member_id);
+
+        round->members[m].metadata = group->members[i].member_metadata;
+        round->members[m].assignment = group->members[i].member_assignment;
     }
 }
 
@@ -232,6 +269,23 @@ enum err round_read(struct round *round, struct why *why)
 
 /* --- owners --- */
 
+/* The claim of the newer generation counts (KIP-792). Of equal claims none
+ * does, until the members have given the partition up. */
+static void round_note_claim(struct round *round, int32_t m, int32_t p)
+{
+    int32_t *owner = &round->seating.partitions[p].owner;
+    int32_t generation = round->members[m].generation;
+
+    if (round->claims[p] == SEATING_NONE ||
+        generation > round->members[*owner].generation) {
+        round->claims[p] = m;
+        *owner = m;
+    } else if (generation == round->members[*owner].generation && *owner != m) {
+        round->claims[p] = ROUND_SEVERAL;
+        *owner = m;
+    }
+}
+
 static void round_note_owner(struct round *round, int32_t m, struct str name,
                              const int32_t *ids, int32_t count)
 {
@@ -240,15 +294,35 @@ static void round_note_owner(struct round *round, int32_t m, struct str name,
     for (int32_t i = 0; i < count; i++) {
         int32_t p = seating_find_partition(&round->seating, topic, ids[i]);
 
-        if (p == SEATING_NONE || round->claims[p] == m) {
-            continue;
-        }
-        round->seating.partitions[p].owner = m;
-        if (round->is_cooperative) {
-            round->claims[p] =
-                round->claims[p] == SEATING_NONE ? m : ROUND_SEVERAL;
+        if (p != SEATING_NONE && round->is_cooperative) {
+            round_note_claim(round, m, p);
+        } else if (p != SEATING_NONE) {
+            round->seating.partitions[p].owner = m;
         }
     }
+}
+
+/* Before version 2 of the subscription, the generation is in the user data:
+ * alone (Java), or behind the last assignment (librdkafka). -1: unknown. */
+static int32_t
+round_find_generation(const struct consumer_protocol_subscription *from)
+{
+    struct reader r;
+    int32_t generation;
+
+    if (from->generation_id >= 0 || from->user_data.len == 0) {
+        return MAX(from->generation_id, -1);
+    }
+    reader_init(&r, from->user_data.ptr, from->user_data.len);
+    if (from->user_data.len > sizeof(generation)) {
+        for (int32_t topics = reader_i32(&r); topics > 0 && !r.failed;
+             topics--) {
+            (void)reader_str(&r, false);
+            (void)reader_take(&r, (size_t)reader_u32(&r) * sizeof(int32_t));
+        }
+    }
+    generation = reader_i32(&r);
+    return reader_finish(&r) ? -1 : MAX(generation, -1);
 }
 
 static void round_read_claims(struct round *round, int32_t m)
@@ -256,6 +330,7 @@ static void round_read_claims(struct round *round, int32_t m)
     const struct consumer_protocol_subscription *from =
         &round->members[m].subscription;
 
+    round->members[m].generation = round_find_generation(from);
     for (int32_t i = 0; i < from->owned_partitions_count; i++) {
         round_note_owner(round, m, from->owned_partitions[i].topic,
                          from->owned_partitions[i].partitions,

@@ -19,6 +19,7 @@
 
 #include "coord/group_core.h"
 #include "tm/seating_core.h"
+#include "wire/describe_groups.h"
 
 /* Zero is valid; reset the arena in the end. */
 struct round {
@@ -43,6 +44,11 @@ MUST_USE enum err round_check_protocol(const struct group *group,
  * thread may still work on it. */
 void round_begin(struct round *round, const struct group *group,
                  const struct round *before);
+/* The same for a stable group as DescribeGroups tells of it, which is borrowed.
+ * Its generation and the times at which members joined are unknown. */
+void round_begin_described(
+    struct round *round,
+    const struct describe_groups_response_described_group *group);
 /* Offers the plan of a finished round, if it withheld partitions. */
 void round_inherit(struct round *round, const struct round *before);
 /* Errors: ERR_MALFORMED, ERR_TOO_LARGE. */

@@ -827,9 +827,13 @@ static const struct db_table db_tables[] = {
      .since = STATE_SCHEMA_OF_LINEUPS},
 
     /* plugin_errors, created_topics and the deleted_ tables: for people. */
-    {.writes = {{"insert into plugin_errors values "
-                 "(null, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+    {.writes = {{"insert into plugin_errors (at, topic, partition, record, "
+                 "plugin, generation, client_id, principal, file, line, "
+                 "message, count) values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
                  ROW_PLUGIN_ERROR_PUT},
+                {"update plugin_errors set key = ?, offset = ? where number = "
+                 "(select max(number) from plugin_errors)",
+                 ROW_PLUGIN_ERROR_RECORD},
                 {"delete from plugin_errors where number <= "
                  "(select max(number) from plugin_errors) - ?",
                  ROW_PLUGIN_ERRORS_TRIM}}},

@@ -67,6 +67,7 @@
     KIND(LINEUP_PUT, "plugin_lineups put", 4)                                  \
     KIND(LINEUP_DELETE, "plugin_lineups delete", 1)                            \
     KIND(PLUGIN_ERROR_PUT, "plugin_errors put", 12)                            \
+    KIND(PLUGIN_ERROR_RECORD, "plugin_errors record", 2)                       \
     KIND(PLUGIN_ERRORS_TRIM, "plugin_errors trim", 1)                          \
     KIND(BROKER_STATE, "brokers state", 6)                                     \
     KIND(BROKER_DELETE, "brokers delete", 1)                                   \

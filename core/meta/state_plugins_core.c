@@ -1,5 +1,6 @@
 /* state_plugins_core.c - plugins: their source, the topics that they work for,
  * and what went wrong in them. A part of state_core.c. */
+#include "base/text.h"
 #include "meta/state_private.h"
 
 /* a: may be NULL. */
@@ -252,6 +253,24 @@ void state_detach_deleted(struct state_step *step, const struct topic *topic)
     }
 }
 
+/* The key is text if it can be, so that it equals a string in SQL. */
+static void
+state_note_failed_record(struct rows *rows,
+                         const struct command_note_plugin_errors_error *e)
+{
+    rows_add(rows, ROW_PLUGIN_ERROR_RECORD);
+    if (str_is_null(e->key) || text_is_utf8(e->key)) {
+        rows_text(rows, e->key);
+    } else {
+        rows_blob(rows, e->key);
+    }
+    if (e->offset < 0) {
+        rows_null(rows);
+    } else {
+        rows_i64(rows, e->offset);
+    }
+}
+
 enum err state_note_plugin_errors(struct state_step *step,
                                   const struct command_note_plugin_errors *c)
 {
@@ -282,6 +301,10 @@ enum err state_note_plugin_errors(struct state_step *step,
         }
         rows_text(rows, e->message);
         rows_i64(rows, e->count);
+        if (step->state->schema_version >= STATE_SCHEMA_OF_FEATURES &&
+            (!str_is_null(e->key) || e->offset >= 0)) {
+            state_note_failed_record(rows, e);
+        }
     }
     rows_add(rows, ROW_PLUGIN_ERRORS_TRIM);
     rows_i64(rows, STATE_PLUGIN_ERRORS_MAX);

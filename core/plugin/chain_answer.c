@@ -218,8 +218,8 @@ void chain_answer_read(const struct chain_pass *pass, struct chain_answer *out)
     /* A number is the count of string.gsub(). */
     if (lua_type(lua, -1) == LUA_TSTRING || lua_istable(lua, -1)) {
         plugin_warn(pass->member->plugin,
-                    "returned several values, and only the first counts: "
-                    PLUGIN_NO_SPLITTING);
+                    "returned several values, and only the first "
+                    "counts: " PLUGIN_NO_SPLITTING);
     }
     lua_pop(lua, 1);
     if (type == LUA_TSTRING) {

@@ -11,7 +11,11 @@
 
 #include "script/lexer.h"
 
-enum { NAMES_COMPLAINTS_MAX = 20, NAMES_NEAR_MAX = 500, NAMES_PATH_BYTES_MAX = 200, };
+enum {
+    NAMES_COMPLAINTS_MAX = 20,
+    NAMES_NEAR_MAX = 500,
+    NAMES_PATH_BYTES_MAX = 200,
+};
 
 struct names_local {
     struct str name;

@@ -73,7 +73,7 @@ void plugin_warn(struct plugin *plugin, const char *text);
 void plugin_check_verdict(struct plugin *plugin, bool is_returned);
 
 /* The end of messages for scripts that try one of these. */
-#define PLUGIN_NO_ROUTING "sending a record to another topic is not supported"
+#define PLUGIN_NO_ROUTING   "sending a record to another topic is not supported"
 #define PLUGIN_NO_SPLITTING "splitting a record into several is not supported"
 
 /* Sets a field of the table at the top, unless text is null. MAY_LJMP. */

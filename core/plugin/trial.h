@@ -43,12 +43,9 @@ MUST_USE enum err trial_batch(struct arena *arena,
                               const struct batch_record *records, int32_t count,
                               struct plugin_batch *batch);
 
-/* Runs a serializer over such a batch, with default limits and on_error, and
- * with key changes allowed. Errors: those of chain.h, explained in batch->why.
- */
-MUST_USE enum err trial_serialize(struct plugin *plugin,
-                                  struct plugin_batch *batch, bool is_fetch,
-                                  struct arena *arena,
-                                  struct chain_result *out);
+/* The input of a chain for such a batch, with the default limits. The caller
+ * sets its members. */
+struct chain_input trial_chain_input(const struct plugin_batch *batch,
+                                     bool is_fetch);
 
 #endif

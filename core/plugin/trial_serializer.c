@@ -8,24 +8,32 @@
 /* The default of max.message.bytes, and the most that a broker unpacks. */
 enum { TRIAL_RECORD_BYTES_MAX = 1048588, TRIAL_BYTES_MAX = 64 << 20 };
 
-enum err trial_serialize(struct plugin *plugin, struct plugin_batch *batch,
-                         bool is_fetch, struct arena *arena,
-                         struct chain_result *out)
+struct chain_input trial_chain_input(const struct plugin_batch *batch,
+                                     bool is_fetch)
 {
-    struct chain_member member = {
-        .plugin = plugin,
-        .hooks = plugin_program_manifest(plugin->program)->hooks,
-        .allows_key_change = true};
-    const struct chain_input input = {
-        .members = &member,
-        .members_count = 1,
+    return (struct chain_input){
         .header = batch->header,
         .payload = batch->payload,
         .context = batch->context,
         .partition = batch->lane,
         .record_bytes_max = is_fetch ? TRIAL_BYTES_MAX : TRIAL_RECORD_BYTES_MAX,
         .bytes_max = TRIAL_BYTES_MAX};
+}
 
+/* Runs a serializer with the default on_error, and with key changes allowed.
+ * Errors: those of chain.h, explained in batch->why. */
+static enum err trial_serialize(struct plugin *plugin,
+                                struct plugin_batch *batch, bool is_fetch,
+                                struct arena *arena, struct chain_result *out)
+{
+    struct chain_member member = {
+        .plugin = plugin,
+        .hooks = plugin_program_manifest(plugin->program)->hooks,
+        .allows_key_change = true};
+    struct chain_input input = trial_chain_input(batch, is_fetch);
+
+    input.members = &member;
+    input.members_count = 1;
     return (is_fetch ? chain_fetch : chain_produce)(&input, arena, out,
                                                     &batch->why);
 }

@@ -189,6 +189,22 @@ static enum partitioner_verdict partitioner_settle(struct runner *runner,
                : PARTITIONER_MOVES;
 }
 
+/* The key of the first record that failed; null if none has. */
+static struct str partitioner_find_failed_key(const struct plugin_batch *batch)
+{
+    struct record_iter iter;
+    struct record record;
+
+    record_iter_init(&iter, batch->header, batch->payload);
+    for (int32_t i = 0; batch->failures > 0 && record_iter_next(&iter, &record);
+         i++) {
+        if (i == batch->failed_record) {
+            return record.key;
+        }
+    }
+    return STR_NULL;
+}
+
 /* Runs the script, or fails for it if it is disabled or cannot be opened.
  * Returns whether the script gave its own answer for every record. */
 static bool partitioner_run(struct runner *runner, struct partitioner_ask *ask,
@@ -210,6 +226,7 @@ static bool partitioner_run(struct runner *runner, struct partitioner_ask *ask,
     }
     call.failures = batch->failures;
     call.failed_record = batch->failed_record;
+    call.failed_key = partitioner_find_failed_key(batch);
     call.timed_out = batch->overruns.count > 0;
     call.ran_away = batch->overruns.runaways > 0;
     runner_leave(runner, &call);

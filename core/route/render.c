@@ -1,6 +1,7 @@
 /* render.c - turns stored batches into the batches that a consumer gets. */
 #include "route/render.h"
 
+#include "attach/policy.h"
 #include "route/render_batch.h"
 #include "script/watchdog.h"
 
@@ -18,23 +19,11 @@ struct render_chain {
     int32_t count;
 };
 
-static enum chain_on_error render_on_error(const struct attachment *attachment)
-{
-    switch (attachment->on_fetch_error) {
-    case ATTACHMENT_MARK:
-        return CHAIN_ON_ERROR_MARK;
-    case ATTACHMENT_PASS:
-        return CHAIN_ON_ERROR_PASS;
-    default:
-        return CHAIN_ON_ERROR_DEFAULT;
-    }
-}
-
 static void render_enter(struct render *render, struct render_chain *chain,
                          struct runner *runner, enum plugin_hook hook)
 {
-    const struct attachment *attachment = runner_attachment(runner);
     int32_t at = chain->count++;
+    struct chain_member *member = &chain->members[at];
     struct why why;
 
     chain->runners[at] = runner;
@@ -42,14 +31,12 @@ static void render_enter(struct render *render, struct render_chain *chain,
                                             .thread = env_compute_thread(),
                                             .partition = render->partition,
                                             .context = &render->context};
-    chain->members[at] = (struct chain_member){
-        .plugin = runner_enter(runner, &chain->calls[at], &why),
-        .absence = STR_LIT("the plugin is not running"),
-        .hooks = PLUGIN_BIT(hook),
-        .on_error = render_on_error(attachment),
-        .is_shadow = attachment->mode == ATTACHMENT_SHADOW};
-    if (chain->members[at].plugin == NULL && !chain->members[at].is_shadow) {
-        render->absent = attachment->plugin;
+    *member = policy_member(runner_attachment(runner), true);
+    member->plugin = runner_enter(runner, &chain->calls[at], &why);
+    member->absence = STR_LIT("the plugin is not running");
+    member->hooks = PLUGIN_BIT(hook);
+    if (member->plugin == NULL && !member->is_shadow) {
+        render->absent = runner_attachment(runner)->plugin;
     }
 }
 
@@ -62,6 +49,9 @@ static void render_leave(struct render_chain *chain, int32_t at)
     call->records = tally->records;
     call->failures = tally->failures;
     call->failed_record = tally->failed_record;
+    call->failed_key = tally->failed_key;
+    call->is_stored = true;
+    call->failed_offset = tally->failed_offset;
     call->timed_out = tally->overruns.count > 0;
     /* One slow record is read again and again. It must not disable the plugin,
      * which would cost all consumers the values of good records. */

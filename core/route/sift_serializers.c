@@ -2,6 +2,7 @@
  * their verdicts, and turns them into homes or into a refusal. */
 #include "route/sift.h"
 
+#include "attach/policy.h"
 #include "base/trace.h"
 #include "plugin/chain.h"
 
@@ -13,22 +14,6 @@ struct sift_chain {
     int32_t count;
     struct chain_result result;
 };
-
-static enum chain_on_error sift_on_error(enum attachment_on_error word)
-{
-    switch (word) {
-    case ATTACHMENT_DEAD_LETTER:
-        return CHAIN_ON_ERROR_DEAD_LETTER;
-    case ATTACHMENT_MARK:
-        return CHAIN_ON_ERROR_MARK;
-    case ATTACHMENT_DROP:
-        return CHAIN_ON_ERROR_DROP;
-    case ATTACHMENT_PASS:
-        return CHAIN_ON_ERROR_PASS;
-    default:
-        return CHAIN_ON_ERROR_REJECT;
-    }
-}
 
 /* Adds the serializer to the chain if it has a hook that `flags` name. */
 static void sift_enter(struct sift *sift, struct sift_chain *chain,
@@ -48,12 +33,8 @@ static void sift_enter(struct sift *sift, struct sift_chain *chain,
                                  .thread = env_compute_thread(),
                                  .partition = sift->asker->partition,
                                  .context = &sift->asker->context};
-    *member = (struct chain_member){
-        .plugin = runner_enter(runner, call, &why),
-        .on_error = sift_on_error(attachment->on_error),
-        .allows_key_change =
-            (attachment->flags & ATTACHMENT_ALLOWS_KEY_CHANGE) != 0,
-        .is_shadow = attachment->mode == ATTACHMENT_SHADOW};
+    *member = policy_member(attachment, false);
+    member->plugin = runner_enter(runner, call, &why);
     if ((flags & ATTACHMENT_HAS_ON_PRODUCE) != 0) {
         member->hooks |= PLUGIN_BIT(PLUGIN_ON_PRODUCE);
     }
@@ -87,6 +68,7 @@ static void sift_leave(struct sift *sift, struct sift_chain *chain, int32_t at)
     call->records = tally->records;
     call->failures = tally->failures;
     call->failed_record = tally->failed_record;
+    call->failed_key = tally->failed_key;
     call->timed_out = tally->overruns.count > 0;
     /* The records of a retry have passed once, so their size is no excuse. */
     call->ran_away =

@@ -23,8 +23,7 @@ static int readonly_assign(lua_State *lua)
 /* What to write in place of a name that people know from elsewhere; or NULL. */
 static const char *readonly_remedy(const char *table, const char *name)
 {
-    static const char random[] =
-        "use tm.random, with needs = { \"random\" }";
+    static const char random[] = "use tm.random, with needs = { \"random\" }";
     static const char hashes[] =
         "use tm.hash.sha256, or a faster hash such as tm.hash.xxh64";
     static const char *const known[][3] = {

@@ -9,6 +9,7 @@
  * Nothing stops at the first error: all of them are told at once. */
 #include "settings/settings.h"
 #include "base/mem.h"
+#include "base/trace.h"
 #include "settings/settings_private.h"
 #include "script/evaluate.h"
 #include <stdlib.h>
@@ -199,6 +200,12 @@ void settings_tell(const char *report, const char *outcome)
     }
     fprintf(stderr, "%s%zu error%s, %s\n", report, errors,
             errors == 1 ? "" : "s", outcome);
+}
+
+void settings_set_log_level(const struct settings *settings)
+{
+    trace_level_set(settings->log_level == LOG_LEVEL_DEBUG ? TRACE_DEBUG
+                                                           : TRACE_INFO);
 }
 
 void settings_free(struct settings *settings)

@@ -22,6 +22,8 @@ enum settings_auto_create {
     AUTO_CREATE_OFF,
 };
 
+enum settings_log_level { LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
+
 struct settings_listener {
     const char *name;      /* "PLAINTEXT" unless named */
     const char *bind_host; /* an IPv4 or IPv6 address, without brackets */
@@ -194,6 +196,7 @@ struct settings {
     } coordinator;
 
     enum settings_auto_create auto_create;
+    enum settings_log_level log_level;
     bool strict; /* the file is complete, and some warnings are errors */
 
     struct settings_folders plugins; /* where plugins are, first one first */
@@ -307,6 +310,9 @@ struct topic_settings settings_topic_defaults(const struct settings *settings);
 void settings_compare(const struct settings *before,
                       const struct settings *after,
                       void (*each)(void *arg, const char *path), void *arg);
+
+/* Makes trace() follow log_level. */
+void settings_set_log_level(const struct settings *settings);
 
 /* settings: NULL is accepted. */
 void settings_free(struct settings *settings);

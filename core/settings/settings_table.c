@@ -43,6 +43,7 @@ enum {
 
 static const char *const settings_auto_create_words[] = {"loopback", "true",
                                                          "false", NULL};
+static const char *const settings_log_level_words[] = {"info", "debug", NULL};
 static const char *const settings_state_words[] = {"present", "absent", NULL};
 static const char *const settings_mode_words[] = {"live", "shadow", "guard",
                                                   NULL};
@@ -71,6 +72,10 @@ const struct setting settings_scalars[] = {
          settings_auto_create_words, "auto.create.topics.enable", "false",
          "Whether the broker creates a topic when a client asks for one that "
          "does not exist; \"loopback\": only for clients on this machine."),
+    WORD("log_level", struct settings, log_level, "info",
+         settings_log_level_words, NULL, "debug",
+         "With \"debug\", the broker's log also has the lines of tm.log.debug. "
+         "SIGHUP applies a change."),
     SETTING("allow_insecure", FLAG, allow_insecure, "false", 0, 1, NULL, "true",
             "Allows listeners without authentication on addresses that other "
             "machines can reach."),

@@ -95,8 +95,8 @@ struct str json_path_plain(lua_State *lua, struct str text, struct str path,
     if (!has_root && memchr(path.ptr, '[', path.len) == NULL) {
         return path;
     }
-    plain = json_path_join(str_sub(path.ptr + has_root, path.len - has_root),
-                           room);
+    plain =
+        json_path_join(str_sub(path.ptr + has_root, path.len - has_root), room);
     if (str_is_null(plain) && has_root) {
         luaL_where(lua, 1);
         tm_log_pitfall(lua,

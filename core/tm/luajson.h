@@ -35,10 +35,10 @@ bool luajson_is_hidden_mark(lua_State *lua, int index);
 /* Pushes a JSON string without its escapes. MAY_LJMP. */
 void luajson_push_text(lua_State *lua, const struct jsonscan_value *value);
 
-/* Pushes the value at the path ("a.b.0" or "$.a.b[0]"), or nil where there is none; or nil
- * and a text where it is not JSON. Gives how many were pushed. text: null is
- * accepted, and has no value. is_big_text: a whole number that does not fit
- * becomes text in place of a float. MAY_LJMP. */
+/* Pushes the value at the path ("a.b.0" or "$.a.b[0]"), or nil where there is
+ * none; or nil and a text where it is not JSON. Gives how many were pushed.
+ * text: null is accepted, and has no value. is_big_text: a whole number that
+ * does not fit becomes text in place of a float. MAY_LJMP. */
 int luajson_push_at(lua_State *lua, struct str text, struct str path,
                     bool is_big_text);
 /* The same for the whole text, with nothing behind it. MAY_LJMP. */

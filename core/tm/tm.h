@@ -59,7 +59,7 @@ struct tm_shared;
 
 enum {
     TM_LOG_GATES = 64,
-    TM_WARNINGS_MAX = 16, /* different ones of a Lua state */
+    TM_WARNINGS_MAX = 16,   /* different ones of a Lua state */
     TM_BYTES_MAX = 1 << 20, /* of what a function makes */
     TM_DEPTH_MAX = 100,     /* of tables in it */
 };
@@ -83,7 +83,7 @@ struct tm_host {
     uint64_t warned[TM_WARNINGS_MAX]; /* hashes of tm_log_pitfall()'s lines */
     size_t warned_count;
     bool has_made_verdict; /* for the current record */
-    struct tm_out out; /* kept here, so that an error does not lose it */
+    struct tm_out out;     /* kept here, so that an error does not lose it */
     struct arena scratch;
     struct spellings spellings;
     /* For the current record, the script has read JSON behind a registry's

@@ -372,7 +372,7 @@
 
 ---Lines in the broker's log: from each place 5 a second, of 1 KiB at most.
 ---@class tidemark.tm.log
----Writes a line that is seen only where the broker says more than usual.
+---Writes a line for `plugin run`, and for a broker with log_level debug.
 ---@field debug fun(format: any, ...: any)
 ---Writes a line, formatted as string.format does; print() does it too.
 ---@field info fun(format: any, ...: any)

@@ -120,3 +120,13 @@ create table plugin_history (
 );
 create index plugin_history_by_place
 on plugin_history (topic, stage, group_pattern);
+
+-- The record for which a plugin failed. key has no type: it is text or a blob.
+alter table plugin_errors add column key;
+alter table plugin_errors add column offset integer;
+drop view readable_plugin_errors;
+create view readable_plugin_errors as
+select number, strftime('%Y-%m-%dT%H:%M:%fZ', at / 1000.0, 'unixepoch') as at,
+    topic, partition, record, plugin, generation, client_id, principal, file,
+    line, message, count, key, offset
+from plugin_errors;

@@ -9,6 +9,7 @@
 #include "base/registry.h"
 #include "plugin/plugin_globals.h"
 #include "script/vm.h"
+#include "tm/json_path.h"
 #include "tm/luajson.h"
 #include "tm/tm_json.h"
 #include "tm/tm_msgpack.h"
@@ -70,6 +71,12 @@ static bool edit(lua_State *lua, const struct input *input, const char *how)
 
 static void change(lua_State *lua, const struct input *input)
 {
+    struct str json = registry_payload(input->text);
+    char room[JSON_PATH_BYTES_MAX];
+    struct str path =
+        input->path.len > 1 && json_path_has_root(json, input->path)
+            ? json_path_plain(lua, json, input->path, room)
+            : input->path;
     struct jsonscan_value value;
     bool failed;
 
@@ -78,7 +85,7 @@ static void change(lua_State *lua, const struct input *input)
     lua_pushinteger(lua, 77);
     lua_rawset(lua, -3);
     if (edit(lua, input, "set")) {
-        must(jsonscan_find(registry_payload(tm_check_str(lua, -1)), input->path,
+        must(jsonscan_find(registry_payload(tm_check_str(lua, -1)), path,
                            &value, &failed));
         must(str_eq(value.text, STR_LIT("77")));
     }
@@ -160,7 +167,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     const uint8_t *line = bytes == 0 ? NULL : memchr(data, '\n', bytes);
     size_t before = line == NULL ? 0 : (size_t)(line - data);
-    struct tm_host host = {.plugin = "fuzz"};
+    struct tm_host host = {.plugin = "fuzz", .is_silent = true};
     struct input input;
     struct why why;
     struct vm vm;

@@ -88,6 +88,14 @@ def test_shipped_plugins_are_found_by_name(staged, start_broker, tmp_path):
     assert '"plugin":"crc32"' in done.stdout, done
 
 
+def test_a_new_plugin_says_where_the_broker_looks(staged, tmp_path):
+    told = subprocess.run(
+        [staged.program, "plugin", "new", "mine"], cwd=tmp_path, text=True,
+        capture_output=True, timeout=60, check=True).stdout
+    assert told.endswith(
+        f" plugins/mine.lua {staged.config.parent}/plugins/mine.lua\n")
+
+
 def test_the_unit_names_what_was_installed(staged):
     unit = next(staged.root.rglob("tidemark.service")).read_text()
     assert ("ExecStart=/usr/bin/tidemark serve --config "

@@ -255,7 +255,8 @@ def test_a_broker_tells_what_its_plugins_do(kit, start_broker):
         "topic": "a", "partition": 0, "record": 1, "plugin": "by-country",
         "generation": 1, "client_id": "tidemark-cli",
         "principal": "User:ANONYMOUS", "file": "plugins/by-country.lua",
-        "line": 4, "message": "a bad key", "count": 1}
+        "line": 4, "message": "a bad key", "count": 1, "key": "bad",
+        "offset": None}
     assert "plugins/by-country.lua:4: a bad key" in kit.run("errors", *data)
     assert "shadow  works" in kit.run("list", *data)
     # It is in the database, too, within a second.

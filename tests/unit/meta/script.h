@@ -214,6 +214,8 @@ static inline void script_failed(const struct script_words *w,
             .file = STR_LIT("p.lua"),
             .line = i % 2 == 0 ? 3 : 0,
             .message = STR_LIT("oops"),
+            .key = i % 2 == 0 ? STR_LIT("k") : STR_NULL,
+            .offset = i % 2 == 0 ? i : -1,
             .count = 1};
     }
 }

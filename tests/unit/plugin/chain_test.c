@@ -236,10 +236,10 @@ static void nonsense_and_blow_ups_fail_only_their_record(void **state)
     static const char *const cases[][2] = {
         {"return false", "p.lua:2: returned a boolean"},
         {"return 1", "returned a number"},
-        {"return r", "returned a userdata"},
+        {"return r", "returned the record, which is read-only"},
         {"return nil, 'why'", "p.lua:2: why"},
         {"return { id = 1 }", "not id"},
-        {"return { 'x' }", "not an unnamed value"},
+        {"return { 'x' }", "splitting a record into several"},
         {"return { value = {} }", "a value that is not a string"},
         {"return { key = 'x' }", "allow_key_change"},
         {"return { timestamp = 0/0 }", "whole milliseconds"},
