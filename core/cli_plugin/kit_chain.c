@@ -8,7 +8,7 @@
 
 /* The plugins that the config has for the topic or group, in their order. */
 struct kit_declared {
-    const struct settings_plugin *items[LINEUP_SERIALIZERS_MAX + 1];
+    const struct settings_plugin *items[KIT_CHAIN_MAX];
     int32_t count;
     int32_t partitions; /* 0: the config has no such topic */
 };
@@ -63,6 +63,7 @@ static void kit_chain_list(const struct kit_chain *chain,
         kit_chain_declare(out, &topic->serializers->items[i]);
     }
     kit_chain_declare(out, topic->partitioner);
+    kit_chain_declare(out, topic->shadow);
 }
 
 /* Reads the config without running its plugins: those of other topics may be

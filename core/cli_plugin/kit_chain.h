@@ -9,15 +9,18 @@
 #include "cli_plugin/decide.h"
 #include "cli_plugin/kit.h"
 
+/* The serializers, a partitioner and its shadow. */
+enum { KIT_CHAIN_MAX = LINEUP_SERIALIZERS_MAX + 2 };
+
 struct kit_chain {
     struct str topic; /* null: none was named */
     struct str group; /* likewise */
     bool logs_all;    /* as in struct plugin_spec */
     /* A broken config is reported, and the operand runs without it. */
     bool may_skip_config;
-    struct kit kits[LINEUP_SERIALIZERS_MAX + 1]; /* out: at least one */
-    int32_t count;                               /* out */
-    struct settings *settings;                   /* private; NULL: not read */
+    struct kit kits[KIT_CHAIN_MAX]; /* out: at least one */
+    int32_t count;                  /* out */
+    struct settings *settings;      /* private; NULL: not read */
 };
 
 /* Finds, loads and starts the plugins, and hands them to decide. If

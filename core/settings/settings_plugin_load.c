@@ -3,6 +3,7 @@
 #include "settings/settings_private.h"
 
 #include "attach/runner.h"
+#include "plugin/review.h"
 
 /* A plugin whose files were read. */
 struct settings_source {
@@ -254,8 +255,9 @@ void settings_describe_plugin(struct settings_plugin *plugin,
     load_keep_secrets(plugin, arena, manifest);
 }
 
-/* Loads it with the partitions that the topic will have. */
-static void load_try(struct plugin_taken *p)
+/* Loads it with the partitions that the topic will have. is_new: no other topic
+ * has had this source, so its lines are reviewed. */
+static void load_try(struct plugin_taken *p, bool is_new)
 {
     struct settings *out = p->work->out;
     struct plugin_spec spec = settings_plugin_spec(
@@ -269,6 +271,9 @@ static void load_try(struct plugin_taken *p)
     if (plugin_program_new(&spec, &program, NULL) == ERR_NONE) {
         settings_describe_plugin(p->out, plugin_program_manifest(program),
                                  &out->arena);
+        if (is_new) {
+            review_program(program, &p->work->doubts, &p->work->doubts);
+        }
         plugin_program_unref(program);
         return;
     }
@@ -281,15 +286,38 @@ static void load_try(struct plugin_taken *p)
     }
 }
 
+/* `plugin new` writes to ./plugins, wherever the config is. */
+static const char *load_advise_copy(const struct plugin_taken *p)
+{
+    const struct settings_folders *folders = &p->work->out->plugins;
+    struct arena *arena = p->work->complaints.arena;
+    const char *file =
+        arena_printf(arena, "%s.lua", p->out->spec.plugin.ptr).ptr;
+    const char *here = arena_printf(arena, "./plugins/%s", file).ptr;
+    const char *there;
+
+    if (folders->count == 0 || !disk_exists(disk_real(), here)) {
+        return "";
+    }
+    there = arena_printf(arena, "%s/%s", folders->items[0].path, file).ptr;
+    return disk_exists(disk_real(), there)
+               ? ""
+               : arena_printf(arena, "; copy %s to %s", here, there).ptr;
+}
+
 void settings_load_plugin(struct plugin_taken *p)
 {
+    const struct settings_source *known = p->work->sources;
     struct why why = {""};
+    enum err err = load_read(p, &why);
 
-    if (load_read(p, &why) != ERR_NONE) {
+    if (err) {
         complaint_add(load_complaints(p), p->given->value->place,
-                      p->given->path, "%s", why.text);
+                      p->given->path, "%s%s", why.text,
+                      err == ERR_NOT_FOUND ? load_advise_copy(p) : "");
         p->is_wrong = true;
     } else if (!p->is_wrong && !p->work->input->skips_plugin_checks) {
-        load_try(p);
+        load_try(p,
+                 p->plugin->kind == VALUE_INLINE || p->work->sources != known);
     }
 }

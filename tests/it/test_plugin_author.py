@@ -345,3 +345,22 @@ def test_the_claim_of_the_newer_generation_counts(broker, form):
             other.send_join(claim(form, theirs))
             complete(members)
             assert (wanted.owned, other.owned) == (owned, {}), step
+
+
+def test_the_config_is_checked_with_the_same_rules(kit):
+    folder = serializer(kit, "if r.key == 'x' then tm.hash.md5('') end")
+    (folder / "etc").mkdir()
+
+    def check(config, more=""):
+        (folder / config).write_text(more + """topics = {
+          a = { serializers = { "p" } }, b = { serializers = { "p" } } }""")
+        done = subprocess.run(
+            [clients.PROGRAM, "config", "check", "--config", config],
+            cwd=folder, text=True, capture_output=True, timeout=100, check=False)
+        return done.returncode, done.stderr
+
+    code, told = check("config.lua")
+    assert (code, told.count('tm.hash has no "md5"')) == (0, 1)
+    assert check("config.lua", "strict = true ")[0] == 1
+    assert "copy ./plugins/p.lua to etc/plugins/p.lua" in check(
+        "etc/config.lua")[1]
