@@ -235,7 +235,10 @@ static void expr_test(struct rewrite *r, struct term *left, struct token sign)
         }
         return;
     }
-    if (token_is(sign, "between") && rewrite_take(r, "and")) {
+    if (token_is(sign, "between")) {
+        if (!rewrite_take(r, "and")) {
+            return; /* the frame of a window: ROWS BETWEEN 1 PRECEDING */
+        }
         left->next->next = expr_above(r, LEVEL_EQUAL);
     }
     type_compare(r, left, token_is(sign, "between"));

@@ -21,7 +21,7 @@ enum type_kind {
     TYPE_DATE,     /* a date that is not from a column: '2026-01-31', date() */
     TYPE_TEXT,     /* another string in quotes, and not a number */
     TYPE_JULIAN,   /* julianday() of such a date */
-    TYPE_MISTAKEN, /* a date that SQLite reads as its year: date() - 1 */
+    TYPE_MISTAKEN, /* meant as a date, but not one: date() - 1 */
 };
 
 /* What is known about the values of an expression. */

@@ -10,8 +10,8 @@
 
 enum { TYPE_SECOND_MS = 1000 };
 
-static const char type_use_a_date[] = "a time is compared with a number that "
-                                      "only looks like a date; " TIME_REMEDY;
+static const char type_use_a_date[] =
+    "SQLite does not read this as a time; " TIME_REMEDY;
 
 static struct type type_of(enum type_kind kind)
 {
@@ -240,6 +240,15 @@ static bool type_is_row(const struct term *term)
     return term->items != NULL && term->items->next != NULL;
 }
 
+/* Looks through further parentheses around a row: ((a, b)). */
+static void type_unwrap(struct term *term)
+{
+    while (!term->is_query && term->items != NULL && !type_is_row(term)) {
+        term->is_query = term->items->is_query;
+        term->items = term->items->items;
+    }
+}
+
 /* Compares rows column by column, by taking their items. */
 static void type_compare_rows(struct rewrite *r, struct term *rows,
                               bool is_ordered)
@@ -265,6 +274,9 @@ void type_compare(struct rewrite *r, struct term *operands, bool is_ordered)
 {
     struct type to = {0};
 
+    for (struct term *at = operands; at != NULL; at = at->next) {
+        type_unwrap(at);
+    }
     if (operands != NULL && type_is_row(operands)) {
         type_compare_rows(r, operands, is_ordered);
         return;
@@ -282,6 +294,7 @@ void type_compare_in(struct rewrite *r, struct term *left, struct term *set)
     struct conversion call;
     struct type to;
 
+    type_unwrap(left);
     if (!set->is_query || type_is_row(left) || set->items == NULL) {
         left->next = set->is_query ? set : set->items;
         type_compare(r, left, false);
@@ -387,6 +400,9 @@ struct type type_of_operator(struct rewrite *r, struct term *left,
     if (token_is(sign, "|| -> ->>")) {
         return type_of(TYPE_UNKNOWN);
     }
+    if (left->type.kind == TYPE_MISTAKEN && !left->type.is_mixed) {
+        return left->type;
+    }
     if (left->type.kind == TYPE_TIME && factor > 0 && factor < 1e15 &&
         token_is(sign, "* /")) {
         double unit_ms = token_is(sign, "/") ? left->type.unit_ms * factor
@@ -449,6 +465,35 @@ static void type_date_argument(struct rewrite *r, const struct term *time)
     }
 }
 
+/* Whether a date function gives NULL for these strings, as it does for
+ * datetime('yesterday'). False if an argument is not a string. */
+static bool type_is_no_date(struct rewrite *r, struct token function,
+                            const struct term *arguments)
+{
+    sqlite3_str *text = sqlite3_str_new(r->db);
+    sqlite3_stmt *call = NULL;
+    const struct term *at = arguments;
+    bool is_null;
+
+    sqlite3_str_appendf(text, "select %s(", function.text.ptr);
+    for (; at != NULL && at->first == at->last &&
+           rewrite_token(r, at->first).kind == TOKEN_STRING;
+         at = at->next) {
+        sqlite3_str_appendf(text, "%.*s%s",
+                            STR_ARG(rewrite_token(r, at->first).text),
+                            at->next == NULL ? "" : ",");
+    }
+    sqlite3_str_appendall(text, ")");
+    is_null = at == NULL && sqlite3_str_errcode(text) == SQLITE_OK &&
+              sqlite3_prepare_v2(r->db, sqlite3_str_value(text), -1, &call,
+                                 NULL) == SQLITE_OK &&
+              sqlite3_step(call) == SQLITE_ROW &&
+              sqlite3_column_type(call, 0) == SQLITE_NULL;
+    sqlite3_finalize(call);
+    sqlite3_free(sqlite3_str_finish(text));
+    return is_null;
+}
+
 static struct type type_of_date_call(struct rewrite *r, struct token function,
                                      const struct term *arguments)
 {
@@ -458,6 +503,9 @@ static struct type type_of_date_call(struct rewrite *r, struct token function,
     bool is_of_column = time != NULL && type_rank(time->type) > 0;
     struct type seconds = type_time(TYPE_SECOND_MS);
 
+    if (type_is_no_date(r, function, arguments)) {
+        return type_of(TYPE_MISTAKEN);
+    }
     if (time != NULL) {
         type_date_argument(r, time);
     }

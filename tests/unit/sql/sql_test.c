@@ -356,10 +356,9 @@ static void a_mistake_has_its_place_and_a_remedy(void **state)
          "this is not a query; .schema lag explains the columns "
          "of this table, and select * from lag shows its rows"},
         {"select 1; select 1 from lag where committed_at > 2026-01-31", 49,
-         "a time is compared with a number that only looks like a date; write "
-         "a UTC time "
-         "such as '2026-01-31' or '2026-01-31 12:00', ago('1h'), or "
-         "milliseconds since 1970"},
+         "SQLite does not read this as a time; write a UTC time such as "
+         "'2026-01-31' or "
+         "'2026-01-31 12:00', ago('1h'), or milliseconds since 1970"},
         {"select ago('1 parsec')", SIZE_MAX,
          "ago() takes a duration, such as ago('10m') or ago('7d')"},
         {"select * from connections", SIZE_MAX, "the broker went away"},
@@ -389,6 +388,7 @@ static void a_time_compares_with_a_date(void **state)
         "committed_at + 2000 < unixepoch('1970-01-01 00:00:03')",
         "(committed_at + 2000) / 1000 < strftime('%s', '1970-01-01 00:00:03')",
         "committed_at / 1000 >= '1970-01-01'",
+        "((committed_at, 1)) > (('1970-01-01', 1))",
         "committed_at - '1970-01-01' = 5",
         "ifnull(expire_at, committed_at) > '1970-01-01'",
         "ifnull(expire_at, 'never') = 'never'",
@@ -441,6 +441,8 @@ static void a_time_refuses_what_is_not_a_time(void **state)
         "committed_at > 2026-01-31",
         "committed_at > current_date - 1",
         "committed_at > cast('2026-01-31' as date)",
+        "committed_at > datetime('now', '-1 dya')",
+        "committed_at > unixepoch('31.01.2026') * 1000",
         "committed_at > julianday('now')",
         "committed_at > now() - '1 day'",
         "committed_at > time('now')",
