@@ -30,6 +30,7 @@ struct type {
     double unit_ms; /* of TYPE_TIME: 1; 1000 for at / 1000 */
     bool is_made;   /* by one of SQLite's date functions */
     bool is_mixed;  /* may also be another text: ifnull(expire_at, 'never') */
+    bool is_year;   /* of TYPE_MISTAKEN: '2026', the start of a time as text */
     bool is_column; /* the value of a time column, unchanged */
 };
 

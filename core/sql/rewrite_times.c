@@ -68,7 +68,7 @@ struct type type_of_string(struct str value)
     if (str_to_i64(value, &number) &&
         ((number >= 1900 && number < 2200) ||
          (number >= 19000101 && number < 22000101))) {
-        return (struct type){.kind = TYPE_MISTAKEN, .is_mixed = true};
+        return (struct type){.kind = TYPE_MISTAKEN, .is_year = number < 2200};
     }
     (void)strtod(value.ptr, &end);
     return type_of(*end == '\0' ? TYPE_UNKNOWN : TYPE_TEXT);
@@ -147,7 +147,7 @@ static struct conversion type_to_stamp(struct rewrite *r, size_t at,
                                        bool is_ordered)
 {
     /* A year in quotes is the start of a time as text, and compares well. */
-    if ((from.kind == TYPE_MISTAKEN && !from.is_mixed) ||
+    if ((from.kind == TYPE_MISTAKEN && !from.is_year) ||
         from.kind == TYPE_JULIAN) {
         rewrite_fail(r, at, type_use_a_date);
     }
@@ -370,7 +370,7 @@ static struct type type_of_sum(struct rewrite *r, struct term *left,
         return type_of(TYPE_DERIVED);
     }
     if (a.kind == TYPE_DATE || a.kind == TYPE_STAMP ||
-        (a.kind == TYPE_MISTAKEN && !a.is_mixed) ||
+        (a.kind == TYPE_MISTAKEN && !a.is_year) ||
         type_lacks_quotes(r, left->first, right->last)) {
         return type_of(TYPE_MISTAKEN);
     }
@@ -400,7 +400,7 @@ struct type type_of_operator(struct rewrite *r, struct term *left,
     if (token_is(sign, "|| -> ->>")) {
         return type_of(TYPE_UNKNOWN);
     }
-    if (left->type.kind == TYPE_MISTAKEN && !left->type.is_mixed) {
+    if (left->type.kind == TYPE_MISTAKEN && !left->type.is_year) {
         return left->type;
     }
     if (left->type.kind == TYPE_TIME && factor > 0 && factor < 1e15 &&
@@ -457,7 +457,7 @@ static void type_date_argument(struct rewrite *r, const struct term *time)
     if (type_is_literal(r, time->next, "unixepoch") ||
         type_is_literal(r, time->next, "auto")) {
         if (unit_ms == 1) {
-            rewrite_wrap(r, time, "(", ") / 1000.0");
+            rewrite_wrap(r, time, "time_seconds(", ")");
         }
     } else if (unit_ms == 1 || unit_ms == TYPE_SECOND_MS) {
         rewrite_wrap(r, time, "time_text((",

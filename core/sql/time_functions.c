@@ -159,12 +159,27 @@ static void time_text(sqlite3_context *context, int count,
     }
 }
 
+static void time_seconds(sqlite3_context *context, int count,
+                         sqlite3_value **values)
+{
+    double number = sqlite3_value_double(values[0]);
+
+    (void)count;
+    if (number >= time_end_ms / 1000) {
+        sqlite3_result_double(context, number / 1000);
+    } else {
+        sqlite3_result_value(context, values[0]);
+    }
+}
+
 void time_functions_register(sqlite3 *db)
 {
     int flags = SQLITE_UTF8 | SQLITE_INNOCUOUS | SQLITE_DETERMINISTIC;
 
     must(sqlite3_create_function(db, "time_number", 3, flags, NULL, time_number,
                                  NULL, NULL) == SQLITE_OK);
+    must(sqlite3_create_function(db, "time_seconds", 1, flags, NULL,
+                                 time_seconds, NULL, NULL) == SQLITE_OK);
     must(sqlite3_create_function(db, "time_text", 2, flags, NULL, time_text,
                                  NULL, NULL) == SQLITE_OK);
 }

@@ -6,6 +6,9 @@
  *   time_text(value, is_strict)
  *       A date or a number of milliseconds becomes 2026-01-31T12:00:00.000Z.
  *       The start of such a text, such as 2026-01, stays.
+ *   time_seconds(value)
+ *       A number that is too large to count seconds since 1970 is taken for
+ *       milliseconds, and becomes seconds.
  *
  * Other text is an error if is_strict, and is unchanged otherwise. */
 #ifndef SQL_TIME_FUNCTIONS_H
@@ -17,7 +20,7 @@ struct sqlite3;
     "write a UTC time such as '2026-01-31' or '2026-01-31 12:00', ago('1h'), " \
     "or milliseconds since 1970"
 
-/* Gives the connection both functions. */
+/* Gives the connection these functions. */
 void time_functions_register(struct sqlite3 *db);
 
 #endif

@@ -409,12 +409,13 @@ static void a_time_compares_with_a_date(void **state)
         "'1970' "
         "and r.committed_at < '1970-01-01 00:01')",
         "date(committed_at) = '1970-01-01'",
-        "datetime(committed_at, 'unixepoch') = '1970-01-01 00:00:00'",
+        "date(committed_at + 1e12, 'unixepoch') = '2001-09-09'",
         "datetime(committed_at / 1000, 'unixepoch') like '1970-01-01 00%'",
         "datetime(committed_at) >= '1970-01-01T00:00:00Z'",
         "strftime('%Y %f', committed_at) = '1970 00.005'",
         "date(ago('1d')) < date('now')",
         /* These are unchanged. */
+        "time(committed_at, 'unixepoch') = '00:00:05'",
         "committed_at = 5 and committed_at = '5' and committed_at like '5%'",
         "(select created_at = 'x' from (select 'x' as created_at))",
         "topic > '2026-01-01' and typeof(committed_at) = 'integer'",
@@ -438,6 +439,7 @@ static void a_time_refuses_what_is_not_a_time(void **state)
         "committed_at < '2026-01'",
         "committed_at < '2026'",
         "committed_at < '20260131'",
+        "date(committed_at) < '20260131'",
         "committed_at > 2026-01-31",
         "committed_at > current_date - 1",
         "committed_at > cast('2026-01-31' as date)",
