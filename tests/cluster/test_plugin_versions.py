@@ -18,8 +18,9 @@ def test_a_shadow_is_summed_up_and_a_rollback_outlasts_sighup(new_cluster):
     (cluster.plugins / "live.lua").write_text("return function() return 1 end")
     (cluster.plugins / "trial.lua").write_text(TRIAL)
     cluster.start()
-    until("the shadow is attached", lambda: cluster[1].sql(
-        "select count(*) from plugin_attachments") == [(2,)])
+    until("the shadow is attached", lambda: all(
+        node.sql("select count(*) from plugin_attachments") == [(2,)]
+        for node in cluster))
     cluster.wait_in_sync("t")
     for index in range(3):
         cluster.produce("t", [b"0", b"1"], index)

@@ -4,7 +4,8 @@ import re
 import pytest
 
 import records
-from calls import append, fetch
+from calls import append
+from sifting import stored
 from test_plugins import goes_to
 from test_shadow import Served
 from wire import Connection
@@ -96,11 +97,27 @@ def test_flags_choose_the_topic_and_the_target(served):
     assert served.home("b") == 2
 
     for args, said in ((["nothing"], 'has no plugin "nothing"'),
-                       (["v", "--generation", "9"], "generation 9 .* not stored"),
+                       (["v", "--generation", "9"], "9 of .* is not stored"),
                        (["v", "--change", "99"], "change 99 attached no"),
                        (["v", "--topic", "c"], "no such topic or group uses"),
                        (["old"], "no topic or group uses")):
-        assert re.search(said, rollback(served, *args, "--yes", status=1).stderr)
+        done = rollback(served, *args, "--yes", status=1)
+        assert re.search(said, done.stderr)
+
+
+def test_a_version_that_the_broker_cannot_load_is_not_restored(served):
+    secret = served.path / "secret"
+    secret.write_text("a secret")
+    served.plugin("v", TO.replace("VERSION", "1.0.0"))
+    served.topics(
+        t=f"partitioner = {{ 'v', n = 1, key = secret 'file:{secret}' }}")
+    served.start()
+    served.topics(t="partitioner = { 'v', n = 2 }")
+    served.cli("apply", "--yes")
+    secret.unlink()
+    done = rollback(served, "v", "--yes", status=1)
+    assert str(secret) in done.stderr and "rolled back 0 of 1" in done.stderr
+    assert served.home("t") == 2
 
 
 def test_each_record_keeps_its_codec_and_other_plugins_stay(served):
@@ -115,8 +132,7 @@ def test_each_record_keeps_its_codec_and_other_plugins_stay(served):
     def send(value):
         with Connection(served.broker.bootstrap) as raw:
             append(raw, "t", records.batch([value]))
-            return [value for batch in records.batches(fetch(raw, "t")["Records"])
-                    for _, _, value in batch.records()]
+            return stored(raw, "t")
 
     served.plugin("check", "return { api = 1, on_produce = function() end }")
     served.plugin("deal", ASSIGNOR)
