@@ -140,6 +140,18 @@ static void expect(struct world *w, const char *expected)
     assert_string_equal(w->text, expected);
 }
 
+/* Steps name their file by its full path, which differs in each run. */
+static void remove_folder(char *text)
+{
+    char *here = getcwd(NULL, 0);
+    size_t bytes = strlen(here) + 1;
+
+    while ((text = strstr(text, here)) != NULL) {
+        memmove(text, text + bytes, strlen(text + bytes) + 1);
+    }
+    free(here);
+}
+
 /* The steps of the last plan. */
 static void expect_steps(struct world *w, const char *expected)
 {
@@ -151,6 +163,7 @@ static void expect_steps(struct world *w, const char *expected)
         }
     }
     fclose(w->out);
+    remove_folder(w->text);
     assert_string_equal(w->text, expected);
 }
 
