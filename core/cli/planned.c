@@ -238,6 +238,27 @@ void planned_print_items(const struct plan *plan, bool is_json)
     arena_reset(&arena);
 }
 
+/* Names the plugins that do not run, and that no item of the plan shows. */
+static void planned_warn_of_failures(const struct plan_failures *failures)
+{
+    enum { WARNINGS_MAX = 20 };
+    int count = 0;
+
+    for (const struct plan_failure *at = failures->first; at; at = at->next) {
+        if (!at->is_planned && count++ < WARNINGS_MAX) {
+            fprintf(stderr, "warning: %s%s: the %s ",
+                    at->topic.len == 0 ? "groups" : "topic ", at->topic.ptr,
+                    attachment_stage_name(at->stage));
+            print_text(stderr, at->text);
+            fputs("; see `tidemark doctor`\n", stderr);
+        }
+    }
+    if (count > WARNINGS_MAX) {
+        fprintf(stderr, "warning: %d more plugins do not run\n",
+                count - WARNINGS_MAX);
+    }
+}
+
 void planned_print(const struct planned *planned, bool is_json)
 {
     struct arena arena = {0};
@@ -247,7 +268,7 @@ void planned_print(const struct planned *planned, bool is_json)
     }
     planned_print_items(planned->plan, is_json);
     fflush(stdout);
-    fputs(plan_failures_unplanned(&planned->failures, &arena).ptr, stderr);
+    planned_warn_of_failures(&planned->failures);
     settings_warn(planned->settings, &planned->look.state, stderr);
     arena_reset(&arena);
 }

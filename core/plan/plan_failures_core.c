@@ -1,10 +1,7 @@
 /* plan_failures_core.c - see plan_failures_core.h. */
 #include "plan/plan_failures_core.h"
 
-#include "script/value.h"
-
-/* Further failures are only counted. */
-enum { FAILURES_SHOWN_MAX = 3, FAILURES_WARNINGS_MAX = 20 };
+enum { FAILURES_SHOWN_MAX = 3 }; /* in one item; the others are counted */
 
 void plan_failures_take(void *arg, const struct jsontree *row, struct str text)
 {
@@ -66,27 +63,6 @@ struct str plan_failures_claim(struct plan_failures *failures, struct str topic,
                ? text
                : arena_printf(arena, "%s; %d more failures", text.ptr,
                               count - FAILURES_SHOWN_MAX);
-}
-
-struct str plan_failures_unplanned(const struct plan_failures *failures,
-                                   struct arena *arena)
-{
-    struct str text = STR_LIT("");
-    int count = 0;
-
-    for (const struct plan_failure *at = failures->first; at; at = at->next) {
-        if (!at->is_planned && count++ < FAILURES_WARNINGS_MAX) {
-            text = arena_printf(
-                arena, "%swarning: %s%s: the %s %s; see `tidemark doctor`\n",
-                text.ptr, at->topic.len == 0 ? "groups" : "topic ",
-                at->topic.ptr, attachment_stage_name(at->stage),
-                value_escape(arena, at->text).ptr);
-        }
-    }
-    return count <= FAILURES_WARNINGS_MAX
-               ? text
-               : arena_printf(arena, "%swarning: %d more plugins do not run\n",
-                              text.ptr, count - FAILURES_WARNINGS_MAX);
 }
 
 void plan_failures_fini(struct plan_failures *failures)

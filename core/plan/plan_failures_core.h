@@ -32,9 +32,6 @@ void plan_failures_take(void *arg, const struct jsontree *row, struct str text);
 struct str plan_failures_claim(struct plan_failures *failures, struct str topic,
                                enum attachment_stage stage,
                                struct arena *arena);
-/* A line of warning for each failure that no item shows; "": there is none. */
-struct str plan_failures_unplanned(const struct plan_failures *failures,
-                                   struct arena *arena);
 void plan_failures_fini(struct plan_failures *failures);
 
 #endif

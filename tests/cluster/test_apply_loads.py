@@ -82,7 +82,8 @@ def test_a_broker_that_hangs_does_not_hold_up_an_apply(
     cluster = without_key_on_3(new_cluster(3), monkeypatch)
     cluster[3].pause()
     cluster.controller()
-    assert "warning: broker 3 is down" in cluster[1].cli("apply", "--yes").stderr
+    done = cluster[1].cli("apply", "--yes")
+    assert "warning: broker 3 is down" in done.stderr
 
 
 @pytest.mark.slow

@@ -24,7 +24,7 @@ PLUGINS = {
     "large": "local t = {} for i = 1, 6 do t[i] = ('x'):rep(1e6) end\n"
              "return function() return #t[1] % 2 end",
     "pair": "return { api = 1, partition = function() return 1 end,\n"
-            "  init = function(_, at) assert(at.partitions == 2, 'not 2') end }",
+            "  init = function(_, at) assert(at.partitions == 2) end }",
     "endless": "return function() while true do end end",
 }
 
