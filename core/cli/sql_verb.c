@@ -2,6 +2,7 @@
  *
  * The engine (core/sql) runs in this process, and gets the rows of live tables
  * from the broker by its socket. */
+#include "base/escape.h"
 #include "base/mem.h"
 #include "base/streams.h"
 #include "base/units.h"
@@ -69,20 +70,19 @@ static void sql_point(struct str text, size_t at)
 {
     size_t begin = at;
     size_t end = at;
-    int blanks = 0;
 
     while (begin > 0 && text.ptr[begin - 1] != '\n' &&
            (at - begin < SQL_POINT_BEFORE || !sql_is_begin(text.ptr[begin]))) {
         begin--;
-        blanks += sql_is_begin(text.ptr[begin]) ? 1 : 0;
     }
-    while (end < text.len && text.ptr[end] != '\n' &&
+    while (end < text.len && text.ptr[end] != '\n' && text.ptr[end] != '\r' &&
            (end - begin < SQL_POINT_BYTES || !sql_is_begin(text.ptr[end]))) {
         end++;
     }
     fputs("  ", stderr);
-    print_text(stderr, str_sub(text.ptr + begin, end - begin));
-    fprintf(stderr, "\n  %*s^\n", blanks, "");
+    print_field(stderr, str_sub(text.ptr + begin, end - begin));
+    fprintf(stderr, "\n  %*s^\n",
+            (int)escape_width(str_sub(text.ptr + begin, at - begin)), "");
 }
 
 int sql_job_run(const struct sql_job *job, struct str text)

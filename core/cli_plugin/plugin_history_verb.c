@@ -1,5 +1,6 @@
 /* plugin_history_verb.c - plugin history, and plugin show. */
 #include "base/jsonscan.h"
+#include "base/streams.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "cli_plugin/plugin_verb.h"
@@ -375,6 +376,7 @@ static enum err show_print_file(struct stored_plugin *stored,
 {
     struct str others = STR_LIT("");
 
+    streams_allow_exact();
     for (int32_t i = 1; i < source->files_count; i++) {
         if (str_eq(source->files[i].name, str_of(name))) {
             print_text(stdout, source->files[i].text);

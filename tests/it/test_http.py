@@ -205,6 +205,17 @@ def test_what_plugins_do_and_count(tmp_path, start_broker):
     assert value(metrics, "plugin_summary_count", metric="size", **both) == 2
 
 
+def test_groups_that_are_not_utf8_have_series_of_their_own(
+        broker, pages, topic):
+    with Connection(broker.bootstrap) as raw:
+        calls.create(raw, topic)
+        for name in "\udcff", "\udcfe":  # the bytes ff and fe
+            assert calls.commit(raw, name, topic, 0) == 0
+    metrics = pages.metrics()
+    for name in r"\xff", r"\xfe":
+        assert value(metrics, "group_lag_records", group=name, topic=topic) == 0
+
+
 def test_a_thousand_idle_and_slow_connections_are_no_harm(
         broker, pages, topic):
     cli = Cli(broker.bootstrap)

@@ -99,6 +99,22 @@ def test_consume_is_exact_except_on_a_terminal(bootstrap, raw, topic, create):
     assert on_terminal(*args) == r"\x1b[2J\xff\x00\x0d\u202e" + "\r\n"
 
 
+def test_a_stored_plugin_is_shown_exactly(start_broker, tmp_path):
+    source = b"-- \x1b[31m \xe2\x80\xae\nreturn function() return 0 end\n"
+    (tmp_path / "plugins").mkdir()
+    (tmp_path / "plugins/zero.lua").write_bytes(source)
+    config = tmp_path / "config.lua"
+    config.write_text("topics = { t = { partitioner = 'zero' } }")
+    broker = start_broker(CONFIG=str(config))
+    assert run("plugin", "show", "zero", "--data", broker.dir()) == source
+
+
+def test_the_mark_of_a_mistake_counts_columns(data_dir):
+    told = report("sql", "--data", data_dir, "select '東京\x1b',\tnope", code=1)
+    line, mark = told.splitlines()[-2:]
+    assert width(line.split("nope")[0]) == mark.index("^")
+
+
 def test_csv_has_three_styles(data_dir):
     query = ("select '=1+1' as \"@a\", -5 as n, x'ff00' as b,"
              " 1798183153334 as made_at, 'ä' as t")
@@ -119,7 +135,7 @@ def test_csv_has_three_styles(data_dir):
 
 def test_a_reset_reads_our_csv_back(start_broker, tmp_path):
     broker = start_broker()
-    data = ("--data", pathlib.Path(broker.handle) / "1/data")
+    data = ("--data", broker.dir())
     groups = ["=1+1", "'=1+1", "'a", "-5", " a,\"b\";\r\n ", "base64:QQ==",
               "Müller", "{g", EVIL]
     with Connection(broker.bootstrap) as raw:

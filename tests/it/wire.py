@@ -131,7 +131,7 @@ def encode_one(field, value, version, flexible):
     if kind == "string":
         if value is None:
             return length(-1, flexible, True)
-        data = value.encode()
+        data = value.encode(errors="surrogateescape")
         return length(len(data), flexible, True) + data
     if kind in ("bytes", "records"):
         if value is None:

@@ -45,7 +45,8 @@ static void width_counts_the_columns_of_a_terminal(void **state)
 static void assert_printed(void (*print)(void), const char *expected)
 {
     char text[200] = "";
-    FILE *reader;
+    size_t count = 0;
+    ssize_t bytes;
     int ends[2];
     int status;
     pid_t child;
@@ -61,9 +62,11 @@ static void assert_printed(void (*print)(void), const char *expected)
         _exit(fflush(stdout));
     }
     close(ends[1]);
-    reader = fdopen(ends[0], "r");
-    assert_true(fread(text, 1, sizeof(text) - 1, reader) > 0);
-    fclose(reader);
+    while ((bytes = read(ends[0], text + count, sizeof(text) - 1 - count)) >
+           0) {
+        count += (size_t)bytes;
+    }
+    close(ends[0]);
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_int_equal(status, 0);
     assert_string_equal(text, expected);
