@@ -8,6 +8,7 @@
 #include "base/registry.h"
 #include "base/text.h"
 #include "script/vm.h"
+#include "tm/json_path.h"
 #include "tm/luajson.h"
 #include <lauxlib.h>
 
@@ -120,6 +121,29 @@ static int rewrite_fail(lua_State *lua, const char *reason)
     return 2;
 }
 
+/* Warns of a rule such as "$.email": it hides nothing. It looks only at the
+ * first rules, because it runs for each record. MAY_LJMP. */
+static void rewrite_check_rules(lua_State *lua, struct str json)
+{
+    enum { RULES_MAX = 8 };
+    int top = lua_gettop(lua);
+
+    lua_pushnil(lua);
+    for (int i = 0; i < RULES_MAX && lua_next(lua, 2) != 0; i++) {
+        if (lua_type(lua, -2) == LUA_TSTRING && lua_rawlen(lua, -2) > 1 &&
+            json_path_has_root(json, tm_check_str(lua, -2))) {
+            luaL_where(lua, 1);
+            tm_log_pitfall(lua,
+                           "%sthe rule \"%s\" of tm.json.rewrite changes "
+                           "nothing: write its path without \"$.\"",
+                           lua_tostring(lua, -1), lua_tostring(lua, -3));
+            break;
+        }
+        lua_pop(lua, 1);
+    }
+    lua_settop(lua, top);
+}
+
 int tm_json_rewrite(lua_State *lua)
 {
     struct str text = tm_json_check(lua);
@@ -142,6 +166,7 @@ int tm_json_rewrite(lua_State *lua)
     if (state.is_changed) {
         tm_out_push(lua);
     } else {
+        rewrite_check_rules(lua, json);
         lua_pushvalue(lua, 1);
     }
     return 1;

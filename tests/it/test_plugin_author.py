@@ -233,6 +233,7 @@ def test_check_leaves_correct_plugins_alone(kit):
     ("local function f(x) tm.drop() return x.nope end f(r)", "did not return", 0),
     ("local function f(x) return x.nope end f(r)", "record.nope is always", 0),
     ("r:json('$.a[*]')", 'the path "$.a[*]" finds nothing', 0),
+    ("tm.json.rewrite(r.value, { ['$.a'] = false })", "changes nothing", 0),
 ])
 def test_run_explains_mistakes_once(kit, body, said, code):
     told = plugin(serializer(kit, body), "run", "p", given="{}\n{}\n", code=code)
