@@ -49,7 +49,6 @@ struct plan {
     int count;
     int number; /* bits */
     bool is_equal[RECORDS_TIMESTAMP + 1];
-    bool is_late; /* the topic is known once another table was read */
     double rows;
 };
 
@@ -69,14 +68,10 @@ static void plan_condition(struct plan *plan, sqlite3_index_info *info, int at)
     bool is_topic = column == RECORDS_TOPIC;
 
     if (column < 0 || column > RECORDS_TIMESTAMP || letter == '\0' ||
-        plan->count == PLAN_CONDITIONS_MAX ||
+        !info->aConstraint[at].usable || plan->count == PLAN_CONDITIONS_MAX ||
         (is_topic &&
          (letter != '=' || plan->is_equal[RECORDS_TOPIC] ||
           strcmp(sqlite3_vtab_collation(info, at), "BINARY") != 0))) {
-        return;
-    }
-    if (!info->aConstraint[at].usable) {
-        plan->is_late |= is_topic;
         return;
     }
     plan->text[2 * plan->count] =
@@ -128,14 +123,13 @@ int records_plan_choose(sqlite3_vtab *table, sqlite3_index_info *info)
     for (int i = 0; i < info->nConstraint; i++) {
         plan_condition(&plan, info, i);
     }
-    if (!plan.is_equal[RECORDS_TOPIC] && plan.is_late) {
-        return SQLITE_CONSTRAINT; /* the other order of the join is possible */
-    }
     info->orderByConsumed = info->nOrderBy > 0 && plan_is_ordered(&plan, info);
     info->idxNum = plan.number;
     info->idxStr = sqlite3_mprintf("%s", plan.text);
     info->needToFreeIdxStr = 1;
     info->estimatedRows = (sqlite3_int64)MAX(plan.rows, 1.0);
+    /* A plan without a topic is costly, not refused: after SQLITE_CONSTRAINT,
+     * SQLite would not try `topic in (...)` as the outer loop of a join. */
     info->estimatedCost =
         plan.is_equal[RECORDS_TOPIC] ? 100 + plan.rows : plan_cost_none;
     if (plan.is_equal[RECORDS_TOPIC] && plan.is_equal[RECORDS_PARTITION] &&

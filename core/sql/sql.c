@@ -300,7 +300,8 @@ static enum err sql_rewrite(struct sql *sql, struct sql_query *query,
     if (sqlite3_prepare_v2(sql->db, query->rewritten.text.ptr, -1,
                            &query->statement, NULL) != SQLITE_OK) {
         return why_set(&mistake->why, ERR_INVALID,
-                       "could not convert the times of the query: %s",
+                       "could not run the query after converting its dates and "
+                       "row lists: %s",
                        sqlite3_errmsg(sql->db));
     }
     return ERR_NONE;

@@ -178,6 +178,13 @@ def test_the_live_tables_have_rows(copy):
         assert isinstance(dump, list) and dump, name
 
 
+def test_a_live_view_has_the_columns_of_the_stored_table_that_it_hides(copy):
+    assert run(copy.folder, [
+        "select t.name, c.name from temp.sqlite_schema t,"
+        " pragma_table_info(t.name, 'main') c where c.name not in"
+        " (select name from pragma_table_info(t.name, 'temp'))"]) == [[]]
+
+
 def test_every_number_column_reads_text_as_a_number(copy):
     """Also in columns that change too fast for a copy."""
     queries = [

@@ -139,6 +139,10 @@ static void records_say_what_a_query_lacks(void **state)
          "there is no topic \"order\""},
         {"select * from records where topic = 'orders' and offset > 'x'",
          "records.offset is a number, and \"x\" is not"},
+        {"select count(*) from records a join records b using (offset) where "
+         "a.topic in "
+         "('orders', 'x') and b.topic in ('orders', 'y')",
+         "5"},
         {"select count(*) from records where topic is 'orders'", "5"},
         {"select count(*) from records where topic = cast('orders' as blob)",
          "0"},
