@@ -46,7 +46,8 @@ static size_t token_blank(struct str text)
     if (token_begins(text, "\xef\xbb\xbf")) {
         return 3;
     }
-    return text.len > 0 && memchr(" \t\n\v\f\r", text.ptr[0], 6) != NULL;
+    return text.len > 0 &&
+           (text.ptr[0] == ' ' || (text.ptr[0] >= '\t' && text.ptr[0] <= '\r'));
 }
 
 /* Takes a token whose opening quote is at this position. */
@@ -88,8 +89,8 @@ static size_t token_number_bytes(struct str text)
 
 static size_t token_sign_bytes(struct str text)
 {
-    static const char *const signs[] = {"->>", "->", "||", "<=", ">=",
-                                        "<>",  "!=", "==", "<<", ">>"};
+    static const char *const signs[] = {
+        "->>", "->", "||", "<=", ">=", "<>", "!=", "==", "<<", ">>"};
 
     for (size_t i = 0; i < ARRAY_COUNT(signs); i++) {
         if (token_begins(text, signs[i])) {

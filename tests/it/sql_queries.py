@@ -172,7 +172,8 @@ class Queries:
         how = "on" if after else self.any("using", "using", "natural", "on")
         if names and how == "using":
             names = self.random.sample(names, min(len(names), self.any(1, 2)))
-            text = f"{kind} join {source} using ({', '.join(map(self.spell, names))})"
+            text = "{} join {} using ({})".format(
+                kind, source, ", ".join(map(self.spell, names)))
         elif (how == "natural" and len(names) == len(same)
               and "records" not in (left, right)):
             # Also compares the columns that change by themselves.

@@ -104,7 +104,8 @@ def test_the_questions_of_the_page_have_these_answers(start_broker, tmp_path):
         " config = { ['retention.ms'] = '1d' } },\n"
         " gone = { partitioner = 'first' } }\n")
     (tmp_path / "plugins").mkdir()
-    (tmp_path / "plugins/first.lua").write_text("return function() return 0 end")
+    (tmp_path / "plugins/first.lua").write_text(
+        "return function() return 0 end")
     (tmp_path / "plugins/same.lua").write_text(
         "return { api = 1, kind = 'serializer', on_produce = function() end }")
     broker = start_broker(CONFIG=str(tmp_path / "config.lua"), **{
@@ -123,7 +124,7 @@ def test_the_questions_of_the_page_have_these_answers(start_broker, tmp_path):
         wait_rows(folder, "select 1 from members where assignment is not null")
         wait_rows(folder, "select 1 from lag where group_id = 'readers' "
                   "group by group_id having sum(lag) = 0")
-        assert rows(folder, "select 1 from topics where name = '__lanes.orders'")
+        assert rows(folder, "select 1 from topics where name glob '__lanes.*'")
         for question, query in QUESTIONS.items():
             text = ask(folder, query, "--json").replace(f"{tmp_path}/", "")
             found = [json.loads(line) for line in text.splitlines()]

@@ -95,7 +95,8 @@ class Copy:
 
     def dump(self, table):
         """A query for the values of the table, each after its type."""
-        values = ", ".join(f'typeof("{c}"), "{c}"' for c in self.declared[table])
+        values = ", ".join(f'typeof("{c}"), "{c}"'
+                           for c in self.declared[table])
         return f'select {values} from "{table}"' + (
             f" where topic in {tuple(TOPICS)}" if table == "records" else "")
 
@@ -108,17 +109,20 @@ class Copy:
                       for row in dump]
             found = {TYPES[type(v)] for v in values if v is not None}
             # A computed column declares no type, and must act as its values.
-            columns.append(Column(name, declared or min(found, default=(
-                "text" if table.startswith("readable_") else "integer")), values))
+            usual = "text" if table.startswith("readable_") else "integer"
+            columns.append(
+                Column(name, declared or min(found, default=usual), values))
         return columns
 
     def take(self, tables, query="select 1"):
         """The tables before the query, its result, and the tables after it."""
         dumps = [self.dump(table) for table in tables]
         results = run(self.folder, [*dumps, query, *dumps])
-        before, after = ({t: self.columns(t, d) for t, d in zip(tables, part, strict=True)}
-                         for part in (results[:len(dumps)], results[len(dumps) + 1:]))
-        return before, results[len(dumps)], after
+        result = results.pop(len(dumps))
+        before, after = (
+            {t: self.columns(t, d) for t, d in zip(tables, part, strict=True)}
+            for part in (results[:len(dumps)], results[len(dumps):]))
+        return before, result, after
 
 
 def load(tables):
@@ -141,8 +145,8 @@ def agrees(db, query, result):
 
 def changed(before, after):
     """The columns of each table that differ, as `behind_ms` does."""
-    return {table: {a.name for a, b in zip(before[table], after[table], strict=True)
-                    if a != b} for table in before}
+    return {table: {c.name for c in before[table] if c not in after[table]}
+            for table in before}
 
 
 def confirm(copy, query):
@@ -199,8 +203,8 @@ def test_every_number_column_reads_text_as_a_number(copy):
 def test_random_queries_agree_with_a_plain_copy(copy, seed):
     before, _, after = copy.take(list(copy.declared))
     moving = changed(before, after)
-    steady = {table: [c for c in columns if c.name not in moving[table]] or columns
-              for table, columns in before.items()}
+    steady = {table: [c for c in columns if c.name not in moving[table]]
+              or columns for table, columns in before.items()}
     maker = Queries(seed, steady, TOPICS)
     queries = [maker.make(table) for table in steady for _ in range(
         QUERIES_OF_A_TABLE * (8 if table == "records" else 1))]
@@ -209,7 +213,8 @@ def test_random_queries_agree_with_a_plain_copy(copy, seed):
     with contextlib.closing(load(before)) as db:
         for query, result in zip(queries, results, strict=True):
             if isinstance(result, str) and "records" in query.read and (
-                    "is a number, and" in result or "there is no topic" in result):
+                    "is a number, and" in result
+                    or "there is no topic" in result):
                 refused += 1
             elif not agrees(db, query, result):
                 confirm(copy, query)
