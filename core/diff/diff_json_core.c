@@ -92,7 +92,9 @@ static void diff_descend(const struct diff_level *level,
                          const struct diff_member *from,
                          const struct diff_member *to, size_t index)
 {
-    struct str name = (from != NULL ? from : to)->name;
+    struct str name = from != NULL ? from->name
+                      : to != NULL ? to->name
+                                   : STR_NULL;
     struct arena arena = {0};
     struct str path =
         str_is_null(name)

@@ -6,6 +6,7 @@
 #include "plan/plan_look_private.h"
 
 #include "base/murmur2.h"
+#include "base/must.h"
 #include "base/trace.h"
 #include "inspect/peek.h"
 #include "plugin/chain.h"
@@ -326,6 +327,7 @@ void plan_keys_count(const struct plan_look *look,
                     .is_idempotent = true}};
     int64_t all = 0;
 
+    must(job.item != NULL);
     for (int32_t i = 0; i < count; i++) {
         all += used->partitions[i].end - used->partitions[i].start;
     }

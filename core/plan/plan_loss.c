@@ -108,12 +108,18 @@ static bool loss_take_record(void *arg, const struct batch_header *batch,
     return (int64_t)job->count <= job->records_max;
 }
 
-/* Compaction has left gaps in the offsets, so the records there are listed. */
-static void loss_leave_out_gaps(struct loss_job *job)
+/* Compaction, also an earlier one, leaves gaps in the offsets. So the records
+ * there are listed. */
+static void loss_leave_out_gaps(struct loss_job *job, const struct topic *topic)
 {
-    int64_t end =
-        MIN(small_files_load_clean(job->log->disk, job->peek.folder), job->to);
+    int64_t end = job->to;
 
+    if ((topic->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) == 0) {
+        int64_t clean_end =
+            small_files_load_clean(job->log->disk, job->peek.folder);
+
+        end = MIN(end, clean_end);
+    }
     if (end <= job->from) {
         return;
     }
@@ -162,7 +168,7 @@ static void loss_find_expired(struct loss_job *job,
 
         job->to = MAX(job->to, MIN(young, job->log->end));
     }
-    loss_leave_out_gaps(job);
+    loss_leave_out_gaps(job, used->topic);
 }
 
 /* Compaction keeps only the latest record of a key, and none without a key. */

@@ -122,12 +122,30 @@ static bool running_has_peers(const struct plan_look *look)
     return true;
 }
 
+/* A single broker that got peers by SIGHUP has also taken these settings, but
+ * its rows are those of the start. */
+static bool running_was_adopted(const struct plan_running *row,
+                                const struct plan_running *rows)
+{
+    if (row->broker_id < 0 ||
+        (!str_eq(row->name, STR_LIT("cluster.bind")) &&
+         !str_eq(row->name, STR_LIT("cluster.always_tls")))) {
+        return false;
+    }
+    while (rows != NULL && (rows->broker_id != row->broker_id ||
+                            !str_eq(rows->name, STR_LIT("cluster.peers")))) {
+        rows = rows->next;
+    }
+    return rows != NULL && rows->value.len == 0;
+}
+
 static bool running_counts(const struct plan_look *look,
                            const struct plan_running *row,
                            const struct settings_difference *difference)
 {
-    if (str_eq(row->name, STR_LIT("cluster.peers")) &&
-        running_has_peers(look)) {
+    if (running_was_adopted(row, look->running) ||
+        (str_eq(row->name, STR_LIT("cluster.peers")) &&
+         running_has_peers(look))) {
         return false;
     }
     if (difference->is_of_node && row->broker_id != running_find_node(look)) {

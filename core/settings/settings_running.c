@@ -70,7 +70,9 @@ static bool running_is_comparable(const struct settings *settings,
     if (setting->type > SETTING_CONFIG) {
         return setting->type == SETTING_PEERS;
     }
+    /* SIGHUP changes log_level, but not its row. */
     return !settings_is_of_file(setting) &&
+           at != offsetof(struct settings, log_level) &&
            at != offsetof(struct settings, node.data_dir) &&
            (at != offsetof(struct settings, defaults.replication_factor) ||
             settings->defaults.replication_factor > 0);

@@ -3,6 +3,7 @@ import json
 import time
 
 import calls
+from cluster import until
 
 TOPICS = """topics = { all = { replication_factor = 3 },
   spread = { partitions = %d, replication_factor = 1, %s } }
@@ -26,8 +27,11 @@ def test_a_file_of_topics_is_planned_against_all_brokers(cluster, tmp_path):
     for index in range(3):
         cluster.produce("spread", [b"v"] * 10, index, key=b"k",
                         timestamp=int(time.time() - 7200) * 1000)
-    with cluster.controller().connect() as connection:
-        assert calls.commit(connection, "g", "spread", 4) == 0
+
+    def commit():
+        with cluster.controller().connect() as connection:
+            return calls.commit(connection, "g", "spread", 4) == 0
+    until("a commit", commit)
 
     retention, keys, setting = plan(
         TOPICS % (3, "config = { ['retention.ms'] = '1h' },"
@@ -40,6 +44,7 @@ def test_a_file_of_topics_is_planned_against_all_brokers(cluster, tmp_path):
     assert (setting["name"], setting["brokers"]) == ("limits.groups", [1, 2, 3])
 
     # Nobody can count the records of a partition without a leader.
-    cluster[3].stop()
+    next(other for other in cluster.others(node)
+         if other is not cluster.controller()).stop()
     row, = plan(TOPICS % (3, "config = { ['retention.ms'] = '1h' }"), 2)
     assert (row["deletes"]["records"], row["deletes"]["exact"]) == (20, False)

@@ -1,4 +1,4 @@
-"""How `tidemark plan` shows plugins: no false change, and readable true ones."""
+"""How `tidemark plan` shows plugins: readable changes, and no false ones."""
 import json
 import re
 import shutil
@@ -14,8 +14,8 @@ pytestmark = pytest.mark.ours
 SCRIPT = """\
 local geo = require "lib.geo"
 return { api = 1, kind = "partitioner",
-  options = { map = { type = "map<string,integer>" }, note = { type = "string" },
-              keys = { type = "map<string,secret>" } },
+  options = { map = { type = "map<string,integer>" },
+    note = { type = "string" }, keys = { type = "map<string,secret>" } },
   partition = function(key, all)
     return all[geo.place]
   end }
@@ -35,13 +35,15 @@ def plan(site, *args, code=2):
     """The lines between the title and the summary, without hashes."""
     out = site.run("plan", *args, code=code)[0]
     out = re.sub(r"( [\d.]+)?@\w{8}| \(set by .*", "", out)
-    return [re.sub("  +", "  ", line.strip()) for line in out.splitlines()[1:-1]]
+    return [re.sub("  +", "  ", line.strip())
+            for line in out.splitlines()[1:-1]]
 
 
 def test_a_plugin_that_only_moves_is_no_change(site):
     topics = ("{ a = { partitioner = inline [[\n"
               "  return function(key, all) return all[1] end ]] },\n"
-              "  b = { partitioner = { 'mine', %s }, serializers = { 'check' } } }")
+              "  b = { partitioner = { 'mine', %s },\n"
+              "        serializers = { 'check' } } }")
     site.declare(topics % "note = 'x', map = { eu = 1, us = 2 }")
     site.apply()
     other = site.path / "elsewhere"
@@ -60,7 +62,8 @@ def test_a_plugin_that_only_moves_is_no_change(site):
 def test_changed_keys_and_lines_are_shown_once_and_secrets_never(site):
     def declare(changes, secret):
         (site.path / "config.lua").write_text(
-            "topics = {} local map = {} for i = 1, 200 do map['t' .. i] = 1 end\n"
+            "topics = {} local map = {}\n"
+            "for i = 1, 200 do map['t' .. i] = 1 end\n"
             f"{changes}\n"
             "for _, name in ipairs { 'a', 'b' } do topics[name] = {\n"
             "  partitioner = { 'mine', map = map,\n"
@@ -83,14 +86,16 @@ def test_changed_keys_and_lines_are_shown_once_and_secrets_never(site):
     out = site.run("plan", "--json", code=2)[0]
     assert "hush" not in out and "psst" not in out
     changes = json.loads(out.splitlines()[1])["changes"]
-    assert changes[1] == {"plugin": "mine", "path": "map.t7", "from": "1", "to": "2"}
-    assert changes[4] == {"plugin": "mine", "path": "plugins/mine.lua", "line": 6,
-                          "to": "    return all[#all]"}
+    assert changes[1] == {"plugin": "mine", "path": "map.t7", "from": "1",
+                          "to": "2"}
+    assert changes[4] == {"plugin": "mine", "path": "plugins/mine.lua",
+                          "line": 6, "to": "    return all[#all]"}
 
     # The new version does not say that the stored option is a secret.
     declare("for key in pairs(map) do map[key] = 0 end", "psst")
     assert "and 162 more: --json prints the first 1000" in plan(site)
-    (site.path / "plugins/mine.lua").write_text(SCRIPT.replace("secret", "string"))
+    (site.path / "plugins/mine.lua").write_text(
+        SCRIPT.replace("secret", "string"))
     assert "hush" not in site.run("plan", "--json", code=2)[0]
 
 
@@ -115,9 +120,10 @@ def test_a_schema_file_is_compared_by_its_keys(site):
 def test_whole_chains_are_shown_and_lines_are_grouped_by_topic(site):
     site.declare("{ a = { serializers = { 'flip' } }, z = {} }")
     site.apply()
-    site.declare("{ a = { partitions = 2, serializers = { 'check', 'flip' } },\n"
-                 "  m = { partitioner = 'first' }, n = { serializers = { 'check' } },\n"
-                 "  z = { partitions = 2 } }")
+    site.declare("""{
+      a = { partitions = 2, serializers = { 'check', 'flip' } },
+      m = { partitioner = 'first' }, n = { serializers = { 'check' } },
+      z = { partitions = 2 } }""")
     assert plan(site) == [
         "+ topic m  1 partition",
         "+ topic m partitioner  first, mode live",

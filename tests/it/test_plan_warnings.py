@@ -26,10 +26,12 @@ def site(tmp_path, start_broker):
 
 def configs(**topics):
     """configs(t={"retention.ms": "1d"}) as the Lua table of topics."""
-    return "{ %s }" % ", ".join(
-        "%s = { config = { %s } }" % (topic, ", ".join(
-            f"['{name}'] = {value!r}" for name, value in config.items()))
-        for topic, config in topics.items())
+    def table(entries):
+        return "{ " + ", ".join(entries) + " }"
+    return table(
+        f"{topic} = {{ config = "
+        + table(f"['{name}'] = {value!r}" for name, value in config.items())
+        + " }" for topic, config in topics.items())
 
 
 def send(site, topic, days, keys=None, count=None, size=1, partition=0):
@@ -150,21 +152,23 @@ def test_apply_asks_about_records_and_strict_needs_the_flag(site):
     assert answer(site, b"y", b"y")[0] == 0
     assert site.configs("t") == {"retention.ms": str(DAY_MS)}
 
+    wait_for_records(site, "t", 0)
     send(site, "t", 0.5, count=7)
     site.declare(configs(t={"retention.ms": "1h"}, other={}) + " strict = true")
     assert "7 records" in site.apply("--allow-delete")[0]
     assert site.configs("t") == {"retention.ms": "3600000"}
 
 
-PLACE = """return { api = 1, kind = "partitioner",
+PLACE = """local state = {}
+return { api = 1, kind = "partitioner",
   options = { shift = { type = "integer", default = 0 } },
-  init = function(options) SHIFT.by = options.shift end,
+  init = function(options) state.by = options.shift end,
   partition = function(key, all, available, record)
     tm.log.warn("noise")
     local n = record:json("n")
-    return (n < 10 and n + SHIFT.by or n) % #all
+    return (n < 10 and n + state.by or n) % #all
   end }
-""".replace("SHIFT", "state").replace("return {", "local state = {}\nreturn {", 1)
+"""
 
 
 def moved(site, topics):
@@ -188,15 +192,16 @@ def test_the_partitioners_run_on_the_sample(site):
     for topic in "plain", "hash", "own":
         append(site.raw, topic, batch([b'{"n":%d}' % i for i in range(100)],
                                       key=KEYS))
-    grown = moved(site, "{ plain = { partitions = 8 }, hash = { partitions = 8 },"
-                  " own = { partitions = 8 } }")
+    grown = moved(site, "{ plain = { partitions = 8 },\n"
+                  "  hash = { partitions = 8 }, own = { partitions = 8 } }")
     assert grown["hash"] == grown["plain"] and grown["own"] == (48, 100)
 
     assert moved(site, "{ own = { partitioner = { 'place', shift = 1 } },\n"
                  "  hash = { partitioner = false },\n"
                  "  plain = { partitioner = 'place' } }") == {
         "own": (10, 100), "hash": (0, 100), "plain": (75, 100)}
-    assert moved(site, "{ own = { partitioner = 'first' } }") == {"own": (75, 100)}
+    assert moved(site, "{ own = { partitioner = 'first' } }") == {
+        "own": (75, 100)}
     assert ("warning: 75 % of the last 100 records with a key would go to "
             "another partition") in site.run("plan", code=2)[0]
     assert moved(site, "{ own = { partitioner = false } }")["own"][0] > 50
@@ -230,10 +235,15 @@ def test_settings_that_the_broker_does_not_run_with_are_named(site):
     assert site.configs("t") == {"retention.ms": str(90 * DAY_MS)}
 
 
-def test_the_plan_uses_the_defaults_of_the_running_broker(tmp_path, start_broker):
+def test_the_plan_uses_the_brokers_defaults(tmp_path, start_broker):
     own = tmp_path / "own.lua"
-    own.write_text("defaults = { partitions = 3, config = { ['retention.ms'] = '1d' } }\n")
+    own.write_text("""auto_create = 'loopback' log_level = 'debug'
+      limits = { idle = '1h', memory = '64MiB' } storage = { flush = 'async' }
+      defaults = { partitions = 3, replication_factor = -1,
+        config = { ['retention.ms'] = '1d' } }""")
     site = Site(tmp_path, start_broker(CONFIG=str(own)))
+    assert site.run("plan", "--config", "own.lua")[0].endswith(
+        "\nNothing to do.\n")
     site.declare("{ t = {} }")
     site.apply()
     assert site.topics() == {"t": 3}

@@ -105,7 +105,8 @@ static size_t count_edits(struct diff_items from, struct diff_items to)
             j++;
         }
         if (!edits.is_edited[0][i]) {
-            assert_true(j < to.count && str_eq(from.items[i], to.items[j++]));
+            assert_true(j < to.count && str_eq(from.items[i], to.items[j]));
+            j++;
             kept++;
         }
     }
