@@ -60,6 +60,7 @@ def test_a_secret_that_one_of_three_brokers_lacks(
     assert states(first) == [("one", "works")]
 
     third.kill()  # and the others may not know it yet
+    cluster.controller()
     done = first.cli("apply", "--yes")
     assert "warning: broker 3 is down" in done.stderr
     assert states(first) == [("signed", "works")]
