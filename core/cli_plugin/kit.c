@@ -128,14 +128,12 @@ struct str kit_report(struct kit *kit, const struct why *why)
 
 void kit_warn(const struct complaints *complaints)
 {
-    char *report = complaint_report(complaints);
+    struct complaints warnings = *complaints;
+    char *report;
 
-    for (const char *at = report; *at != '\0';) {
-        size_t bytes = strcspn(at, "\n");
-
-        fprintf(stderr, "warning: %.*s\n", (int)bytes, at);
-        at += bytes + (at[bytes] == '\n');
-    }
+    warnings.are_warnings = true;
+    report = complaint_report(&warnings);
+    fputs(report, stderr);
     mem_free(report);
 }
 

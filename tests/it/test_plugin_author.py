@@ -173,7 +173,8 @@ def test_options_that_cannot_be_read_are_reported(broker, kit):
 
 
 def test_run_shows_each_changed_part_and_numbers_empty_lines(kit):
-    folder = serializer(kit, 'return { key = "z", headers = { a = r.headers.t } }')
+    folder = serializer(
+        kit, 'return { key = "z", headers = { a = r.headers.t } }')
     told = plugin(folder, "run", "p", "--header", "t=b", given="\n\nv\n")[0]
     assert [line.split()[0] for line in told.splitlines()[1:]] == list("123")
     assert told.endswith("key: z (needs allow_key_change = true in "
@@ -226,27 +227,28 @@ def test_check_leaves_correct_plugins_alone(kit):
 
 
 @pytest.mark.parametrize("body,said,code", [
-    ("return { topic = 'x', value = 'v' }", "another topic is not supported", 1),
+    ("return { topic = 'x' }", "another topic is not supported", 1),
     ("return { { value = 'a' }, { value = 'b' } }", "splitting a record", 1),
     ("return 'a', 'b'", "splitting a record", 0),
     ("return r", "returned the record, which is read-only", 1),
-    ("local function f(x) tm.drop() return x.nope end f(r)", "did not return", 0),
+    ("local function f(x) tm.drop() return x.nope end f(r)", "not return", 0),
     ("local function f(x) return x.nope end f(r)", "record.nope is always", 0),
     ("r:json('$.a[*]')", 'the path "$.a[*]" finds nothing', 0),
     ("tm.json.rewrite(r.value, { ['$.a'] = false })", "changes nothing", 0),
 ])
 def test_run_explains_mistakes_once(kit, body, said, code):
-    told = plugin(serializer(kit, body), "run", "p", given="{}\n{}\n", code=code)
+    told = plugin(serializer(kit, body), "run", "p", given="{}\n{}", code=code)
     assert told[code == 0].count(said) == 1 + code
 
 
 def test_paths_may_be_written_as_in_sql(kit):
     folder = serializer(kit, """return tm.json.edit(tm.json.encode {
-      r:json("$.a[1].b") or false, r:json("a[1].b"), r:json("$['a'][0]") or false,
+      r:json("$.a[1].b") or false, r:json("a[1].b"),
+      r:json("$['a'][0]") or false,
       { x = 1, y = r:json("$.id") or false } }, { remove = { "$[3].x" } })""")
+    given = '{"a":[7,{"b":8}],"id":1}\n{"$":{},"a":[7,{"b":8}],"id":1}'
     assert [json.loads(row["value"]) for row in rows(plugin(
-        folder, "run", "p", "--json",
-        given='{"a":[7,{"b":8}],"id":1}\n{"$":{},"a":[7,{"b":8}],"id":1}'))] == [
+        folder, "run", "p", "--json", given=given))] == [
             [8, 8, 7, {"y": 1}], [False, 8, False, {"y": False}]]
 
 
@@ -266,7 +268,8 @@ def test_an_error_in_a_library_names_the_caller(kit, call, caller):
     kit.plugin("lib/geo", "return { find = function() error('lost') end }")
     folder = serializer(kit, f'local geo = require "lib.geo"\n{call}')
     row, = rows(plugin(folder, "run", "p", "--json", given="v", code=1))
-    assert row["reason"] == f"plugins/lib/geo.lua:1: lost (called from {caller})"
+    assert row["reason"] == (
+        f"plugins/lib/geo.lua:1: lost (called from {caller})")
 
 
 def test_the_broker_logs_and_names_the_record(broker):
@@ -357,7 +360,8 @@ def test_the_config_is_checked_with_the_same_rules(kit):
           a = { serializers = { "p" } }, b = { serializers = { "p" } } }""")
         done = subprocess.run(
             [clients.PROGRAM, "config", "check", "--config", config],
-            cwd=folder, text=True, capture_output=True, timeout=100, check=False)
+            cwd=folder, text=True, capture_output=True, timeout=100,
+            check=False)
         return done.returncode, done.stderr
 
     code, told = check("config.lua")
