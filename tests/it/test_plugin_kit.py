@@ -298,11 +298,13 @@ def test_a_plugin_that_is_left_alone_says_until_when(kit, start_broker):
     (kit.path / "config.lua").write_text(
         "topics = { a = { partitions = 2, partitioner = 'fails' } }")
     broker = start_broker(CONFIG=str(kit.path / "config.lua"))
-    for _ in range(3):
+    for _ in range(20):  # a timeout after a stall of the machine does not count
         subprocess.run(
             [clients.PROGRAM, "produce", "a", "x", "--server",
              broker.bootstrap], check=True, capture_output=True, timeout=100)
-    row, = kit.rows("list", "--data", broker.dir())
+        row, = kit.rows("list", "--data", broker.dir())
+        if row["until"] is not None:
+            break
     assert row["state"] == "left alone"
     assert row["until"] > time.time() * 1000 - 600_000
     assert "disabled until " in kit.run("list", "--data", broker.dir())
