@@ -46,6 +46,7 @@ def test_each_user_and_payment_is_stored_once_where_the_plugins_say(
             printed += [producer.stdout.readline() for _ in range(EACH)]
             assert producer.poll() is None
             node.kill()
+            reader.warning = f"warning: broker {node.id} is down .*\n"
             use(reader, cluster.controller()).follow(section(step))
             cluster.start().wait_in_sync()
         printed += producer.communicate(timeout=120)[0].splitlines()

@@ -57,6 +57,7 @@ class Reader:
     def __init__(self, path):
         self.path = path
         self.broker = None
+        self.warning = ""  # a pattern of the only text that stderr may have
         shutil.copytree(ROOT / "plugins", path / "plugins")
         shutil.copy(ROOT / "config.lua", path)
         (path / "core").symlink_to(ROOT / "core")
@@ -82,7 +83,7 @@ class Reader:
         told = f"$ {command}\n{done.stdout}{done.stderr}"
         code = re.search(r"# exits with (\d)", command)
         assert done.returncode == (int(code[1]) if code else 0), told
-        assert done.stderr == "", told
+        assert re.fullmatch(f"({self.warning})?", done.stderr), told
         pattern = ".*".join(map(re.escape, shown.split("...")))
         assert re.search(pattern, done.stdout, re.S), told
         return done.stdout
