@@ -131,6 +131,8 @@ static const struct topic_config configs[] = {
     NUMBER("max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", LONG,
            compaction_lag_ms_max, INT64_MAX, 1,
            "longest time until a record can be compacted"),
+    KNOWN("max.decompressed.message.bytes", NULL, INT, "2147483639",
+          "largest single record after decompression"),
     NUMBER("max.message.bytes", "message.max.bytes", INT, max_message_bytes,
            1048588, 0, "largest record batch that the broker accepts"),
     NUMBER("message.timestamp.after.max.ms",
@@ -170,7 +172,7 @@ static const struct topic_config configs[] = {
     KNOWN("remote.storage.enable", NULL, BOOLEAN, "false",
           "whether old log files move to remote storage"),
     NUMBER("retention.bytes", "log.retention.bytes", LONG, retention_bytes, -1,
-           -1,
+           INT64_MIN, /* as in Kafka, each negative size means no limit */
            "size of a partition from which on its oldest log files are "
            "deleted; -1: no limit"),
     NUMBER("retention.ms", "log.retention.ms", LONG, retention_ms, 604800000,
@@ -523,13 +525,25 @@ static bool topic_config_is_decimal(struct str value)
     return true;
 }
 
+/* Java ignores line ends after a value, as a script leaves them. */
+static struct str topic_config_chomp(struct str value)
+{
+    while (value.len > 0 && (value.ptr[value.len - 1] == '\r' ||
+                             value.ptr[value.len - 1] == '\n')) {
+        value.len--;
+    }
+    return value;
+}
+
 enum err topic_config_admit(const struct topic_config_change *change,
                             struct str name, struct str *value, struct why *why)
 {
     const struct topic_config *config = topic_config_find(name);
     struct topic_settings settings = {0};
-    enum err err = topic_config_set(&settings, name, *value, why);
+    enum err err;
 
+    *value = topic_config_chomp(*value);
+    err = topic_config_set(&settings, name, *value, why);
     if (err != ERR_NONE || config->fixed) {
         return err;
     }
@@ -549,6 +563,9 @@ enum err topic_config_admit(const struct topic_config_change *change,
     if (config->type == TOPIC_CONFIG_DOUBLE && change->has_older_brokers &&
         !topic_config_is_decimal(*value)) {
         *value = topic_config_text(config, &settings, change->arena);
+    }
+    if (settings.retention_bytes < -1 && change->has_older_brokers) {
+        *value = STR_LIT("-1");
     }
     return ERR_NONE;
 }

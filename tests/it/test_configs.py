@@ -271,6 +271,8 @@ def test_values_are_read_and_written_as_java_does(raw, topic, create):
     for name, given, shown in (
             (ratio, "1.0E-4", "1.0E-4"), (ratio, "+25e-2d", "0.25"),
             (ratio, "0.00015", "1.5E-4"), (ratio, "0.001", "0.001"),
+            ("retention.bytes", "-5", "-5"), ("flush.ms", "77\r", "77"),
+            ("max.decompressed.message.bytes", "2147483639", "2147483639"),
             ("cleanup.policy", "", "")):
         assert alter(raw, (topic, [(name, SET, given)])) == [(0, None)]
         soon(lambda n=name, s=shown: value(raw, topic, n) == (s, 1))

@@ -273,6 +273,7 @@ static void new_values_suit_clients_and_older_brokers(void **state)
     struct str gzip = STR_LIT("compression.gzip.level");
     struct str policy = STR_LIT("cleanup.policy");
     struct str ratio = STR_LIT("min.cleanable.dirty.ratio");
+    struct str size = STR_LIT("retention.bytes");
     struct str value = STR_LIT("0");
 
     assert_int_equal(topic_config_admit(&client, gzip, &value, NULL),
@@ -286,6 +287,11 @@ static void new_values_suit_clients_and_older_brokers(void **state)
     value = STR_LIT("1.0E-4");
     assert_int_equal(topic_config_admit(&mixed, ratio, &value, NULL), ERR_NONE);
     assert_true(str_eq(value, STR_LIT("0.0001")));
+    value = STR_LIT("-5\r\n");
+    assert_int_equal(topic_config_admit(&client, size, &value, NULL), ERR_NONE);
+    assert_true(str_eq(value, STR_LIT("-5")));
+    assert_int_equal(topic_config_admit(&mixed, size, &value, NULL), ERR_NONE);
+    assert_true(str_eq(value, STR_LIT("-1")));
     arena_reset(&arena);
 }
 
