@@ -10,7 +10,9 @@
 #include "cli/cli_private.h"
 #include "cli/folder.h"
 #include "cli/group_show.h"
+#include "cli/help.h"
 #include "cli/print.h"
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -297,18 +299,38 @@ static bool group_change_agree(struct group_change *change, int *code)
     return true;
 }
 
+/* Prints the name as the operand of a command that people paste into a shell.
+ * Any client can choose the name, so the shell must not run a part of it. */
+static void group_change_print_operand(struct str name)
+{
+    bool is_word = name.len > 0;
+
+    if (escape_safe_bytes(name) < name.len) {
+        fputs("GROUP", stdout);
+        return;
+    }
+    for (size_t i = 0; i < name.len; i++) {
+        is_word = is_word && (isalnum((uint8_t)name.ptr[i]) ||
+                              strchr("._-:/", name.ptr[i]) != NULL);
+    }
+    fputs(name.len > 0 && name.ptr[0] == '-' ? "-- " : "", stdout);
+    fputs(is_word ? "" : "'", stdout);
+    help_print_quoted(name);
+    fputs(is_word ? "" : "'", stdout);
+}
+
 /* It is done: says so, and how to take it back. */
 static void group_change_tell(struct group_change *change)
 {
-    bool is_one = change->groups->next == NULL;
-    struct str text = arena_printf(
-        &change->arena, "%s %s; to take it back: tidemark group undo %.*s\n",
-        change->kind == GROUP_CHANGE_DELETE ? "deleted" : "changed",
-        group_show_whose(change),
-        STR_ARG(is_one ? escape_text(&change->arena, change->groups->name)
-                       : STR_LIT("GROUP...")));
-
-    print_text(stdout, text);
+    printf("%s %s; to take it back: tidemark group undo ",
+           change->kind == GROUP_CHANGE_DELETE ? "deleted" : "changed",
+           group_show_whose(change));
+    if (change->groups->next == NULL) {
+        group_change_print_operand(change->groups->name);
+    } else {
+        fputs("GROUP...", stdout);
+    }
+    putchar('\n');
 }
 
 int group_change_run(struct group_change *change)

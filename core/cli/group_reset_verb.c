@@ -18,6 +18,8 @@ struct reset {
     struct place to;
     int64_t shift;
     int64_t partition; /* -1: all */
+    int64_t outside; /* entries of the list that lie outside their partition */
+    struct offset_entry first_outside;
     int code;
 };
 
@@ -192,7 +194,7 @@ static enum err reset_plan(struct reset *reset, struct why *why)
 
 /* Sets the offsets that the list names in a group, and takes the others out.
  * Both are sorted alike. */
-static enum err reset_take(const struct offset_list *list,
+static enum err reset_take(struct reset *reset, const struct offset_list *list,
                            struct group_changed *group,
                            const struct offset_entry *entry, size_t count,
                            struct why *why)
@@ -215,6 +217,9 @@ static enum err reset_take(const struct offset_list *list,
                            STR_ARG(entry[i].topic), entry[i].partition);
         }
         err = group_offset_choose(offset, entry[i].offset, why);
+        if (offset->wanted != entry[i].offset && reset->outside++ == 0) {
+            reset->first_outside = entry[i];
+        }
         *place = offset;
         place = &offset->next;
     }
@@ -241,7 +246,7 @@ static enum err reset_plan_group(struct reset *reset,
         }
     }
     err = group_change_ask(&reset->change, &question, &group, why);
-    return err ? err : reset_take(list, group, entry, count, why);
+    return err ? err : reset_take(reset, list, group, entry, count, why);
 }
 
 /* struct offset_list's has_group. It asks with a change of its own, so that the
@@ -272,6 +277,15 @@ static void reset_tell_notes(const struct reset *reset,
             print_field(stderr, g->name);
             fputs("\" does not exist, so the reset creates it\n", stderr);
         }
+    }
+    if (reset->outside > 0) {
+        fprintf(stderr,
+                "note: %" PRId64 " offset%s outside the stored records, such "
+                "as %" PRId64 " in %s %" PRId64 "; the reset uses the start "
+                "or the end of the partition instead\n",
+                reset->outside, reset->outside == 1 ? " is" : "s are",
+                reset->first_outside.offset, list->place,
+                reset->first_outside.number);
     }
     if (list->skipped > 0) {
         fprintf(stderr, "note: skipped %" PRId64 " row%s without an offset\n",

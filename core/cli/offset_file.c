@@ -35,17 +35,20 @@ enum file_column {
 
 /* The titles of each column, without case, blanks and punctuation. If a header
  * has several, the earlier one in this list counts. */
-static const char *const file_titles[FILE_COLUMNS][4] = {
-    [FILE_GROUP] = {"groupid", "group", "consumergroup"},
+static const char *const file_titles[FILE_COLUMNS][6] = {
+    [FILE_GROUP] = {"groupid", "group", "consumergroup", "consumergroupid",
+                    "groupname"},
     [FILE_TOPIC] = {"topic", "topicname"},
     [FILE_PARTITION] = {"partition", "partitionid"},
-    [FILE_OFFSET] = {"offset", "newoffset", "currentoffset"},
+    [FILE_OFFSET] = {"offset", "newoffset", "currentoffset", "committedoffset"},
 };
 
 struct file_layout {
     size_t places[FILE_COLUMNS]; /* or FILE_NOWHERE */
     size_t width;                /* cells of the header; 0: it has none */
     const char *twice;           /* a column that the header names twice */
+    bool has_offset;             /* a column with the title "offset" */
+    bool has_new_offset;
 };
 
 struct file_row {
@@ -53,6 +56,7 @@ struct file_row {
     size_t count;                        /* of all its cells */
     size_t filled;                       /* up to the last that is not empty */
     bool is_broken;
+    struct str after_offset; /* the cell to the right of the offset */
     int64_t line;
     struct str text; /* its first line */
 };
@@ -106,6 +110,8 @@ static bool file_is_title(struct str cell, const char *title)
 static void file_note_title(struct file_layout *layout, struct str cell,
                             size_t ranks[FILE_COLUMNS])
 {
+    layout->has_offset |= file_is_title(cell, "offset");
+    layout->has_new_offset |= file_is_title(cell, "newoffset");
     for (enum file_column c = 0; c < FILE_COLUMNS; c++) {
         for (size_t i = 0; file_titles[c][i] != NULL; i++) {
             if (!file_is_title(cell, file_titles[c][i])) {
@@ -173,6 +179,13 @@ static enum err file_check_header(const struct file_layout *layout,
                        "twice; remove or rename one",
                        line, layout->twice);
     }
+    if (layout->has_offset && layout->has_new_offset) {
+        return why_set(why, ERR_INVALID,
+                       "line %" PRId64 ": the header has both \"offset\" and "
+                       "\"new offset\"; remove or rename the column that you "
+                       "do not want to reset to",
+                       line);
+    }
     for (enum file_column c = FILE_TOPIC; c < FILE_COLUMNS; c++) {
         if (layout->places[c] == FILE_NOWHERE) {
             return why_set(why, ERR_INVALID,
@@ -199,6 +212,9 @@ static struct file_row file_read_row(struct csv_reader *reader,
                 row.cells[c] = cell;
             }
         }
+        if (row.count > 0 && row.count - 1 == layout->places[FILE_OFFSET]) {
+            row.after_offset = cell.text;
+        }
         row.count++;
         row.filled = file_trim(cell.text).len > 0 ? row.count : row.filled;
         row.is_broken = row.is_broken || cell.is_broken;
@@ -221,11 +237,24 @@ static bool file_is_offset_row(const struct file_row *row)
            offset.len > 0 && isdigit((uint8_t)offset.ptr[0]);
 }
 
+/* Whether somebody typed the offset as 100,500, which makes two cells of it.
+ * If the row's last cell is empty, nothing else shows that it has moved. */
+static bool file_is_offset_split(const struct file_row *row,
+                                 const struct file_layout *layout)
+{
+    int64_t number;
+
+    return row->count > layout->width &&
+           row->cells[FILE_OFFSET].text.len <= 3 &&
+           row->after_offset.len == 3 && str_to_i64(row->after_offset, &number);
+}
+
 static enum err file_check_shape(const struct file_row *row,
                                  const struct file_layout *layout,
                                  struct why *why)
 {
-    bool fits = row->filled <= layout->width;
+    bool fits =
+        row->filled <= layout->width && !file_is_offset_split(row, layout);
 
     if (row->is_broken) {
         return why_set(why, ERR_INVALID,
@@ -292,6 +321,12 @@ static enum err file_take_row(struct offset_list *list,
     /* The name of a topic has no apostrophe, so its style is never in doubt. */
     entry.topic = csv_decode(file_trim(row->cells[FILE_TOPIC].text), CSV_SAFE,
                              list->arena);
+    if (!err && entry.topic.len == 0) {
+        return why_set(why, ERR_INVALID,
+                       "line %" PRId64 " has no topic; fill it in, or remove "
+                       "the row if it is a total",
+                       row->line);
+    }
     /* Our CSV writes "" for the group whose name is empty. */
     if (group->text.len > 0 || (group->is_quoted && str_is_null(list->group))) {
         entry.group = group->text;
@@ -374,12 +409,39 @@ static bool file_try(struct csv_reader at, bool needs_group,
     return is_found;
 }
 
+/* The lines above a header are skipped as titles. But sorting a sheet can move
+ * the header below rows of offsets. at: the first line. */
+static enum err file_check_titles(struct csv_reader at, int64_t header_line,
+                                  const struct file_layout *layout,
+                                  struct why *why)
+{
+    for (; at.line < header_line; csv_skip_line(&at)) {
+        struct csv_reader line = at;
+        struct file_row row;
+        int64_t number;
+
+        line.rest = csv_peek_line(&at);
+        row = file_read_row(&line, layout);
+        if (row.cells[FILE_TOPIC].text.len > 0 &&
+            file_number(row.cells[FILE_PARTITION].text, &number) &&
+            file_number(row.cells[FILE_OFFSET].text, &number)) {
+            return why_set(why, ERR_INVALID,
+                           "line %" PRId64 " has an offset, but the header is "
+                           "below it, in line %" PRId64 "; move the header to "
+                           "the top",
+                           at.line, header_line);
+        }
+    }
+    return ERR_NONE;
+}
+
 /* Sets the separator. If the file has a header, moves the reader behind it. */
 static enum err file_detect(struct csv_reader *reader, bool needs_group,
                             struct file_layout *layout, struct why *why)
 {
     struct str separators = file_separators(reader);
     struct csv_reader at = *reader;
+    enum err err;
 
     reader->separator = separators.ptr[0];
     for (int i = 0; i <= FILE_TITLE_LINES_MAX && at.rest.len > 0; i++) {
@@ -392,9 +454,10 @@ static enum err file_detect(struct csv_reader *reader, bool needs_group,
             if (layout->width == 0) {
                 return ERR_NONE;
             }
+            err = file_check_titles(*reader, at.line, layout, why);
             *reader = at;
             (void)file_read_row(reader, layout);
-            return file_check_header(layout, at.line, why);
+            return err ? err : file_check_header(layout, at.line, why);
         }
         csv_skip_line(&at);
     }
@@ -508,7 +571,8 @@ static enum err file_load(FILE *file, struct arena *arena, struct str *out,
 enum err offset_list_read(struct offset_list *list, const char *path,
                           struct why *why)
 {
-    FILE *file = fopen(path, "rbe");
+    bool is_stdin = strcmp(path, "-") == 0;
+    FILE *file = is_stdin ? stdin : fopen(path, "rbe");
     struct str bytes = STR_LIT("");
     enum err err;
 
@@ -517,7 +581,10 @@ enum err offset_list_read(struct offset_list *list, const char *path,
                        "could not open \"%s\": %s", path, strerror(errno));
     }
     err = file_load(file, list->arena, &bytes, why);
-    fclose(file);
+    if (!is_stdin) {
+        fclose(file);
+    }
     err = err ? err : offset_list_parse(list, bytes, why);
-    return err ? why_wrap(why, err, "%s", path) : ERR_NONE;
+    return err ? why_wrap(why, err, "%s", is_stdin ? "standard input" : path)
+               : ERR_NONE;
 }

@@ -37,7 +37,8 @@ struct offset_list {
     size_t capacity; /* private */
 };
 
-/* Errors: ERR_INVALID (why names the line), ERR_NOT_FOUND and ERR_DISK (the
+/* path: "-" is standard input.
+ * Errors: ERR_INVALID (why names the line), ERR_NOT_FOUND and ERR_DISK (the
  *         file), and those of has_group. */
 MUST_USE enum err offset_list_read(struct offset_list *list, const char *path,
                                    struct why *why);

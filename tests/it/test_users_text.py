@@ -8,6 +8,7 @@ import os
 import pathlib
 import pty
 import re
+import shlex
 import subprocess
 import unicodedata
 
@@ -159,10 +160,11 @@ def test_a_reset_reads_our_csv_back(start_broker, tmp_path):
         check("--from-file", file)
 
     done = subprocess.run(
-        [clients.PROGRAM, "group", "reset", "--from-file", "/dev/stdin",
+        [clients.PROGRAM, "group", "reset", "--from-file", "-",
          "--dry-run", *data], input=b"topic,partition,offset,group\n"
-        b"-t,0,1,Muller\n-t,1,,Muller\n", capture_output=True, check=True)
+        b"-t,0,21,Muller\n-t,1,,Muller\n", capture_output=True, check=True)
     assert b'"Muller" does not exist' in done.stderr
+    assert b"outside the stored records, such as 21 in line 2" in done.stderr
     assert b"skipped 1 row without an offset" in done.stderr
 
     # As Excel saves "Unicode Text", after somebody moved the columns.
@@ -173,3 +175,15 @@ def test_a_reset_reads_our_csv_back(start_broker, tmp_path):
     csv.writer(saved, dialect="excel-tab").writerows(r[::-1] for r in rows)
     file.write_bytes(codecs.BOM_UTF16_LE + saved.getvalue().encode("utf-16-le"))
     check("--from-file", file)
+
+
+def test_the_hint_to_undo_can_be_pasted_into_a_shell(data_dir, raw, topic, create):
+    create(topic)
+    calls.append(raw, topic, batch([b"x"]))
+    for group in f"{topic}; echo 'x' $y", f"-{topic}":
+        assert calls.commit(raw, group, topic, 1) == 0
+        options = ("--yes", "--data", data_dir)
+        told = report("group", "reset", *options, "--to", "first", "--", group)
+        words = shlex.split(told.split("tidemark group undo ")[1])
+        assert words[-1] == group
+        run("group", "undo", *options, *words)
