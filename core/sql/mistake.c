@@ -113,6 +113,28 @@ static enum err mistake_column(struct str text, struct str name,
     return ERR_INVALID;
 }
 
+/* Whether the mistake at this place is another database's way to write times.
+ */
+static bool mistake_is_foreign_time(struct str text, size_t at)
+{
+    struct str rest = text;
+    struct token before = {0};
+    struct token token;
+
+    if (at >= text.len) {
+        return false;
+    }
+    while ((token = token_take(&rest)).kind != TOKEN_END &&
+           token.text.ptr < text.ptr + at) {
+        before = token;
+    }
+    return token_is(token, "date_trunc date_part date_format date_add date_sub "
+                           "dateadd datediff to_char to_date to_timestamp "
+                           "from_unixtime unix_timestamp getdate") ||
+           token_is(before, "interval") ||
+           (token_is(before, "date timestamp") && token.kind == TOKEN_STRING);
+}
+
 static enum err mistake_by_message(sqlite3 *db, struct str text,
                                    struct sql_mistake *mistake)
 {
@@ -125,6 +147,12 @@ static enum err mistake_by_message(sqlite3 *db, struct str text,
     }
     if (!str_is_null(column)) {
         return mistake_column(text, column, mistake);
+    }
+    if (mistake_is_foreign_time(text, mistake->at)) {
+        return why_set(&mistake->why, ERR_INVALID,
+                       "%s; write a time as ago('1h') or '2026-01-31 12:00', "
+                       "and format it with date(at) or strftime('%%H:%%M', at)",
+                       message);
     }
     if (strcmp(message, "incomplete input") == 0) {
         mistake->at = text.len;

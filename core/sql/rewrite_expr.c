@@ -182,6 +182,16 @@ static struct term *expr_primary(struct rewrite *r)
         r, first, token_is(token, "cast") ? expr_cast(r) : expr_call(r, token));
 }
 
+static bool expr_has_collation(const struct rewrite *r, const struct term *term)
+{
+    size_t at = term->first;
+
+    while (at <= term->last && !rewrite_is(r, at, "collate")) {
+        at++;
+    }
+    return at <= term->last;
+}
+
 /* Reads from after IN. */
 static void expr_in(struct rewrite *r, struct term *left)
 {
@@ -198,10 +208,11 @@ static void expr_in(struct rewrite *r, struct term *left)
         set->is_query = true;
         set->items = columns;
     }
-    /* SQLite offers a list of rows to `records` only if it is one SELECT. */
+    /* SQLite offers a list of rows to `records` only if it is one SELECT.
+     * A COLLATE would lose its precedence inside that SELECT. */
     if (left->items != NULL && left->items->next != NULL &&
         rewrite_is(r, first, "(") && set->items != NULL &&
-        !set->items->is_query) {
+        !set->items->is_query && !expr_has_collation(r, set)) {
         struct term rows = {.first = first + 1, .last = set->last - 1};
 
         rewrite_wrap(

@@ -20,7 +20,8 @@ enum type_kind {
     TYPE_DIGITS,   /* a text from a time: substr(at, 1, 4) */
     TYPE_DATE,     /* a date that is not from a column: '2026-01-31', date() */
     TYPE_TEXT,     /* another string in quotes, and not a number */
-    TYPE_JULIAN,   /* julianday() of such a date */
+    TYPE_NUMERAL,  /* a number as text: strftime('%H', at) */
+    TYPE_JULIAN,   /* julianday() of a date that is not from a column */
     TYPE_MISTAKEN, /* meant as a date, but not one: date() - 1 */
 };
 
@@ -28,9 +29,11 @@ enum type_kind {
 struct type {
     enum type_kind kind;
     double unit_ms; /* of TYPE_TIME: 1; 1000 for at / 1000 */
-    bool is_made;   /* by one of SQLite's date functions */
-    bool is_mixed;  /* may also be another text: ifnull(expire_at, 'never') */
-    bool is_year;   /* of TYPE_MISTAKEN: '2026', the start of a time as text */
+    int width;     /* of a text: 10 for date(), 19 for datetime(); 0: unknown */
+    bool is_unix;  /* counts seconds because it is from unixepoch() or '%s' */
+    bool is_made;  /* by one of SQLite's date functions */
+    bool is_mixed; /* may also be another text: ifnull(expire_at, 'never') */
+    bool is_year;  /* of TYPE_MISTAKEN: '2026', the start of a time as text */
     bool is_column; /* the value of a time column, unchanged */
 };
 

@@ -3,12 +3,14 @@
 #include "sql/rewrite_private.h"
 
 #include "base/date.h"
+#include "base/units.h"
 #include "sql/time_functions.h"
 
+#include <inttypes.h>
 #include <sqlite3.h>
 #include <stdlib.h>
 
-enum { TYPE_SECOND_MS = 1000 };
+enum { TYPE_SECOND_MS = 1000, TYPE_DATE_WIDTH = 10, TYPE_DATETIME_WIDTH = 19 };
 
 static const char type_use_a_date[] =
     "SQLite does not read this as a time; " TIME_REMEDY;
@@ -33,6 +35,11 @@ static bool type_is_string(struct type type)
     return type.kind == TYPE_DATE || type.kind == TYPE_TEXT;
 }
 
+static bool type_is_ms_or_seconds(struct type time)
+{
+    return time.unit_ms == 1 || time.unit_ms == TYPE_SECOND_MS;
+}
+
 bool sql_is_time_name(struct str name)
 {
     return str_eq(name, STR_LIT("at")) || str_eq(name, STR_LIT("timestamp")) ||
@@ -46,10 +53,16 @@ struct type type_of_column(const char *table, const char *name,
                    sqlite3_strnicmp(table, "readable_", 9) == 0;
     struct type type = type_time(1);
 
-    if (name == NULL || !sql_is_time_name(str_of(name))) {
-        return type_of(sqlite3_stricmp(declared, "integer") == 0
-                           ? TYPE_NUMBER
-                           : TYPE_UNKNOWN);
+    if (name == NULL) {
+        return type_of(TYPE_UNKNOWN);
+    }
+    if (!sql_is_time_name(str_of(name))) {
+        /* The computed columns of a view have no declared type. */
+        bool is_number = declared != NULL
+                             ? sqlite3_stricmp(declared, "integer") == 0
+                             : sqlite3_strglob("*_ms", name) == 0;
+
+        return type_of(is_number ? TYPE_NUMBER : TYPE_UNKNOWN);
     }
     type.is_column = true;
     return is_text ? type_of(TYPE_STAMP) : type;
@@ -62,7 +75,9 @@ struct type type_of_string(struct str value)
     char *end;
 
     if (date_parse(value.ptr, &date)) {
-        return type_of(TYPE_DATE);
+        return (struct type){
+            .kind = TYPE_DATE,
+            .width = value.len == TYPE_DATE_WIDTH ? TYPE_DATE_WIDTH : 0};
     }
     /* '2026' and '20260131' are meant as dates, not as early 1970. */
     if (str_to_i64(value, &number) &&
@@ -95,6 +110,8 @@ struct type type_either(struct type a, struct type b)
     a.is_mixed |=
         b.is_mixed ||
         (a.kind != b.kind && (a.kind == TYPE_STAMP || b.kind != TYPE_NUMBER));
+    a.width = a.width == b.width ? a.width : 0;
+    a.is_unix &= b.is_unix;
     a.is_made |= b.is_made;
     a.is_column &= b.is_column;
     return a;
@@ -121,17 +138,21 @@ static struct conversion type_to_number(struct rewrite *r, size_t at,
                                         struct type from, struct type to,
                                         bool is_ordered)
 {
-    if (from.kind == TYPE_MISTAKEN || from.kind == TYPE_JULIAN) {
+    bool is_scaled = from.is_unix && to.unit_ms == 1;
+
+    /* With another unit, the query has converted the time itself, as in
+     * at / 86400000.0 + 2440587.5 < julianday('now'). */
+    if (from.kind == TYPE_MISTAKEN ||
+        ((from.kind == TYPE_JULIAN || from.kind == TYPE_NUMERAL) &&
+         type_is_ms_or_seconds(to))) {
         rewrite_fail(r, at, type_use_a_date);
     }
-    if (from.kind == TYPE_TIME && from.is_made && !to.is_made) {
+    if (from.kind == TYPE_TIME && (from.is_made || is_scaled)) {
         /* unixepoch() counts seconds, and strftime('%s') gives them as text. */
-        bool is_scaled = from.unit_ms == TYPE_SECOND_MS && to.unit_ms == 1;
-
         return (struct conversion){"((", is_scaled ? ") * 1000)" : ") + 0)"};
     }
     if (from.kind == TYPE_NULL || from.kind == TYPE_NUMBER ||
-        from.kind == TYPE_DERIVED ||
+        from.kind == TYPE_DERIVED || from.kind == TYPE_JULIAN ||
         (from.kind == TYPE_TIME && !from.is_mixed)) {
         return (struct conversion){0};
     }
@@ -215,7 +236,16 @@ static int type_rank(struct type type)
 
 static struct type type_target(struct type a, struct type b)
 {
-    return type_rank(b) > type_rank(a) ? b : a;
+    if (a.kind == TYPE_DATE && b.kind == TYPE_TIME) {
+        return type_target(b, a);
+    }
+    if (a.kind == TYPE_TIME && b.kind == TYPE_DATE) {
+        a.is_made = false; /* unixepoch() > '2026-01-31' */
+    }
+    return type_rank(b) > type_rank(a) ||
+                   (a.is_unix && b.unit_ms == 1 && !b.is_made)
+               ? b
+               : a;
 }
 
 void type_require_alike(struct rewrite *r, size_t at, struct type a,
@@ -223,6 +253,10 @@ void type_require_alike(struct rewrite *r, size_t at, struct type a,
 {
     struct type to = type_target(a, b);
 
+    /* Two texts are equal or not as they are. */
+    if (to.kind == TYPE_STAMP && a.kind != TYPE_TIME && b.kind != TYPE_TIME) {
+        return;
+    }
     if (a.kind != b.kind && a.kind != TYPE_UNKNOWN && b.kind != TYPE_UNKNOWN &&
         (type_convert(r, at, a, to, false).before != NULL ||
          type_convert(r, at, b, to, false).before != NULL)) {
@@ -255,12 +289,16 @@ static void type_compare_rows(struct rewrite *r, struct term *rows,
 {
     while (rows->items != NULL) {
         struct type to = rows->items->type;
+        bool has_query = false;
 
         for (struct term *at = rows; at && at->items; at = at->next) {
             to = type_target(to, at->items->type);
+            has_query |= at->is_query;
         }
         for (struct term *at = rows; at && at->items; at = at->next) {
-            if (at->is_query) {
+            /* The columns of a query cannot be converted, and texts only
+             * compare if all or none of them are. */
+            if (at->is_query || (has_query && to.kind == TYPE_STAMP)) {
                 type_require_alike(r, at->first, at->items->type, to);
             } else {
                 type_apply(r, at->items, to, is_ordered);
@@ -270,22 +308,59 @@ static void type_compare_rows(struct rewrite *r, struct term *rows,
     }
 }
 
+/* Prepares an operand for its comparison with a number that is not a time. */
+static void type_meet_number(struct rewrite *r, const struct term *term,
+                             bool is_ordered)
+{
+    struct token token = rewrite_token(r, term->first);
+    int64_t ms;
+
+    if (term->type.kind == TYPE_NUMERAL) {
+        rewrite_wrap(r, term, "cast(", " as numeric)");
+    } else if (is_ordered && term->type.kind == TYPE_TEXT &&
+               token.kind == TOKEN_STRING &&
+               units_duration(token_value(token, r->arena), &ms)) {
+        rewrite_fail(r, term->first,
+                     arena_printf(r->arena,
+                                  "this length of time is compared with a "
+                                  "number; write it in milliseconds: %" PRId64,
+                                  ms)
+                         .ptr);
+    }
+}
+
 void type_compare(struct rewrite *r, struct term *operands, bool is_ordered)
 {
-    struct type to = {0};
+    bool has_number = false;
+    bool are_alike = true;
+    struct type to;
 
+    if (operands == NULL) {
+        return;
+    }
     for (struct term *at = operands; at != NULL; at = at->next) {
         type_unwrap(at);
     }
-    if (operands != NULL && type_is_row(operands)) {
+    if (type_is_row(operands)) {
         type_compare_rows(r, operands, is_ordered);
         return;
     }
+    to = operands->type;
     for (const struct term *at = operands; at != NULL; at = at->next) {
         to = type_target(to, at->type);
+        has_number |= at->type.kind == TYPE_NUMBER;
+        are_alike &= at->type.width == operands->type.width;
+    }
+    /* A conversion would cost a join on days its index. */
+    if (are_alike && to.width != 0) {
+        return;
     }
     for (const struct term *at = operands; at != NULL; at = at->next) {
-        type_apply(r, at, to, is_ordered);
+        if (has_number && type_rank(to) == 0) {
+            type_meet_number(r, at, is_ordered);
+        } else {
+            type_apply(r, at, to, is_ordered);
+        }
     }
 }
 
@@ -320,7 +395,7 @@ void type_match(struct rewrite *r, const struct term *left,
     if (left->type.kind == TYPE_TIME && !left->type.is_made &&
         (pattern->first != pattern->last || token.kind != TOKEN_STRING ||
          sqlite3_strglob("*[0-9%_*?]-[0-9][0-9]*", text) == 0 ||
-         sqlite3_strglob("*[:T]*", text) == 0 ||
+         sqlite3_strglob("*[0-9%_*?][:T]*", text) == 0 ||
          sqlite3_strglob("*20[0-9][0-9][-%*]*", text) == 0)) {
         rewrite_fail(r, pattern->first,
                      "a time is a number, which a pattern of a date never "
@@ -331,30 +406,42 @@ void type_match(struct rewrite *r, const struct term *left,
 
 /* ---- operators and functions ---- */
 
-/* The value of a number that stands alone; 0 for other expressions. */
+/* The value of a number, or of a product such as (60 * 1000); 0 for other
+ * expressions. */
 static double type_constant(const struct rewrite *r, const struct term *term)
 {
-    struct token token = rewrite_token(r, term->first);
+    double product = 1;
 
-    return term->first == term->last && token.kind == TOKEN_NUMBER
-               ? strtod(token_value(token, r->arena).ptr, NULL)
-               : 0;
+    for (size_t at = term->first; at <= term->last; at++) {
+        struct token token = rewrite_token(r, at);
+
+        if (token.kind == TOKEN_NUMBER) {
+            product *= strtod(token_value(token, r->arena).ptr, NULL);
+        } else if (!token_is(token, "( * )")) {
+            return 0;
+        }
+    }
+    return product;
 }
 
-/* Whether the tokens are a date without quotes: 2026-01-31. */
+/* Whether the tokens are a date without quotes: 2026-01-31, 01/31/2026. */
 static bool type_lacks_quotes(const struct rewrite *r, size_t first,
                               size_t last)
 {
     const char *begin = rewrite_token(r, first).text.ptr;
     struct str end = rewrite_token(r, last).text;
     struct date date;
+    const char *text;
 
-    return last == first + 4 &&
-           date_parse(
-               arena_str(r->arena,
-                         str_sub(begin, (size_t)(end.ptr + end.len - begin)))
-                   .ptr,
-               &date);
+    if (last != first + 4 || end.ptr + end.len - begin > TYPE_DATE_WIDTH) {
+        return false;
+    }
+    text =
+        arena_str(r->arena, str_sub(begin, (size_t)(end.ptr + end.len - begin)))
+            .ptr;
+    return date_parse(text, &date) ||
+           sqlite3_strglob("20[0-9][0-9]/[0-9]*/[0-9]*", text) == 0 ||
+           sqlite3_strglob("[0-9]*[-/][0-9]*[-/]20[0-9][0-9]", text) == 0;
 }
 
 static struct type type_of_sum(struct rewrite *r, struct term *left,
@@ -363,11 +450,17 @@ static struct type type_of_sum(struct rewrite *r, struct term *left,
     struct type to = type_target(left->type, right->type);
     struct type a = left->type;
     struct type b = right->type;
+    const struct term *other = a.kind == TYPE_TIME ? right : left;
 
-    if (to.kind == TYPE_TIME && !to.is_made &&
-        (type_is_string(a) || type_is_string(b))) {
-        type_apply(r, type_is_string(a) ? left : right, to, true);
-        return type_of(TYPE_DERIVED);
+    if (to.kind == TYPE_TIME && !to.is_made) {
+        if (type_is_string(other->type) || other->type.kind == TYPE_STAMP) {
+            type_apply(r, other, to, true);
+            return type_of(TYPE_DERIVED);
+        }
+        /* A field of a record may be a date, of which SQLite takes the year. */
+        if (other->type.kind == TYPE_UNKNOWN) {
+            type_apply(r, other, to, false);
+        }
     }
     if (a.kind == TYPE_DATE || a.kind == TYPE_STAMP ||
         (a.kind == TYPE_MISTAKEN && !a.is_year) ||
@@ -400,8 +493,9 @@ struct type type_of_operator(struct rewrite *r, struct term *left,
     if (token_is(sign, "|| -> ->>")) {
         return type_of(TYPE_UNKNOWN);
     }
-    if (left->type.kind == TYPE_MISTAKEN && !left->type.is_year) {
-        return left->type;
+    if ((left->type.kind == TYPE_MISTAKEN && !left->type.is_year) ||
+        type_lacks_quotes(r, left->first, right->last)) {
+        return type_of(TYPE_MISTAKEN);
     }
     if (left->type.kind == TYPE_TIME && factor > 0 && factor < 1e15 &&
         token_is(sign, "* /")) {
@@ -417,7 +511,7 @@ struct type type_of_operator(struct rewrite *r, struct term *left,
 
 struct type type_of_cast(struct type from, struct token to)
 {
-    if (token_is(to, "text varchar char clob blob")) {
+    if (token_is(to, "text varchar nvarchar char nchar character clob blob")) {
         return from.kind == TYPE_TIME || from.kind == TYPE_DERIVED
                    ? type_of(TYPE_DIGITS)
                : from.kind == TYPE_STAMP || type_is_string(from)
@@ -459,7 +553,7 @@ static void type_date_argument(struct rewrite *r, const struct term *time)
         if (unit_ms == 1) {
             rewrite_wrap(r, time, "time_seconds(", ")");
         }
-    } else if (unit_ms == 1 || unit_ms == TYPE_SECOND_MS) {
+    } else if (type_is_ms_or_seconds(time->type)) {
         rewrite_wrap(r, time, "time_text((",
                      unit_ms == 1 ? "), 0)" : ") * 1000, 0)");
     }
@@ -494,6 +588,21 @@ static bool type_is_no_date(struct rewrite *r, struct token function,
     return is_null;
 }
 
+/* Whether a format of strftime() gives only digits, as '%Y%m' does. */
+static bool type_is_numeral(const struct rewrite *r, const struct term *format)
+{
+    struct token token = rewrite_token(r, format->first);
+    const char *text = token_value(token, r->arena).ptr;
+
+    if (format->first != format->last || token.kind != TOKEN_STRING) {
+        return false;
+    }
+    while (text[0] == '%' && text[1] != '\0' && strchr("YmdHMSjwW", text[1])) {
+        text += 2;
+    }
+    return text[0] == '\0';
+}
+
 static struct type type_of_date_call(struct rewrite *r, struct token function,
                                      const struct term *arguments)
 {
@@ -510,6 +619,7 @@ static struct type type_of_date_call(struct rewrite *r, struct token function,
         type_date_argument(r, time);
     }
     if (token_is(function, "unixepoch") || type_is_literal(r, format, "%s")) {
+        seconds.is_unix = true;
         seconds.is_made = !is_of_column;
         seconds.is_mixed = is_of_column && format != NULL;
         return seconds;
@@ -519,9 +629,13 @@ static struct type type_of_date_call(struct rewrite *r, struct token function,
     }
     if (token_is(function, "date datetime")) {
         return (struct type){.kind = is_of_column ? TYPE_STAMP : TYPE_DATE,
+                             .width = token_is(function, "date")
+                                          ? TYPE_DATE_WIDTH
+                                          : TYPE_DATETIME_WIDTH,
                              .is_made = true};
     }
-    return type_of(TYPE_UNKNOWN);
+    return type_of(format != NULL && type_is_numeral(r, format) ? TYPE_NUMERAL
+                                                                : TYPE_UNKNOWN);
 }
 
 struct type type_of_call(struct rewrite *r, struct token function,
@@ -536,19 +650,28 @@ struct type type_of_call(struct rewrite *r, struct token function,
     if (token_is(function, "date time datetime julianday unixepoch strftime")) {
         return type_of_date_call(r, function, arguments);
     }
-    if (token_is(function, "count length exists") || arguments == NULL) {
+    if (token_is(function, "count length exists")) {
         return type_of(TYPE_NUMBER);
+    }
+    if (arguments == NULL) {
+        return type_of(TYPE_UNKNOWN);
     }
     for (const struct term *at = token_is(function, "iif") ? arguments->next
                                                            : arguments;
          at != NULL; at = at->next) {
         all = type_either(all, at->type);
     }
-    if (token_is(function, "min max nullif") && arguments->next != NULL) {
+    /* These return an argument, so a time as text must keep its form. */
+    if (token_is(function, "min max nullif") && arguments->next != NULL &&
+        all.kind != TYPE_STAMP) {
         type_compare(r, arguments, !token_is(function, "nullif"));
     }
     if (token_is(function, "min max nullif coalesce ifnull iif")) {
         return all;
+    }
+    if (token_is(function, "lag lead") && arguments->next != NULL &&
+        arguments->next->next != NULL) {
+        return type_either(arguments->type, arguments->next->next->type);
     }
     if (token_is(function, "avg abs round floor ceil ceiling trunc lag lead "
                            "first_value last_value nth_value likely unlikely "

@@ -372,6 +372,24 @@ static void a_mistake_has_its_place_and_a_remedy(void **state)
     }
 }
 
+/* Each condition must hold for all three offsets. */
+static void check_conditions(struct world *w, const char *const *conditions,
+                             size_t count)
+{
+    char query[400];
+    int wrong = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        snprintf(query, sizeof(query),
+                 "select count(*) from offsets o where %s", conditions[i]);
+        if (ask(w, query) != ERR_NONE || strcmp(w->text, "3\n") != 0) {
+            print_error("%s: %s\n", conditions[i], w->mistake.why.text);
+            wrong++;
+        }
+    }
+    assert_int_equal(wrong, 0);
+}
+
 /* All offsets were committed 5 ms after the start of 1970. */
 static void a_time_compares_with_a_date(void **state)
 {
@@ -421,13 +439,52 @@ static void a_time_compares_with_a_date(void **state)
         "topic > '2026-01-01' and typeof(committed_at) = 'integer'",
         "not exists (select 1 from topics where name = committed_at)",
     };
-    char query[400];
 
-    for (size_t i = 0; i < ARRAY_COUNT(holding); i++) {
-        snprintf(query, sizeof(query),
-                 "select count(*) from offsets o where %s", holding[i]);
-        check(*state, query, "3\n");
-    }
+    check_conditions(*state, holding, ARRAY_COUNT(holding));
+}
+
+static void a_query_that_is_right_in_plain_sqlite_keeps_its_result(void **state)
+{
+    static const char *const holding[] = {
+        "committed_at / 86400000.0 + 2440587.5 < julianday('now')",
+        "committed_at / 86400000.0 < julianday('now') - 2440587.5",
+        "length(max(date(committed_at / 1000, 'unixepoch'), '1969')) = 10",
+        "length(nullif(date(committed_at / 1000, 'unixepoch'), '')) = 10",
+        "(select length(min(committed_at, '1969-01-01')) from readable_offsets)"
+        " = 10",
+        "exists (select 1 from (select date(0, 'unixepoch') d) join (select "
+        "date(committed_at / 1000, 'unixepoch') d from offsets) using (d))",
+        "exists (select date(committed_at / 1000, 'unixepoch') intersect "
+        "select '1970-01-01')",
+        "(1, date(committed_at / 1000, 'unixepoch')) in (select 1, "
+        "date(committed_at / 1000, 'unixepoch') from offsets)",
+        "(1, date(committed_at / 1000, 'unixepoch')) = (select 1, "
+        "'1970-01-01')",
+        "(topic, 1) in (select upper(o.topic) collate nocase, 1)",
+        "(select lag(committed_at, 1, 'none') over () from offsets) = 'none'",
+        "ifnull(expire_at, 'TBD') like 'T%'",
+        "sqlite_version() > '1s' and cast(7 as nvarchar) > '5m'",
+    };
+
+    check_conditions(*state, holding, ARRAY_COUNT(holding));
+}
+
+static void times_of_other_forms_are_converted(void **state)
+{
+    static const char *const holding[] = {
+        "strftime('%H', committed_at) = 0",
+        "strftime('%Y', committed_at) between 1969 and '1971'",
+        "strftime('%w', committed_at) in (4, 5)",
+        "strftime('%m', committed_at) = '01'",
+        "unixepoch(committed_at + 2000) > committed_at + 1000",
+        "committed_at + 1000 < unixepoch(committed_at + 2000)",
+        "unixepoch('1970-01-03') > '1970-01-02'",
+        "committed_at - ('{\"t\":\"1970-01-01T00:00:00Z\"}' ->> 't') = 5",
+        "(select o.committed_at - committed_at from readable_offsets) = 0",
+        "date(committed_at / (60 * 1000) * (60 * 1000)) = '1970-01-01'",
+    };
+
+    check_conditions(*state, holding, ARRAY_COUNT(holding));
 }
 
 static void a_time_refuses_what_is_not_a_time(void **state)
@@ -441,6 +498,13 @@ static void a_time_refuses_what_is_not_a_time(void **state)
         "committed_at < '20260131'",
         "date(committed_at) < '20260131'",
         "committed_at > 2026-01-31",
+        "committed_at > 2026/01/31",
+        "committed_at > 01/31/2026",
+        "committed_at > strftime('%Y%m%d', 'now')",
+        "exists (select 1 from lag where behind_ms > '5m')",
+        "committed_at > now() - interval '1 hour'",
+        "committed_at > timestamp '2026-01-31'",
+        "date_trunc('hour', committed_at)",
         "committed_at > current_date - 1",
         "committed_at > cast('2026-01-31' as date)",
         "committed_at > datetime('now', '-1 dya')",
@@ -535,6 +599,8 @@ int main(void)
         TEST(a_mistake_has_its_place_and_a_remedy),
         cmocka_unit_test(a_text_may_go_on_in_the_next_line),
         TEST(a_time_compares_with_a_date),
+        TEST(a_query_that_is_right_in_plain_sqlite_keeps_its_result),
+        TEST(times_of_other_forms_are_converted),
         TEST(a_time_refuses_what_is_not_a_time),
         TEST(every_live_column_is_documented),
     };
