@@ -34,10 +34,10 @@ struct group_finds {
 
 int64_t group_partition_lag(const struct group_partition *partition)
 {
-    if (partition->committed < 0 || partition->end < 0) {
-        return -1;
-    }
-    return MAX(partition->end - partition->committed, 0);
+    int64_t next =
+        partition->committed >= 0 ? partition->committed : partition->first;
+
+    return next < 0 || partition->end < 0 ? -1 : MAX(partition->end - next, 0);
 }
 
 int64_t group_state_lag(const struct group_state *state)
@@ -46,15 +46,15 @@ int64_t group_state_lag(const struct group_state *state)
 
     for (size_t i = 0; i < state->partitions_count; i++) {
         const struct group_partition *part = &state->partitions[i];
-        int64_t next = part->committed >= 0 ? part->committed : part->first;
+        int64_t records = group_partition_lag(part);
 
         if (part->is_gone) {
             continue;
         }
-        if (next < 0 || part->end < 0) {
+        if (records < 0) {
             return -1;
         }
-        lag += MAX(part->end - next, 0);
+        lag += records;
     }
     return state->partitions_count == 0 ? -1 : lag;
 }

@@ -26,11 +26,11 @@ struct group_state {
     size_t partitions_count;
 };
 
-/* The end minus the committed offset; -1: one of the two is not known. */
+/* The end minus the committed offset. Without a commit, all stored records
+ * count. -1: the end is not known. */
 int64_t group_partition_lag(const struct group_partition *partition);
 
-/* The lag of all partitions. Without a commit, all stored records count. -1:
- * there is no partition, or one has no known end. */
+/* The lag of all partitions. -1: there is none, or one has no known end. */
 int64_t group_state_lag(const struct group_state *state);
 
 /* The offsets of topics, so that many groups need one question for each topic.

@@ -70,6 +70,9 @@ def test_assigned_partitions_without_a_commit_have_lag(start_broker):
             ["garbled", "Stable", "consumer", "1", "-"],
             ["half", "Stable", "consumer", "1", "210"],
             ["never", "Stable", "consumer", "1", "300"]]
+        half = json.loads(cli.run("group", "describe", "half", "--json"))
+        assert [(p["committed_offset"], p["lag"])
+                for p in half["partitions"]] == [(290, 10), (None, 200)]
         assert "add `where offset is not null`" in cli.run(
             "group", "reset", "--from-sql", "select * from lag", "--dry-run",
             "--data", broker.dir(), code=1)
