@@ -123,7 +123,7 @@ select group_id, topic, partition, "offset", end_offset,
     cast(iif(next < 0, 0, max(log_start - next, 0)) as integer) as lost,
     cast(produced as real) as produced_per_second,
     cast(consumed as real) as consumed_per_second,
-    cast(produced - consumed as real) as growth_per_second,
+    cast(round(produced - consumed, 3) as real) as growth_per_second,
     cast(case when end_offset <= max(next, log_start) then 0
         when consumed > produced then
             (end_offset - max(next, log_start)) * 1000 / (consumed - produced)
