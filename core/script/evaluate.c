@@ -18,7 +18,7 @@
 #include "script/evaluate_private.h"
 #include "script/data_file.h"
 #include "script/explain.h"
-#include "script/lexer.h"
+#include "script/file_kind.h"
 #include "script/source.h"
 #include <lauxlib.h>
 #include <stdio.h>
@@ -127,20 +127,18 @@ static void evaluate_count_data(lua_State *lua, struct str text)
 
 bool evaluate_is_lua(lua_State *lua, const char *path)
 {
-    struct str source = evaluate_read(lua, path, EVALUATE_FILE_BYTES_MAX);
-    bool compiles =
-        luaL_loadbufferx(lua, source.ptr, source.len, path, "t") == LUA_OK;
-    struct lexer lexer;
+    const struct evaluate_input *input = evaluate_of(lua)->input;
+    struct file_kind_input file = {
+        .path = str_of(path),
+        .text = evaluate_read(lua, path, EVALUATE_FILE_BYTES_MAX),
+        .settings = input->names,
+        .settings_count = input->name_count};
 
+    file.compiles = luaL_loadbufferx(lua, file.text.ptr, file.text.len, path,
+                                     "t") == LUA_OK;
     lua_pop(lua, 1);
-    evaluate_count_data(lua, source);
-    lexer_init(&lexer, source);
-    lexer_next(&lexer);
-    if (lexer_is_word(&lexer, "return") || lexer_is_word(&lexer, "local")) {
-        lexer_next(&lexer); /* a comma: the word is the title of a column */
-        return compiles || !lexer_is_sign(&lexer, ',');
-    }
-    return compiles;
+    evaluate_count_data(lua, file.text);
+    return file_kind_is_lua(&file);
 }
 
 void evaluate_data(lua_State *lua, const char *path)
@@ -222,6 +220,8 @@ static void evaluate_failed(struct evaluate *e, const char *text)
     }
     if (file != NULL && file->loading) {
         text = explain_syntax(arena, file->source, &place.line, text);
+    } else if (e->lacks_variable) {
+        return; /* the error probably follows from the missing value */
     } else if (file != NULL) {
         text = explain_run(arena, file->source, place.line, text,
                            e->input->dotted);

@@ -69,6 +69,7 @@ static int evaluate_env(lua_State *lua)
                   "the environment variable %s is not set: set it, or write "
                   "env(\"%s\", \"default\")",
                   name, name);
+    e->lacks_variable = true;
     lua_pushliteral(lua, "");
     evaluate_push_opaque(lua, VALUE_MISSING);
     return 1;

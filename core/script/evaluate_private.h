@@ -23,6 +23,7 @@ struct evaluate {
     struct evaluate_file files[EVALUATE_FILES_MAX];
     size_t data_bytes; /* of the data files that were included */
     int file_count;
+    bool lacks_variable; /* env() has complained of one */
     struct map entries; /* of input->joined: where each was last given */
     struct value *root;
     size_t value_count; /* so far; EVALUATE_VALUES_MAX at most */

@@ -187,3 +187,25 @@ def test_more_in_sync_replicas_than_replicas_get_a_warning(site):
     _, err = site.run("plan", code=2)
     assert "config.lua:1: warning: topics.a: min.insync.replicas is 2, but " \
            "the topic has only 1 replica," in err
+
+
+def test_lua_is_included_under_any_name(tmp_path):
+    (tmp_path / "stage.txt").write_text("local n = 2\nreturn { count = n }")
+    (tmp_path / "flag").write_text("return false")
+    (tmp_path / "local.conf").write_text("topics = { more = {} }")
+    (tmp_path / "broken.conf").write_text("return {\n a = 1 b = 2 }")
+    config = tmp_path / "config.lua"
+    config.write_text("""local stage, flag = include 'stage.txt', include 'flag'
+        assert(stage.count == 2 and flag == false)
+        assert(pcall(include, 'local.conf'))""")
+    assert "1 topic" in run(tmp_path, "config", "check").stdout
+    config.write_text("local x = include 'broken.conf'")
+    assert "broken.conf:2: " in run(tmp_path, "config", "check").stderr
+
+
+def test_a_missing_variable_is_the_only_error(tmp_path):
+    for use in ("include('stages/' .. env 'NO_STAGE' .. '.lua')",
+                "({ dev = {} })[env 'NO_STAGE'].partitions"):
+        (tmp_path / "config.lua").write_text(f"local x = {use}")
+        said = run(tmp_path, "config", "check").stderr
+        assert "NO_STAGE is not set" in said and "\n1 error" in said, said
