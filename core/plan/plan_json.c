@@ -68,6 +68,8 @@ static void json_wanted_configs(FILE *out,
 
 static void json_numbers(FILE *out, const struct plan_item *item)
 {
+    int replicas =
+        item->kind == PLAN_CREATE ? item->wanted->replication_factor : 0;
     const struct {
         const char *name;
         int64_t number;
@@ -75,6 +77,7 @@ static void json_numbers(FILE *out, const struct plan_item *item)
     } numbers[] = {
         {"from", item->from, item->from > 0},
         {"to", item->to, item->to > 0},
+        {"replication_factor", replicas, replicas > 0},
         {"bytes", item->bytes, item->bytes >= 0},
         {"groups", item->groups, item->kind == PLAN_DELETE},
         {"last_read_at", item->last_read_ms, item->last_read_ms > 0},

@@ -163,6 +163,10 @@ static void plan_tell_create(const struct plan_teller *to)
     struct str text = arena_printf(arena, "%d partition%s", to->item->to,
                                    to->item->to == 1 ? "" : "s");
 
+    if (to->item->wanted->replication_factor > 0) {
+        text = arena_printf(arena, "%.*s, replication factor %d", STR_ARG(text),
+                            to->item->wanted->replication_factor);
+    }
     for (size_t i = 0; i < configs->count; i++) {
         struct str name = str_of(configs->items[i].name);
         struct str value = str_of(configs->items[i].value);
