@@ -191,20 +191,17 @@ static bool apply_confirm_loss(const struct plan *plan, struct arena *arena)
 }
 
 /* False, with a message: strict = true has held back changes. */
-static bool apply_allowed_all_loss(const struct plan *plan, struct arena *arena)
+static bool apply_allowed_all_loss(const struct plan *plan, const char *command,
+                                   struct arena *arena)
 {
-    size_t count = 0;
-
-    for (size_t i = 0; i < plan->count; i++) {
-        count += plan->items[i].loss != NULL && plan->items[i].needs != NULL;
-    }
-    if (count > 0) {
+    fflush(stdout);
+    if (plan->blocked_losses > 0) {
         fprintf(stderr,
                 "tidemark: skipped %s that would delete records: with strict = "
-                "true, --yes also needs --allow-delete\n",
-                apply_changes(arena, count));
+                "true, %s needs --allow-delete\n",
+                apply_changes(arena, plan->blocked_losses), command);
     }
-    return count == 0;
+    return plan->blocked_losses == 0;
 }
 
 static int apply_planned(const struct args *args, const struct planned *planned)
@@ -229,8 +226,8 @@ static int apply_planned(const struct args *args, const struct planned *planned)
     } else if (apply.count > 0) {
         code = apply_run(planned->folder, planned->plan, &apply, &arena);
     }
-    fflush(stdout);
-    if (errors == 0 && !apply_allowed_all_loss(planned->plan, &arena)) {
+    if (errors == 0 &&
+        !apply_allowed_all_loss(planned->plan, "--yes also", &arena)) {
         code = ARGS_FAILED;
     }
     arena_reset(&arena);
@@ -245,7 +242,7 @@ static int apply_saved(const struct args *args, const struct plan_file *file)
     struct planned planned;
     int code = ARGS_DONE;
 
-    if (file->blocked > 0 &&
+    if (file->plan.blocked > 0 &&
         (args_has(args, "allow-delete") || args_has(args, "force"))) {
         return args_misused(args->command,
                             "a flag cannot add a change to a saved plan: give "
@@ -259,6 +256,10 @@ static int apply_saved(const struct args *args, const struct plan_file *file)
     fflush(stdout);
     if (apply.count > 0) {
         code = apply_run(planned.folder, &file->plan, &apply, args->arena);
+    }
+    if (!apply_allowed_all_loss(&file->plan, "`tidemark plan --out`",
+                                args->arena)) {
+        code = ARGS_FAILED;
     }
     planned_close(&planned);
     return code;

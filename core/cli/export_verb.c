@@ -3,11 +3,43 @@
  * A broker on this machine is read through its files, which have the plugins.
  * Any other --server is asked with Kafka's protocol. */
 #include "admin/ask.h"
+#include "base/escape.h"
 #include "base/mem.h"
 #include "cli/cli_private.h"
 #include "cli/folder.h"
 #include "export/export.h"
 #include "meta/db.h"
+
+static void export_verb_warn_of_secrets(const struct export *export,
+                                        struct arena *arena)
+{
+    enum { WARNINGS_MAX = 20 };
+    int count = 0;
+
+    for (const struct export_secret *at = export->secrets; at; at = at->next) {
+        if (count++ >= WARNINGS_MAX) {
+            continue;
+        }
+        fprintf(stderr, "warning: %s%.*s: %s ",
+                at->topic.len == 0 ? "groups" : "topic ", STR_ARG(at->topic),
+                escape_text(arena, at->plugin).ptr);
+        if (str_is_null(at->option)) {
+            fputs("does not load here, so check its options for secrets before "
+                  "you share the output\n",
+                  stderr);
+        } else {
+            fprintf(stderr,
+                    "has the secret %s as plain text: replace it with secret "
+                    "\"env:NAME\" or secret \"file:PATH\" before you share the "
+                    "output\n",
+                    escape_text(arena, at->option).ptr);
+        }
+    }
+    if (count > WARNINGS_MAX) {
+        fprintf(stderr, "warning: check %d more plugins for secrets\n",
+                count - WARNINGS_MAX);
+    }
+}
 
 /* Says on stderr what the output lacks, because it often goes into a file. */
 static void export_verb_warn(const struct export *export)
@@ -52,6 +84,7 @@ static void export_verb_print(const struct args *args,
     }
     fflush(stdout);
     export_verb_warn(export);
+    export_verb_warn_of_secrets(export, args->arena);
 }
 
 /* A row of live.settings. */
@@ -83,6 +116,7 @@ static int export_verb_local(const struct args *args, const char *folder)
         return cli_failed(&why);
     }
     export_read_state(&export, &state);
+    export_find_secrets(&export);
     export_verb_print(args, &export);
     arena_reset(&export.arena);
     state_fini(&state);
@@ -118,6 +152,11 @@ int export_verb(const struct args *args)
                        : folder_find(args);
     int code;
 
+    if (!has_server && args_has(args, "server")) {
+        fputs("warning: --server is ignored, because --data names the broker "
+              "to export\n",
+              stderr);
+    }
     if (folder == NULL) {
         return has_server ? export_verb_server(args) : ARGS_FAILED;
     }

@@ -2,12 +2,12 @@
 #include "cli_plugin/stored_plugin.h"
 
 #include "admin/ask.h"
-#include "attach/runner.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "cli/cli_private.h"
 #include "cli/folder.h"
 #include "settings/machine.h"
+#include "settings/settings_stored.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -182,7 +182,6 @@ enum err stored_plugin_declare(struct stored_plugin *stored,
                                struct settings_plugin *out, struct why *why)
 {
     const struct plugin_source *source;
-    struct plugin_file *files;
     enum err err;
 
     *out = (struct settings_plugin){.spec = attachment_spec_of(a)};
@@ -194,44 +193,14 @@ enum err stored_plugin_declare(struct stored_plugin *stored,
     if (err) {
         return err;
     }
-    files = arena_array(&stored->arena, (size_t)source->files_count,
-                        sizeof(*files));
-    for (int32_t i = 0; i < source->files_count; i++) {
-        files[i] =
-            (struct plugin_file){source->files[i].name, source->files[i].text};
-    }
-    out->files = files;
-    out->spec.files = source->files;
-    out->spec.files_count = source->files_count;
-    out->spec.version = source->version;
+    *out = settings_stored_plugin(a, source, &stored->arena);
     return ERR_NONE;
 }
 
 enum err stored_plugin_describe(struct stored_plugin *stored, struct str topic,
                                 struct settings_plugin *plugin, struct why *why)
 {
-    const struct topic *found = topics_find(&stored->look.state.topics, topic);
-    struct plugin_spec spec = {.files = plugin->files,
-                               .files_count = plugin->spec.files_count,
-                               .options = plugin->spec.options,
-                               .topic = found == NULL ? STR_NULL : topic,
-                               .partitions =
-                                   found == NULL ? 0 : found->partitions_count};
-    struct plugin_program *program = NULL;
-    enum err err;
-
-    runner_specify(plugin->spec.stage,
-                   stored->settings->limits.plugin_memory_bytes, &spec);
-    err = plugin_program_new(&spec, &program, why);
-    if (err) {
-        spec.options = STR_NULL;
-        spec.is_check = true;
-        if (plugin_program_new(&spec, &program, NULL) != ERR_NONE) {
-            return err;
-        }
-    }
-    settings_describe_plugin(plugin, plugin_program_manifest(program),
-                             &stored->arena);
-    plugin_program_unref(program);
-    return ERR_NONE;
+    return settings_stored_describe(
+        plugin, topics_find(&stored->look.state.topics, topic),
+        stored->settings->limits.plugin_memory_bytes, &stored->arena, why);
 }

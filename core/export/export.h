@@ -32,6 +32,14 @@ struct export_topic {
     struct str unread; /* names of plugins that Kafka's protocol cannot read */
 };
 
+/* A secret option that is stored as plain text. */
+struct export_secret {
+    struct str topic; /* empty: the plugin is an assignor */
+    struct str plugin;
+    struct str option; /* null: unknown, because the plugin does not load */
+    struct export_secret *next;
+};
+
 struct export
 {
     struct str cluster_id;       /* may be null */
@@ -40,12 +48,15 @@ struct export
     /* What the brokers set for all topics; known only by Kafka's protocol. */
     struct export_configs defaults;
     int64_t plugin_memory_bytes; /* the broker's limit, if it was set; else 0 */
-    const struct state *state;   /* borrowed; NULL: read by Kafka's protocol */
-    struct arena arena;          /* holds the above; the caller resets it */
+    struct export_secret *secrets; /* set by export_find_secrets() */
+    const struct state *state; /* borrowed; NULL: read by Kafka's protocol */
+    struct arena arena;        /* holds the above; the caller resets it */
 };
 
 /* Takes everything from the metadata, which must outlive the export. */
 void export_read_state(struct export *export, const struct state *state);
+/* After export_read_state(): loads plugins to fill export->secrets. */
+void export_find_secrets(struct export *export);
 /* Asks any Kafka broker for its topics and their configs. Errors: those of the
  * client; ERR_INVALID (the broker does not describe a topic). */
 MUST_USE enum err export_read_server(struct export *export,

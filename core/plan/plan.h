@@ -174,6 +174,7 @@ struct plan {
     size_t count;
     size_t kinds[PLAN_KINDS];      /* how many of each, without ... */
     size_t blocked;                /* ... those that need a flag */
+    size_t blocked_losses;         /* of these, those that delete records */
     struct plan_setting *settings; /* set by plan_look_at_settings() */
     size_t settings_count;
     size_t

@@ -388,6 +388,7 @@ void plan_compare(const struct plan_input *input,
         plan_guard(input, &work.items[i]);
         if (work.items[i].needs != NULL) {
             plan->blocked++;
+            plan->blocked_losses += work.items[i].loss != NULL;
         } else {
             plan->kinds[work.items[i].kind]++;
         }

@@ -1,16 +1,15 @@
 /* plan_file.c - a line with the format and a checksum, then one JSON object:
  *
  *   tidemark plan 1 SHA256
- *   {"cluster":"...","text":"...","json":"...","blocked":0,"force":false,
- *    "seen":{"TOPIC":"SHA256"},"steps":[{"kind":0,"topic":"a","part":null,
- *    "file":"config.lua","line":3,"step":"{\"do\":...}"}]}
+ *   {"cluster":"...","text":"...","json":"...","blocked":0,"blocked_losses":0,
+ *    "force":false,"seen":{"TOPIC":"SHA256"},"steps":[{"kind":0,"topic":"a",
+ *    "part":null,"file":"config.lua","line":3,"step":"{\"do\":...}"}]}
  *
  * The checksum finds damage. It does not stop somebody who may write the file.
  */
 #include "plan/plan_file.h"
 
 #include "base/digest.h"
-#include "base/jsonscan.h"
 #include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "base/memtext.h"
@@ -19,6 +18,7 @@
 #include "plan/plan_print.h"
 #include "plan/plan_steps.h"
 #include "plan/plan_text.h"
+#include "settings/settings_stored.h"
 
 #include <inttypes.h>
 #include <sys/stat.h>
@@ -80,47 +80,20 @@ static bool file_starts(struct str text, struct str start)
 
 /* --- secrets --- */
 
-/* Whether the value has a text that is not the reference to a secret. */
-static bool file_has_text(const struct jsonscan_value *value)
-{
-    bool is_object = value->kind == JSONSCAN_OBJECT;
-    struct jsonscan scan = {.at = value->text.ptr,
-                            .end = value->text.ptr + value->text.len};
-    struct jsonscan_value key;
-    struct jsonscan_value member;
-
-    if (!is_object && value->kind != JSONSCAN_ARRAY) {
-        return value->kind == JSONSCAN_TEXT;
-    }
-    while (jsonscan_next(&scan, is_object ? &key : NULL, &member)) {
-        if (!(is_object && str_eq(key.text, STR_LIT("$secret"))) &&
-            file_has_text(&member)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static enum err file_check_plugin(const struct settings_plugin *plugin,
                                   struct why *why)
 {
-    for (int32_t i = 0; i < plugin->secrets_count; i++) {
-        struct jsonscan_value value;
-        bool failed = false;
+    struct str name = settings_find_plain_secret(plugin);
 
-        if (jsonscan_find(plugin->spec.options, plugin->secrets[i], &value,
-                          &failed) &&
-            file_has_text(&value)) {
-            return why_set(
-                why, ERR_INVALID,
-                "%.*s:%d: the option %.*s of %.*s is a secret, and "
-                "a saved plan would hold its value: write secret "
-                "\"env:NAME\" or secret \"file:PATH\"",
-                STR_ARG(plugin->spec.by.file), (int)plugin->spec.by.line,
-                STR_ARG(plugin->secrets[i]), STR_ARG(plugin->spec.plugin));
-        }
+    if (str_is_null(name)) {
+        return ERR_NONE;
     }
-    return ERR_NONE;
+    return why_set(why, ERR_INVALID,
+                   "%.*s:%d: the option %.*s of %.*s is a secret, and "
+                   "a saved plan would hold its value: write secret "
+                   "\"env:NAME\" or secret \"file:PATH\"",
+                   STR_ARG(plugin->spec.by.file), (int)plugin->spec.by.line,
+                   STR_ARG(name), STR_ARG(plugin->spec.plugin));
 }
 
 static enum err file_check_secrets(const struct plan *plan, struct why *why)
@@ -255,8 +228,9 @@ enum err plan_file_write(const char *path, const struct plan *plan,
         return err;
     }
     fprintf(memtext_open(&body),
-            "{\"cluster\":\"%s\",\"blocked\":%zu,\"force\":%s",
-            input->state->cluster_id, plan->blocked,
+            "{\"cluster\":\"%s\",\"blocked\":%zu,\"blocked_losses\":%zu,"
+            "\"force\":%s",
+            input->state->cluster_id, plan->blocked, plan->blocked_losses,
             input->force ? "true" : "false");
     file_write_printed(body.out, plan, title);
     file_write_seen(body.out, input);
@@ -274,29 +248,17 @@ enum err plan_file_write(const char *path, const struct plan *plan,
 
 /* The file's text without line ends at its end. Git and editors may have
  * changed its encoding and its line ends. */
-static enum err file_read_text(const char *path, struct arena *arena,
-                               struct str *out, struct why *why)
+static struct str file_decode(struct str bytes, struct arena *arena)
 {
     struct text text = {.cr_ends_line = true};
-    char *decoded;
-    char *bytes;
-    size_t count;
-    size_t size;
-    enum err err =
-        disk_read_all(disk_real(), path, FILE_BYTES_MAX, &bytes, &count, why);
+    char *decoded = arena_raw(arena, TEXT_ROOM(bytes.len) + TEXT_ROOM(0));
+    size_t size = text_decode(&text, bytes.ptr, bytes.len, decoded);
 
-    if (err) {
-        return err;
-    }
-    decoded = arena_raw(arena, TEXT_ROOM(count) + TEXT_ROOM(0));
-    size = text_decode(&text, bytes, count, decoded);
     size += text_decode_end(&text, decoded + size);
-    mem_free(bytes);
     while (size > 0 && decoded[size - 1] == '\n') {
         size--;
     }
-    *out = str_sub(decoded, size);
-    return ERR_NONE;
+    return str_sub(decoded, size);
 }
 
 /* False: the object is not a step. */
@@ -320,6 +282,7 @@ static bool file_read_step(const struct jsontree *step, struct arena *arena,
     lineup->line = wanted->line;
     out->wanted = out->topic.len > 0 ? wanted : NULL;
     return kind >= 0 && kind <= PLAN_DELETE && !str_is_null(out->topic) &&
+           (out->topic.len > 0 || kind == PLAN_LINEUP) &&
            wanted->file != NULL && !str_is_null(out->saved_step);
 }
 
@@ -338,7 +301,9 @@ static bool file_read_body(struct str body, struct plan_file *out)
     out->cluster_id = jsontree_member(root, "cluster")->text;
     out->text = jsontree_member(root, "text")->text;
     out->json = jsontree_member(root, "json")->text;
-    out->blocked = (size_t)jsontree_number(root, "blocked");
+    out->plan.blocked = (size_t)MAX(jsontree_number(root, "blocked"), 0);
+    out->plan.blocked_losses =
+        (size_t)MAX(jsontree_number(root, "blocked_losses"), 0);
     out->is_forced = jsontree_member(root, "force")->whole != 0;
     out->seen = jsontree_member(root, "seen");
     steps = jsontree_member(root, "steps");
@@ -357,20 +322,16 @@ static bool file_read_body(struct str body, struct plan_file *out)
            !str_is_null(out->json) && out->seen->kind == JSONTREE_OBJECT;
 }
 
-enum err plan_file_read(const char *path, struct plan_file *out,
-                        struct why *why)
+enum err plan_file_parse(const char *path, struct str bytes,
+                         struct plan_file *out, struct why *why)
 {
     size_t head = strlen(FILE_FORMAT) + FILE_HASH_BYTES;
     char hash[FILE_HASH_BYTES];
     struct str text;
     struct str body;
-    enum err err;
 
     *out = (struct plan_file){0};
-    err = file_read_text(path, &out->plan.arena, &text, why);
-    if (err) {
-        return err;
-    }
+    text = file_decode(bytes, &out->plan.arena);
     if (!file_starts(text, STR_LIT(FILE_MARK))) {
         return why_set(why, ERR_INVALID,
                        "%s is not a saved plan: make one with `tidemark plan "
@@ -395,6 +356,22 @@ enum err plan_file_read(const char *path, struct plan_file *out,
                        path);
     }
     return ERR_NONE;
+}
+
+enum err plan_file_read(const char *path, struct plan_file *out,
+                        struct why *why)
+{
+    char *bytes;
+    size_t count;
+    enum err err =
+        disk_read_all(disk_real(), path, FILE_BYTES_MAX, &bytes, &count, why);
+
+    *out = (struct plan_file){0};
+    if (err == ERR_NONE) {
+        err = plan_file_parse(path, str_sub(bytes, count), out, why);
+        mem_free(bytes);
+    }
+    return err;
 }
 
 enum err plan_file_check(const struct plan_file *file,

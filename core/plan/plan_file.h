@@ -13,10 +13,10 @@ struct plan_file {
     struct str cluster_id;
     struct str text; /* the plan as it was printed */
     struct str json; /* the same with --json */
-    size_t blocked;  /* changes that it lacks, because a flag was not given */
     bool is_forced;  /* it was made with --force */
-    struct plan
-        plan; /* of steps, with only their kind, topic, part and place */
+    /* The steps, with only their kind, topic, part and place, and the numbers
+     * of blocked changes. */
+    struct plan plan;
     const struct jsontree *seen; /* private */
 };
 
@@ -32,6 +32,9 @@ MUST_USE enum err plan_file_write(const char *path, const struct plan *plan,
  *         ERR_DAMAGED, and those of disk_read_all(). */
 MUST_USE enum err plan_file_read(const char *path, struct plan_file *out,
                                  struct why *why);
+/* The same for a file's content. path: for messages. */
+MUST_USE enum err plan_file_parse(const char *path, struct str bytes,
+                                  struct plan_file *out, struct why *why);
 /* Whether this is the plan's cluster, and no declared topic has changed.
  * Errors: ERR_INVALID. */
 MUST_USE enum err plan_file_check(const struct plan_file *file,

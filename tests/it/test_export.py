@@ -135,6 +135,21 @@ def test_an_export_has_the_memory_that_its_plugins_need(start_broker, tmp_path):
     site.run("plan")
 
 
+def test_an_export_warns_of_secrets_in_plain_text(site):
+    (site.path / "plugins/any.lua").write_text(ANY)
+    (site.path / "key").write_text("hunter2")
+    site.declare("{ a = { partitioner = { 'any', key = secret 'file:key' } },"
+                 " b = { partitioner = { 'any', key = 'hunter2' } },"
+                 " c = { partitioner = { 'any', any = { 'x' } } } }")
+    site.apply()
+    (site.path / "key").unlink()
+    for how in ((), ("--json",)):
+        warning, = site.run("export", *how)[1].splitlines()
+        assert "topic b: any has the secret key as plain text" in warning
+    assert "--server is ignored" in site.run(
+        "export", "--server", site.broker.bootstrap)[1]
+
+
 def export_remotely(broker, folder):
     """Without its socket, the broker looks like one on another machine."""
     socket = pathlib.Path(broker.dir()) / "admin.sock"

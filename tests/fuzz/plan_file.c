@@ -1,0 +1,60 @@
+/* plan_file.c - fuzzes saved plans. The bytes are read as a whole file, and
+ * then as the body behind a correct checksum, which a fuzzer cannot guess. */
+#include "plan/plan_file.h"
+#include "base/digest.h"
+#include "base/memtext.h"
+#include "base/must.h"
+#include "plan/plan_steps.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
+
+/* Uses the plan as `apply FILE` does. */
+static void use_plan(const struct plan_file *file)
+{
+    struct state state = {.cluster_id = "c"};
+    struct memtext text;
+    FILE *out = memtext_open(&text);
+    struct why why;
+
+    (void)!plan_file_check(file, &state, &why);
+    fprintf(out, "%.*s%.*s", STR_ARG(file->text), STR_ARG(file->json));
+    for (size_t i = 0; i < file->plan.count; i++) {
+        const struct plan_item *item = &file->plan.items[i];
+
+        must(plan_step_write(item, out));
+        must(item->kind != PLAN_DELETE || item->topic.len > 0);
+        fputs(item->wanted == NULL ? item->lineup->file : item->wanted->file,
+              out);
+    }
+    memtext_free(&text);
+}
+
+static void read_plan(struct str bytes)
+{
+    struct plan_file file;
+    struct why why;
+
+    if (plan_file_parse("p", bytes, &file, &why) == ERR_NONE) {
+        use_plan(&file);
+    }
+    plan_file_close(&file);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
+{
+    struct str body = bytes == 0 ? STR_LIT("") : str_sub(data, bytes);
+    uint8_t digest[DIGEST_SHA256_BYTES];
+    struct memtext whole;
+
+    read_plan(body);
+    digest_sha256(body, digest);
+    fputs("tidemark plan 1 ", memtext_open(&whole));
+    for (size_t i = 0; i < sizeof(digest); i++) {
+        fprintf(whole.out, "%02x", digest[i]);
+    }
+    fputc('\n', whole.out);
+    fwrite(body.ptr, 1, body.len, whole.out);
+    read_plan(memtext_get(&whole));
+    memtext_free(&whole);
+    return 0;
+}
