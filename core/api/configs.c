@@ -209,6 +209,7 @@ static struct str configs_value(const struct configs_topic *topic,
     struct str plugins =
         topic_show_plugins(topic->topic, str_of(config->name), arena);
     struct str text;
+    int64_t number;
 
     *is_own = !str_is_null(own) && str_is_null(plugins);
     if (!str_is_null(plugins)) {
@@ -216,6 +217,9 @@ static struct str configs_value(const struct configs_topic *topic,
     }
     if (*is_own && config->type == TOPIC_CONFIG_LIST) {
         return own; /* with its items in the order given */
+    }
+    if (*is_own && str_to_i64(own, &number) && number < config->min) {
+        return own; /* retention.bytes=-5, which the settings hold as -1 */
     }
     text = topic_config_text(config, topic->settings, arena);
     return config->type == TOPIC_CONFIG_DOUBLE

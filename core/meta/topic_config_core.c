@@ -172,7 +172,7 @@ static const struct topic_config configs[] = {
     KNOWN("remote.storage.enable", NULL, BOOLEAN, "false",
           "whether old log files move to remote storage"),
     NUMBER("retention.bytes", "log.retention.bytes", LONG, retention_bytes, -1,
-           INT64_MIN, /* as in Kafka, each negative size means no limit */
+           -1,
            "size of a partition from which on its oldest log files are "
            "deleted; -1: no limit"),
     NUMBER("retention.ms", "log.retention.ms", LONG, retention_ms, 604800000,
@@ -414,6 +414,9 @@ static enum err topic_config_number(const struct topic_config *config,
                        "%s=%.*s: must be a whole number", config->name,
                        STR_ARG(value));
     }
+    if (config->field == FIELD(retention_bytes)) {
+        *out = MAX(*out, -1); /* in Kafka, each negative size means no limit */
+    }
     if (*out < config->min) {
         return why_set(why, ERR_INVALID_CONFIG,
                        "%s=%.*s: must be at least %lld", config->name,
@@ -433,7 +436,8 @@ static bool topic_config_exponent(struct str *value, int64_t *exponent)
     size_t at = 0;
     struct str digits;
 
-    if (value->len > 0 && memchr("dDfF", value->ptr[value->len - 1], 4)) {
+    if (value->len > 0 && value->ptr[value->len - 1] != '\0' &&
+        strchr("dDfF", value->ptr[value->len - 1]) != NULL) {
         value->len--;
     }
     while (at < value->len && value->ptr[at] != 'e' && value->ptr[at] != 'E') {
@@ -564,7 +568,7 @@ enum err topic_config_admit(const struct topic_config_change *change,
         !topic_config_is_decimal(*value)) {
         *value = topic_config_text(config, &settings, change->arena);
     }
-    if (settings.retention_bytes < -1 && change->has_older_brokers) {
+    if (settings.retention_bytes == -1 && change->has_older_brokers) {
         *value = STR_LIT("-1");
     }
     return ERR_NONE;

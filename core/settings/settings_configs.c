@@ -137,6 +137,21 @@ static const char *settings_reset_hint(const struct value *value)
     return is_attempt ? "; for the default, write \"default\"" : "";
 }
 
+/* Clients may set retention.bytes=-5, as in Kafka. In a file, it is a mistake.
+ */
+static enum err settings_check_config(const char *name, const char *text,
+                                      struct why *why)
+{
+    int64_t number;
+
+    if (strcmp(name, "retention.bytes") == 0 &&
+        str_to_i64(str_of(text), &number) && number < -1) {
+        return why_set(why, ERR_INVALID_CONFIG, "%s=%s: must be at least -1",
+                       name, text);
+    }
+    return topic_config_set(NULL, str_of(name), str_of(text), why);
+}
+
 /* False: the config has no value, because it is wrong or "default". */
 static bool settings_store_config(struct settings_work *work,
                                   const struct setting_config_given *config,
@@ -165,7 +180,7 @@ static bool settings_store_config(struct settings_work *work,
                       settings_reset_hint(given->value));
         return false;
     }
-    if (topic_config_set(NULL, str_of(config->name), str_of(text), &why)) {
+    if (settings_check_config(config->name, text, &why)) {
         complaint_add(&work->complaints, given->value->place, given->path,
                       "%s%s%s", why.text, settings_units_hint(config->name),
                       settings_reset_hint(given->value));

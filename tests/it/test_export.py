@@ -87,6 +87,7 @@ def fill(site):
                  " y = { partitioner = 'crc32' } }")
     site.apply()
     calls.create(site.raw, "client", **{"retention.bytes": " 1000000"})
+    calls.create(site.raw, "negative", **{"retention.bytes": "-5"})
     calls.commit(site.raw, "g", "client", 0)
     alter(site.raw, "1.dlq", "retention.ms", "1500")
 

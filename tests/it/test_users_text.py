@@ -177,7 +177,7 @@ def test_a_reset_reads_our_csv_back(start_broker, tmp_path):
     check("--from-file", file)
 
 
-def test_the_hint_to_undo_can_be_pasted_into_a_shell(data_dir, raw, topic, create):
+def test_the_hint_to_undo_suits_a_shell(data_dir, raw, topic, create):
     create(topic)
     calls.append(raw, topic, batch([b"x"]))
     for group in f"{topic}; echo 'x' $y", f"-{topic}":
