@@ -36,5 +36,6 @@ bool allowance_read(struct allowance_use *use, int64_t now_ns)
 
 bool allowance_is_stuck(const struct allowance_use *use)
 {
-    return use->is_in_reserve && use->reserve_input == use->inputs;
+    /* After a stall, the reserve can start before the first input. */
+    return use->is_in_reserve && MAX(use->reserve_input, 1U) >= use->inputs;
 }

@@ -67,10 +67,22 @@ static void a_script_that_reaches_further_inputs_is_not_stuck(void **state)
     struct allowance_use use = {.allowance.base_ns = 20 * MS};
 
     (void)state;
+    use.inputs++;
     assert_false(allowance_read(&use, 15 * MS));
     use.inputs++;
     assert_true(allowance_read(&use, 20 * MS));
     assert_false(allowance_is_stuck(&use));
+}
+
+static void a_stall_before_the_first_input_hides_no_endless_loop(void **state)
+{
+    struct allowance_use use = {.allowance.base_ns = 2 * MS};
+
+    (void)state;
+    assert_false(allowance_read(&use, 1 * MS));
+    use.inputs++;
+    assert_true(allowance_read(&use, 2 * MS));
+    assert_true(allowance_is_stuck(&use));
 }
 
 int main(void)
@@ -82,6 +94,7 @@ int main(void)
         cmocka_unit_test(a_thread_that_does_not_run_loses_no_time),
         cmocka_unit_test(bytes_add_time_up_to_the_maximum),
         cmocka_unit_test(a_script_that_reaches_further_inputs_is_not_stuck),
+        cmocka_unit_test(a_stall_before_the_first_input_hides_no_endless_loop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
