@@ -276,3 +276,17 @@ int text_line_at(struct str text, size_t offset)
     }
     return line;
 }
+
+enum err text_check_utf8(struct str text, struct str name, int first_line,
+                         struct why *why)
+{
+    size_t good_bytes = text_utf8(text);
+
+    if (good_bytes == text.len) {
+        return ERR_NONE;
+    }
+    return why_set(
+        why, ERR_INVALID,
+        "%.*s is not UTF-8 at line %d: save the file with the encoding UTF-8",
+        STR_ARG(name), first_line - 1 + text_line_at(text, good_bytes));
+}

@@ -11,6 +11,7 @@
 #ifndef BASE_TEXT_H
 #define BASE_TEXT_H
 
+#include "base/err.h"
 #include "base/str.h"
 
 enum text_form {
@@ -62,6 +63,10 @@ static inline bool text_is_utf8(struct str text)
 }
 /* The line, from 1, of the byte at an offset of the text. */
 int text_line_at(struct str text, size_t offset);
+/* Checks a text that begins at first_line of the file with this name.
+ * Errors: ERR_INVALID; why has the name, the line and the remedy. */
+MUST_USE enum err text_check_utf8(struct str text, struct str name,
+                                  int first_line, struct why *why);
 /* Counts the characters of the text. Returns false if it is not UTF-8. */
 bool text_count(struct str text, size_t *count);
 /* The text after its UTF-8 byte-order mark, if it has one. */

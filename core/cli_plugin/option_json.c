@@ -97,11 +97,8 @@ static enum err option_write_value(FILE *out, struct arena *arena,
         return option_write_file(out, arena, value.ptr + 1, why);
     }
     if (option_is_json(value, &scanned)) {
-        if (!text_is_utf8(value)) {
-            return why_set(why, ERR_INVALID,
-                           "the JSON is not UTF-8 at line %d: save its file "
-                           "with the encoding UTF-8",
-                           text_line_at(value, text_utf8(value)));
+        if (text_check_utf8(value, STR_LIT("the JSON"), 1, why)) {
+            return ERR_INVALID;
         }
         fwrite(value.ptr, 1, value.len, out);
     } else if (option_is_numbers(arena, value, &list)) {

@@ -144,13 +144,9 @@ static enum err files_check_strings(const struct plugin_file *file,
         struct str token =
             str_sub(lexer.begin, (size_t)(lexer.at - lexer.begin));
 
-        if (lexer.kind == LEXER_TEXT && !text_is_utf8(token)) {
-            return why_set(why, ERR_INVALID,
-                           "%.*s is not UTF-8 at line %d: save the file with "
-                           "the encoding UTF-8",
-                           STR_ARG(file->name),
-                           lexer.line - 1 +
-                               text_line_at(token, text_utf8(token)));
+        if (lexer.kind == LEXER_TEXT &&
+            text_check_utf8(token, file->name, lexer.line, why)) {
+            return ERR_INVALID;
         }
     }
     return ERR_NONE;

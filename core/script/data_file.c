@@ -43,20 +43,6 @@ static struct str data_file_base64(struct arena *arena, struct str bytes)
     return text;
 }
 
-static enum err data_file_check_utf8(const char *path, struct str text,
-                                     struct why *why)
-{
-    size_t good = text_utf8(text);
-
-    if (good == text.len) {
-        return ERR_NONE;
-    }
-    return why_set(
-        why, ERR_INVALID,
-        "%s is not UTF-8 at line %d: save the file with the encoding UTF-8",
-        path, text_line_at(text, good));
-}
-
 enum err data_file_read(struct disk *disk, const char *path,
                         struct arena *arena, struct data_file *out,
                         struct why *why)
@@ -82,5 +68,5 @@ enum err data_file_read(struct disk *disk, const char *path,
         out->text = data_file_base64(arena, str_sub(bytes, count));
     }
     mem_free(bytes);
-    return data_file_check_utf8(path, out->text, why);
+    return text_check_utf8(out->text, str_of(path), 1, why);
 }

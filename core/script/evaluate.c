@@ -159,14 +159,11 @@ void evaluate_json(lua_State *lua, const char *path)
     struct str text = evaluate_read(lua, path, EVALUATE_FILE_BYTES_MAX);
     struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
     struct jsonscan_value value;
-    size_t good_bytes = text_utf8(text);
+    struct why why;
 
     evaluate_count_data(lua, text);
-    if (good_bytes < text.len) {
-        luaL_error(lua,
-                   "%s is not UTF-8 at line %d: save the file with the "
-                   "encoding UTF-8",
-                   path, text_line_at(text, good_bytes));
+    if (text_check_utf8(text, str_of(path), 1, &why)) {
+        luaL_error(lua, "%s", why.text);
     }
     if (!jsonscan_read(&scan, &value) || !jsonscan_ends(&scan)) {
         luaL_error(lua,
