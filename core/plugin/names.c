@@ -289,19 +289,36 @@ static struct names_use *names_note_use(struct names *n, struct str path,
     return use;
 }
 
-/* At a function's parameters: which of them is the record, or -1. */
-static int names_place_of_record(const struct names *n)
+/* Which parameter of the hook with this name is the record, or -1. */
+static int names_place_of_record(struct str hook)
 {
-    bool is_returned = n->is_plugin && n->depth == 0 &&
-                       str_eq(n->last_word, STR_LIT("return"));
-
-    if (is_returned || str_eq(n->last_word, STR_LIT("partition"))) {
+    if (str_eq(hook, STR_LIT("partition"))) {
         return 3;
     }
-    return str_eq(n->last_word, STR_LIT("on_produce")) ||
-                   str_eq(n->last_word, STR_LIT("on_fetch"))
+    return str_eq(hook, STR_LIT("on_produce")) ||
+                   str_eq(hook, STR_LIT("on_fetch"))
                ? 0
                : -1;
+}
+
+/* Marks the record among the parameters from `first` on. A helper may have a
+ * hook's name too. So a function counts as a hook if it stands in the plugin's
+ * return statement, or if that parameter is called "record". */
+static void names_mark_record(struct names *n, size_t first, struct str name,
+                              struct str path)
+{
+    bool is_hook = n->is_plugin && !str_is_null(path);
+    struct str hook = path.len == 0 ? STR_LIT("partition") : path;
+    int place = names_place_of_record(is_hook ? hook : name);
+    struct names_local *parameter;
+
+    if (place < 0 || first + (size_t)place >= n->count) {
+        return;
+    }
+    parameter = &n->locals[first + (size_t)place];
+    if (is_hook || str_eq(parameter->name, STR_LIT("record"))) {
+        parameter->path = STR_LIT("record");
+    }
 }
 
 /* --- expressions --- */
@@ -313,11 +330,11 @@ static void names_expressions(struct names *n)
     } while (names_take_sign(n, ','));
 }
 
-/* From the parameters to "end". */
-static void names_function(struct names *n, bool is_method)
+/* From the parameters to "end". path: as in names_expression(). */
+static void names_function(struct names *n, bool is_method, struct str path)
 {
     size_t outer = n->count;
-    int record = names_place_of_record(n);
+    struct str name = n->last_word;
 
     n->depth++;
     if (is_method) {
@@ -332,9 +349,7 @@ static void names_function(struct names *n, bool is_method)
         }
         names_next(n);
     }
-    if (record >= 0 && outer + (size_t)record < n->count) {
-        n->locals[outer + (size_t)record].path = STR_LIT("record");
-    }
+    names_mark_record(n, outer, name, path);
     names_next(n);
     names_block(n);
     names_next(n); /* "end" */
@@ -475,7 +490,7 @@ static void names_value(struct names *n, struct str path)
     } else if (lexer_is_sign(&n->lexer, '{')) {
         names_table(n, path);
     } else if (names_take_word(n, "function")) {
-        names_function(n, false);
+        names_function(n, false, path);
     } else {
         names_suffixed(n, false);
     }
@@ -606,7 +621,7 @@ static void names_local(struct names *n)
     if (names_take_word(n, "function")) {
         names_declare(n, n->lexer.text, false);
         names_next(n);
-        names_function(n, false);
+        names_function(n, false, STR_NULL);
         return;
     }
     names_list(n);
@@ -628,7 +643,7 @@ static void names_named_function(struct names *n)
         is_method = lexer_is_sign(&n->lexer, ':') || is_method;
         names_next(n);
     }
-    names_function(n, is_method);
+    names_function(n, is_method, STR_NULL);
 }
 
 static bool names_is_end(const struct names *n)

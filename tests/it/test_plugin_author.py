@@ -215,6 +215,22 @@ def test_lines_without_an_effect_run_with_a_warning(kit, body, said):
     assert said in warned
 
 
+def test_check_does_not_take_helpers_for_hooks(kit):
+    kit.plugin("helps", """local rules = {}
+local function partition(list, low, high, state) state.swaps = 1 end
+function rules.on_produce(order) order.seen = true end
+local sorts = { partition = function(a, b, c, state) state.swaps = 2 end }
+return { api = 1, on_produce = function(record)
+  partition({}, 1, 2, {})
+  sorts.partition({}, 1, 2, {})
+  rules.on_produce(record:json())
+end }""")
+    assert "good" in kit.run("check", "helps")
+    kit.plugin("helps", """local function on_produce(record) record.key = "" end
+return { api = 1, on_produce = on_produce }""")
+    assert "read-only" in kit.run("check", "helps", code=1)
+
+
 def test_check_leaves_correct_plugins_alone(kit):
     folder = serializer(kit, """local headers = r.headers headers.x = "y"
       local math = { random = 1 } local x = math.random
