@@ -10,7 +10,7 @@
 
 enum { INPUT_BLANK_BYTES = 64 << 10 };
 
-static int64_t input_now_ms(void)
+int64_t input_now_ms(void)
 {
     struct timespec now;
 

@@ -49,4 +49,7 @@ MUST_USE enum err input_operand(struct input *input, struct str value,
 /* Gives back what was allocated, that of lines too. */
 void input_free(struct input *input);
 
+/* The timestamp of a record that names none. */
+int64_t input_now_ms(void);
+
 #endif

@@ -211,6 +211,10 @@ static enum err decide_serialize(struct decide *decide, struct arena *arena,
         members[i].plugin = decide->serializers[i].plugin;
         members[i].hooks = decide->serializers[i].hooks;
     }
+    if (decide->checks != NULL && !is_fetch) {
+        input.record_bytes_max =
+            (size_t)decide->checks->settings.max_message_bytes;
+    }
     input.members = members;
     input.members_count = decide->serializers_count;
     input.wants_plain_values = !is_fetch && decide->partitioner.plugin != NULL;
@@ -289,23 +293,63 @@ static void decide_note_read(struct decide *decide,
     }
 }
 
+/* Rejects a record that would be stored, if one of the topic's checks fails. */
+static void decide_check(struct decide *decide,
+                         const char *(*check)(const struct topic_checks *checks,
+                                              const struct plugin_batch *batch,
+                                              struct arena *arena),
+                         const struct plugin_batch *batch,
+                         struct decision *decision)
+{
+    const char *reason = decide->checks == NULL || decision->fate > CHAIN_MARKED
+                             ? NULL
+                             : check(decide->checks, batch, &decide->arena);
+
+    if (reason != NULL) {
+        decision->fate = CHAIN_REJECT;
+        decision->reason = reason;
+    }
+}
+
+/* A topic without TOPIC.dlq rejects dead letters. */
+static void decide_check_letter(struct decide *decide,
+                                struct decision *decision)
+{
+    if (decision->fate == CHAIN_DEAD_LETTER && decide->is_declared &&
+        decide->checks != NULL && !decide->checks->has_dead_letters) {
+        decision->fate = CHAIN_REJECT;
+        decision->reason =
+            arena_printf(&decide->arena,
+                         "the config has no %.*s.dlq (give the plugin on_error "
+                         "= \"dead_letter\"), but this is a dead letter: %s",
+                         STR_ARG(decide->context.topic), decision->reason)
+                .ptr;
+    }
+}
+
 /* Takes a batch on its way through a topic, in the broker's order. */
 static enum err decide_batch(struct decide *decide, struct arena *arena,
                              const struct plugin_batch *sent,
                              struct decide_item *last, struct why *why)
 {
     struct plugin_batch batch = *sent;
-    enum err err;
+    struct decision *decision = &last->decision;
+    enum err err = ERR_NONE;
 
-    if (decide->serializers_count == 0) {
-        decide_place(decide, arena, &batch, last);
-        return ERR_NONE;
+    decide_check(decide, topic_checks_size, &batch, decision);
+    if (decide->serializers_count > 0 && decision->fate <= CHAIN_MARKED) {
+        err = decide_serialize(decide, arena, &batch, false, last);
     }
-    err = decide_serialize(decide, arena, &batch, false, last);
+    decide_check(decide, topic_checks_record, &batch, decision);
     if (!err && decide->partitioner.plugin != NULL &&
-        last->decision.fate <= CHAIN_MARKED) {
+        decision->fate <= CHAIN_MARKED) {
         decide_place(decide, arena, &batch, last);
-        batch.lane = last->decision.to;
+        batch.lane = decision->to;
+    }
+    decide_check(decide, topic_checks_size, &batch, decision);
+    decide_check_letter(decide, decision);
+    if (decide->serializers_count == 0) {
+        return ERR_NONE;
     }
     if (!err && decide_note_stored(&batch, last)) {
         err = decide_serialize(decide, arena, &batch, true, last);

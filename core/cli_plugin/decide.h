@@ -7,6 +7,7 @@
 #define CLI_PLUGIN_DECIDE_H
 
 #include "base/arena.h"
+#include "cli_plugin/topic_checks.h"
 #include "meta/lineup_core.h"
 #include "plugin/chain.h"
 
@@ -52,6 +53,8 @@ struct decide {
     int32_t serializers_count;
     struct decide_plugin partitioner; /* its plugin may be NULL */
     bool is_declared; /* the settings are the config's, and not made up */
+    /* Borrowed; NULL: none. They need a records_max of 1. */
+    const struct topic_checks *checks;
     struct plugin_context context;
     int32_t partitions;
     /* So many make a batch at most: 1 to DECIDE_RECORDS_MAX. */

@@ -242,6 +242,23 @@ static void kit_chain_hand_over(const struct kit_chain *chain,
         .is_idempotent = true};
 }
 
+/* Gives decide the topic's own checks, or says that the config lacks it. */
+static void kit_chain_add_checks(struct kit_chain *chain, struct decide *decide)
+{
+    const struct settings_topic *topic =
+        settings_find_topic(chain->settings, chain->topic);
+
+    if (topic == NULL) {
+        fprintf(stderr,
+                "warning: the config does not declare the topic \"%s\", so no "
+                "options or settings come from it\n",
+                chain->topic.ptr);
+        return;
+    }
+    topic_checks_init(&chain->checks, chain->settings, topic);
+    decide->checks = &chain->checks;
+}
+
 /* Checks the command line, and reads --option. Returns the exit code so far. */
 static int kit_chain_check(const struct kit_chain *chain,
                            const struct args *args, struct str *options)
@@ -292,6 +309,9 @@ int kit_chain_open(struct kit_chain *chain, const struct args *args,
             ? kit_chain_find_operand(chain, args->operands[0], &declared, &why)
             : kit_chain_find_all(chain, &declared, &why)) {
         return cli_failed(&why);
+    }
+    if (chain->wants_checks && chain->settings != NULL) {
+        kit_chain_add_checks(chain, decide);
     }
     for (int32_t i = 0; i < chain->count; i++) {
         chain->kits[i].topic = chain->topic;

@@ -18,9 +18,11 @@ struct kit_chain {
     bool logs_all;    /* as in struct plugin_spec */
     /* A broken config is reported, and the operand runs without it. */
     bool may_skip_config;
+    bool wants_checks; /* decide makes the checks of a declared topic too */
     struct kit kits[KIT_CHAIN_MAX]; /* out: at least one */
     int32_t count;                  /* out */
     struct settings *settings;      /* private; NULL: not read */
+    struct topic_checks checks;     /* private */
 };
 
 /* Finds, loads and starts the plugins, and hands them to decide. If

@@ -344,7 +344,8 @@ int plugin_verb_run(const struct args *args)
                           .decide.records_max = 1,
                           .input.add = run_add};
     struct kit_chain chain = {.topic = str_of(args_value(args, "topic")),
-                              .logs_all = true};
+                              .logs_all = true,
+                              .wants_checks = true};
     int code;
 
     job.decide.arg = &job;

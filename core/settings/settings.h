@@ -303,6 +303,9 @@ bool settings_mentions_config(const struct settings_topic *topic,
 
 /* What topics get that do not say otherwise. */
 struct topic_settings settings_topic_defaults(const struct settings *settings);
+/* The defaults, with the topic's declared configs. */
+struct topic_settings settings_topic_values(const struct settings *settings,
+                                            const struct settings_topic *topic);
 
 /* Calls each for every setting that a broker with the settings before would
  * have to be started again for: "limits.memory"; "topics.orders" where the

@@ -261,19 +261,33 @@ void settings_store_resets(struct settings_work *work,
     }
 }
 
+/* The configs were checked when they were read. */
+static void settings_set_configs(struct topic_settings *out,
+                                 const struct settings_configs *configs)
+{
+    for (size_t i = 0; i < configs->count; i++) {
+        must(topic_config_set(out, str_of(configs->items[i].name),
+                              str_of(configs->items[i].value),
+                              NULL) == ERR_NONE);
+    }
+}
+
 struct topic_settings settings_topic_defaults(const struct settings *settings)
 {
     struct topic_settings defaults;
 
     topic_settings_init(&defaults);
-    for (size_t i = 0; i < settings->defaults.configs.count; i++) {
-        const struct settings_config *config =
-            &settings->defaults.configs.items[i];
-
-        must(topic_config_set(&defaults, str_of(config->name),
-                              str_of(config->value), NULL) == ERR_NONE);
-    }
+    settings_set_configs(&defaults, &settings->defaults.configs);
     return defaults;
+}
+
+struct topic_settings settings_topic_values(const struct settings *settings,
+                                            const struct settings_topic *topic)
+{
+    struct topic_settings out = settings_topic_defaults(settings);
+
+    settings_set_configs(&out, &topic->configs);
+    return out;
 }
 
 /* storage.segment and its kin join the topic configs that they stand for. */

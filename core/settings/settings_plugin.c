@@ -47,20 +47,10 @@ void settings_refuse_plugin(struct plugin_taken *p, const char *text)
 /* Whether records of this topic may go to other partitions. */
 static void partitioner_check_topic(struct plugin_taken *p)
 {
-    const struct settings_configs *const configs[] = {
-        &p->work->out->defaults.configs, &p->topic->configs};
-    struct topic_settings settings;
+    struct topic_settings settings =
+        settings_topic_values(p->work->out, p->topic);
     struct why why = {""};
 
-    topic_settings_init(&settings);
-    for (size_t i = 0; i < ARRAY_COUNT(configs); i++) {
-        for (size_t j = 0; j < configs[i]->count; j++) {
-            const struct settings_config *config = &configs[i]->items[j];
-
-            must(topic_config_set(&settings, str_of(config->name),
-                                  str_of(config->value), NULL) == ERR_NONE);
-        }
-    }
     if (plugin_attach_allows(str_of(p->topic->name), &settings,
                              p->out->spec.is_by_key, &why) != ERR_NONE) {
         settings_refuse_plugin(p, why.text);

@@ -50,6 +50,15 @@ return { api = 1, init = function(o) map, shift = o.map, o.shift end,
     return record.value, "more"
   end,
   on_fetch = function(record) assert(record.offset ~= 1, "no") end }""",
+    "diverts": """return { api = 1, deterministic = "key",
+  partition = function(key) return key == "out" and tm.dead_letter() or nil end
+}""",
+    "obeys": """return { api = 1, on_produce = function(record)
+  if record.value == "micros" then
+    return { timestamp = record.timestamp * 1000 }
+  end
+  return record.value:find("^%d+$") and ("x"):rep(record.value) or "short"
+end }""",
     "nosy": """local first
 return { api = 1, options = { first = { type = "integer", default = 1 } },
   init = function(o) first = o.first end,
@@ -69,6 +78,8 @@ groups = { ["nosy*"] = { assignor = { "nosy", first = 2 } },
 topics = {
   t = { partitions = 3 },
   noisy = { serializers = { "noisy" } },
+  picky = { partitions = 1, serializers = { "obeys" }, partitioner = "diverts",
+    config = { ["cleanup.policy"] = "compact", ["max.message.bytes"] = 1000 } },
   ten = { partitions = 5,
     serializers = {
       { "sign", key = secret "file:%s", allow_key_change = true,
@@ -144,6 +155,29 @@ def test_run_gives_what_a_broker_gives(broker):
         found, = broker.rows(*replay, *more, code=1)
         assert (found["records"], found["failed"]) == (8, 1)
         assert found["moved"] == moved
+
+
+@pytest.mark.parametrize("key, value, reason", [
+    ("k", "929", None), ("k", "x" * 929, None),
+    ("k", "930", "max.message.bytes"), ("k", "x" * 930, "max.message.bytes"),
+    (None, "1", "has no key"), ("k", "micros", "out of range"),
+    ("out", "1", "picky.dlq")], ids=range(7))
+def test_run_rejects_what_the_topic_rejects(broker, key, value, reason):
+    line = json.dumps({"key": key, "value": value}) + "\n"
+    tried, = rows(plugin(broker.path, "run", "--topic", "picky", "--records",
+                         "--json", given=line))
+    assert tried["verdict"] == ("reject" if reason else "keep")
+    sent = subprocess.run(
+        [clients.PROGRAM, "produce", "picky", "--records", "--server",
+         broker.broker.bootstrap], input=line, text=True, capture_output=True,
+        timeout=100, check=False)
+    assert sent.returncode == (1 if reason else 0), sent
+    assert not reason or (reason in tried["reason"] and reason in sent.stderr)
+
+
+def test_run_warns_of_a_topic_that_is_not_declared(broker):
+    _, said = plugin(broker.path, "run", "murmur2", "--topic", "tem", given="x")
+    assert 'does not declare the topic "tem"' in said
 
 
 @pytest.mark.parametrize("where", ["file:{}/pii.key", "file:pii.key", "env:PII",
