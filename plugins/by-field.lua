@@ -10,6 +10,7 @@
 -- has the same partition in all three formats. Records without the field stay.
 local place = tm.hash.kafka
 local EXACT = { big = "string" }
+local SEVERAL = '"%s" has several values: name one of its fields or items'
 local path
 local read ---@type fun(record: tidemark.Record): any, string?
 
@@ -46,6 +47,11 @@ local function as_text(value)
   return ("%.9g"):format((string.unpack("f", string.pack("f", value))))
 end
 
+---@param is_scalar boolean
+local function check_scalar(is_scalar)
+  if not is_scalar then error(SEVERAL:format(path), 0) end
+end
+
 -- A field may be added or removed over time, so only one schema must have it.
 ---@param given table<string|integer, string|table>
 ---@return table<number, tidemark.AvroSchema> schemas
@@ -59,6 +65,7 @@ local function load_by_id(given)
     local is_loaded, schema = pcall(tm.avro.schema, avsc, true)
     if not is_loaded then error(("avro_by_id[%s]: %s"):format(key, schema), 0) end
     local has, why = pcall(tm.avro.get, schema, nil, path)
+    if has then check_scalar(tm.avro.is_scalar(schema, path)) end
     schemas[id], has_field[id] = schema, has
     is_found, missing = is_found or has, why
   end
@@ -121,11 +128,11 @@ return {
     path = check_path(options.field)
     if options.protobuf then
       local schema = tm.protobuf.schema(options.protobuf, options.message)
-      tm.protobuf.get(schema, nil, path)
+      check_scalar(tm.protobuf.is_scalar(schema, path))
       read = function(record) return record:protobuf(schema, path) end
     elseif options.avro then
       local schema = tm.avro.schema(options.avro, options.prefix)
-      tm.avro.get(schema, nil, path)
+      check_scalar(tm.avro.is_scalar(schema, path))
       read = function(record) return record:avro(schema, path) end
     elseif options.avro_by_id then
       read = avro_by_id(options.avro_by_id)
@@ -136,9 +143,7 @@ return {
   partition = function(_, all, _, record)
     local value, why = read(record)
     if value == nil or value == tm.NULL then return nil, why end
-    if type(value) == "table" then
-      return nil, ('"%s" has several values: name one of its fields'):format(path)
-    end
+    if type(value) == "table" then return nil, SEVERAL:format(path) end
     return place(as_text(value), #all)
   end,
 }

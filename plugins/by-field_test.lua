@@ -61,6 +61,28 @@ t.test("a record stays if its schema does not have the field yet", function()
   t.eq(home(options, "\0\0\0\0\8\x06Ulm"), nil)
 end)
 
+t.test("an Avro schema may be a single type", function()
+  t.eq(home({ field = "", avro = '"string"\n' }, "\x06Ulm"), tm.hash.kafka("Ulm", 1000))
+end)
+
+-- message Box { repeated string tags = 1; Box inner = 2; }
+local BOX = { protobuf = "\x0a\x2a\x22\x28\x0a\x03Box" ..
+  "\x12\x0c\x0a\x04tags\x18\x01\x20\x03\x28\x09" ..
+  "\x12\x13\x0a\x05inner\x18\x02\x20\x01\x28\x0b\x32\x04.Box",
+  avro = [[{"type": "record", "name": "Box", "fields": [
+  {"name": "tags", "type": {"type": "array", "items": "string"}},
+  {"name": "inner", "type": ["null", "Box"]}]}]] }
+
+for format, schema in pairs(BOX) do
+  t.test(format .. ": a field with several values is refused at once", function()
+    for _, field in ipairs { "", "tags", "inner", "inner.tags" } do
+      local is_loaded, why = pcall(t.plugin, { field = field, [format] = schema })
+      t.ok(not is_loaded and why:find("has several values"), field)
+    end
+    t.plugin { field = "inner.tags.0", [format] = schema }
+  end)
+end
+
 for _, case in ipairs {
   { "not Avro of this", { field = "id", avro_by_id = BY_ID.avro_by_id },
     "\0\0\0\0\8" .. AVRO },

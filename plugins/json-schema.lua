@@ -68,6 +68,9 @@ return {
   },
   init = function(options)
     local schema = options.schema
+    if type(schema) ~= "table" then
+      error('schema: expected a JSON object, such as {"type": "string"}', 0)
+    end
     if number.has_huge(schema) then restore_schema(schema) end
     rules.document = read_document(schema)
     rules.checks_formats = options.check_formats

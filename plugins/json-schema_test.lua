@@ -198,6 +198,9 @@ for _, case in ipairs {
     case[2])
 end
 
+t.fails("refuses a string as the schema", function() t.plugin { schema = '"string"' } end,
+  "expected a JSON object")
+
 t.test("a schema may start with a byte-order mark", function()
   local p = t.plugin { schema = '\u{feff}{"required":["id"]}\r\n' }
   t.eq(reason(p, "{}"), "id: is required")

@@ -330,6 +330,7 @@ struct avro_search {
     size_t steps;       /* unions of records can make it exponential */
     struct str missing; /* the furthest name that was not found */
     struct str similar; /* the name of a field that resembles it, or null */
+    bool wants_scalar;  /* the path must not end at a record, array or map */
 };
 
 static void avro_note_missing(struct avro_search *search,
@@ -351,6 +352,18 @@ static void avro_note_missing(struct avro_search *search,
     }
 }
 
+/* Whether a value of the type can be a scalar other than null. */
+static bool avro_can_be_scalar(const struct avro_type *type)
+{
+    for (size_t i = 0; type->kind == AVRO_UNION && i < type->count; i++) {
+        if (avro_can_be_scalar(type->members[i].type)) {
+            return true;
+        }
+    }
+    return type->kind != AVRO_UNION && type->kind != AVRO_NULL &&
+           type->kind != AVRO_RECORD && type->item == NULL;
+}
+
 /* Whether the type can have the path. True also if the search takes too long.
  */
 static bool avro_has_path(struct avro_search *search,
@@ -359,10 +372,13 @@ static bool avro_has_path(struct avro_search *search,
     struct str name;
     int64_t index;
 
-    if (str_is_null(path) || search->steps <= type->count) {
+    if (search->steps <= type->count) {
         return true;
     }
     search->steps -= type->count + 1;
+    if (str_is_null(path)) {
+        return !search->wants_scalar || avro_can_be_scalar(type);
+    }
     if (type->kind == AVRO_UNION && type->count > 0) {
         for (size_t i = 0; i < type->count; i++) {
             if (avro_has_path(search, type->members[i].type, path)) {
@@ -403,4 +419,13 @@ enum err avro_check_path(const struct avro_type *type, struct str path,
                    "the schema has no field \"%.*s\" there; write names and "
                    "array indexes with dots between them",
                    STR_ARG(search.missing));
+}
+
+bool avro_is_scalar_path(const struct avro_type *type, struct str path)
+{
+    struct avro_search search = {.steps = AVRO_STEPS, .wants_scalar = true};
+    struct why why;
+
+    return !format_path_begin(&path, &why) &&
+           avro_has_path(&search, type, path);
 }

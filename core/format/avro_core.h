@@ -33,6 +33,9 @@ MUST_USE enum err avro_open(const struct avro_type *type, struct str value,
 MUST_USE enum err avro_check_path(const struct avro_type *type, struct str path,
                                   struct why *why);
 
+/* Whether the path can lead to a scalar other than null. */
+bool avro_is_scalar_path(const struct avro_type *type, struct str path);
+
 /* Moves an opened cursor to the path. Returns the type there, or NULL if the
  * value does not have the path. */
 const struct avro_type *avro_find(struct avro_cursor *cursor,

@@ -210,10 +210,11 @@ static enum err protobuf_unknown_name(const struct protobuf_type *type,
 }
 
 enum err protobuf_check_path(const struct protobuf_type *type, struct str path,
-                             struct why *why)
+                             bool *is_scalar, struct why *why)
 {
     enum err err = format_path_begin(&path, why);
 
+    *is_scalar = false;
     while (!err && !str_is_null(path)) {
         struct str name = format_path_next(&path);
         const struct protobuf_field *field = protobuf_named(type, name);
@@ -222,6 +223,7 @@ enum err protobuf_check_path(const struct protobuf_type *type, struct str path,
         if (field == NULL) {
             return protobuf_unknown_name(type, name, why);
         }
+        *is_scalar = !field->is_repeated || !str_is_null(path);
         if (!str_eq(field->name, name)) {
             return str_is_null(path)
                        ? ERR_NONE
@@ -248,6 +250,7 @@ enum err protobuf_check_path(const struct protobuf_type *type, struct str path,
                            "\"%.*s\" is not a message: end the path there",
                            STR_ARG(name));
         }
+        *is_scalar = *is_scalar && field->kind != PROTOBUF_MESSAGE;
         type = field->type;
     }
     return err;

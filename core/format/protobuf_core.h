@@ -36,9 +36,12 @@ struct protobuf_found {
     struct protobuf_entry entry;
 };
 
-/* Checks that the message can have this path. Errors: ERR_INVALID. */
+/* Checks that the message can have this path. is_scalar: out, whether the path
+ * ends at something else than a message, a list or a map. Errors: ERR_INVALID.
+ */
 MUST_USE enum err protobuf_check_path(const struct protobuf_type *type,
-                                      struct str path, struct why *why);
+                                      struct str path, bool *is_scalar,
+                                      struct why *why);
 
 /* Finds a path in the reader's value, which may have a registry's prefix.
  *

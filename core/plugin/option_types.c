@@ -313,7 +313,7 @@ static bool option_convert_plain(lua_State *lua, enum option_kind kind)
             }
             lua_replace(lua, -2);
         }
-        return lua_istable(lua, -1);
+        return lua_istable(lua, -1) || lua_type(lua, -1) == LUA_TSTRING;
     case OPTION_TABLE:
     case OPTION_LIST:
     case OPTION_MAP:

@@ -110,12 +110,36 @@ static int tm_avro_get(lua_State *lua)
     return tm_avro_read(lua, 1, tm_format_optional(lua, 2));
 }
 
+static int tm_avro_is_scalar(lua_State *lua)
+{
+    const struct avro_schema *it = luaL_checkudata(lua, 1, avro_schema_name);
+    struct str path = tm_check_str(lua, 2);
+    struct why why;
+
+    if (avro_check_path(it->type, path, &why)) {
+        return tm_format_refuse_path(lua, path, &why);
+    }
+    lua_pushboolean(lua, avro_is_scalar_path(it->type, path));
+    return 1;
+}
+
+/* Whether the first argument is a bare type name. An option of the type json
+ * makes one of an .avsc file such as "string". */
+static bool tm_avro_has_type_name(lua_State *lua)
+{
+    struct str text =
+        lua_type(lua, 1) == LUA_TSTRING ? tm_check_str(lua, 1) : STR_NULL;
+
+    return text.len > 0 &&
+           strspn(text.ptr, "abcdefghijklmnopqrstuvwxyz") == text.len;
+}
+
 /* Returns the first argument, a text or a table, as JSON. */
 static struct str tm_avro_source(lua_State *lua)
 {
     struct str text;
 
-    if (lua_istable(lua, 1)) {
+    if (lua_istable(lua, 1) || tm_avro_has_type_name(lua)) {
         tm_out_begin(lua);
         luajson_encode(lua, 1);
         tm_out_push(lua);
@@ -164,6 +188,9 @@ static const struct tm_function functions[] = {
      "(schema: tidemark.AvroSchema, bytes: string?, path?: string): any, "
      "string?",
      "The field at a path, or the whole value; nil and a reason for bad data."},
+    {"is_scalar", tm_avro_is_scalar,
+     "(schema: tidemark.AvroSchema, path: string): boolean",
+     "Whether the field can be a string, number or boolean."},
 };
 
 const struct tm_module tm_avro = {

@@ -303,8 +303,9 @@ int tm_protobuf_read(lua_State *lua, int schema, struct str value)
     struct builder builder = {
         .lua = lua,
         .reader = {.value = value, .scratch = scratch, .why = &why}};
+    bool is_scalar;
 
-    if (protobuf_check_path(it->type, path, &why)) {
+    if (protobuf_check_path(it->type, path, &is_scalar, &why)) {
         return tm_format_refuse_path(lua, path, &why);
     }
     arena_reset(scratch);
@@ -320,6 +321,21 @@ int tm_protobuf_read(lua_State *lua, int schema, struct str value)
 static int tm_protobuf_get(lua_State *lua)
 {
     return tm_protobuf_read(lua, 1, tm_format_optional(lua, 2));
+}
+
+static int tm_protobuf_is_scalar(lua_State *lua)
+{
+    const struct protobuf_schema *it =
+        luaL_checkudata(lua, 1, protobuf_schema_name);
+    struct str path = tm_check_str(lua, 2);
+    struct why why;
+    bool is_scalar;
+
+    if (protobuf_check_path(it->type, path, &is_scalar, &why)) {
+        return tm_format_refuse_path(lua, path, &why);
+    }
+    lua_pushboolean(lua, is_scalar);
+    return 1;
 }
 
 static int tm_protobuf_schema(lua_State *lua)
@@ -353,6 +369,9 @@ static const struct tm_function functions[] = {
      "string?",
      "The field at a path, or the whole message; nil and a reason for bad "
      "data."},
+    {"is_scalar", tm_protobuf_is_scalar,
+     "(schema: tidemark.ProtobufSchema, path: string): boolean",
+     "Whether the field is a string, number or boolean, and not a table."},
 };
 
 const struct tm_module tm_protobuf = {

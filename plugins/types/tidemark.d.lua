@@ -328,6 +328,8 @@
 ---@field schema fun(descriptors: string, message?: string): tidemark.ProtobufSchema
 ---The field at a path, or the whole message; nil and a reason for bad data.
 ---@field get fun(schema: tidemark.ProtobufSchema, bytes: string?, path?: string): any, string?
+---Whether the field is a string, number or boolean, and not a table.
+---@field is_scalar fun(schema: tidemark.ProtobufSchema, path: string): boolean
 
 ---Reads Avro values.
 ---@class tidemark.tm.avro
@@ -335,6 +337,8 @@
 ---@field schema fun(avsc: string|table, prefix?: boolean): tidemark.AvroSchema
 ---The field at a path, or the whole value; nil and a reason for bad data.
 ---@field get fun(schema: tidemark.AvroSchema, bytes: string?, path?: string): any, string?
+---Whether the field can be a string, number or boolean.
+---@field is_scalar fun(schema: tidemark.AvroSchema, path: string): boolean
 
 ---Base64 encoding.
 ---@class tidemark.tm.base64
