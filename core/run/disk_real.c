@@ -248,6 +248,12 @@ static enum err real_size(struct file *file, uint64_t *bytes, struct why *why)
     if (fstat(file->fd, &info) != 0) {
         return real_failed("read the size of", file->path, why);
     }
+    if (S_ISFIFO(info.st_mode)) { /* its size is 0, so it would seem empty */
+        return why_set(why, ERR_DISK,
+                       "\"%s\" is a pipe: save its content in a file, and name "
+                       "that file",
+                       file->path);
+    }
     *bytes = (uint64_t)info.st_size;
     return ERR_NONE;
 }

@@ -2,11 +2,13 @@
 import os
 import re
 import signal
+import subprocess
 import time
 
 import pytest
 
 import calls
+import clients
 from test_apply import Site
 from test_config import refused, run
 from test_plan import alter
@@ -209,3 +211,12 @@ def test_a_missing_variable_is_the_only_error(tmp_path):
         (tmp_path / "config.lua").write_text(f"local x = {use}")
         said = run(tmp_path, "config", "check").stderr
         assert "NO_STAGE is not set" in said and "\n1 error" in said, said
+
+
+@pytest.mark.parametrize("command", [("config", "check", "--config"),
+                                     ("apply", "--data", "none")])
+def test_a_pipe_is_not_read_as_an_empty_file(tmp_path, command):
+    done = subprocess.run([clients.PROGRAM, *command, "/dev/stdin"],
+                          input="topics = { a = {} }", cwd=tmp_path, text=True,
+                          capture_output=True, check=False)
+    assert done.returncode == 1 and "is a pipe: save" in done.stderr, done
