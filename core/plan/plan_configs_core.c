@@ -19,14 +19,14 @@ static struct str plan_config_text(struct plan_work *work, struct str name,
     return topic_config_text(config, &settings, work->arena);
 }
 
-/* What the topic has without a value of its own. */
-static struct str plan_config_initial(struct plan_work *work,
-                                      const struct topic *topic,
+/* The value of a config that nobody has set, for a topic with so many replicas.
+ */
+static struct str plan_config_initial(struct plan_work *work, int32_t replicas,
                                       struct str name)
 {
     struct topic_settings settings = work->defaults;
 
-    topic_settings_settle(&settings, topic->partitions[0].replicas_count);
+    topic_settings_settle(&settings, replicas);
     return topic_config_text(topic_config_find(name), &settings, work->arena);
 }
 
@@ -34,7 +34,7 @@ static struct str plan_config_initial(struct plan_work *work,
  * so. Where nobody has set a value, the default counts: to set the same one
  * would change nothing. */
 static bool plan_config_differs(struct plan_work *work,
-                                const struct topic *topic,
+                                const struct topic *topic, int32_t replicas,
                                 const struct settings_config *wanted,
                                 struct plan_config *out)
 {
@@ -51,13 +51,13 @@ static bool plan_config_differs(struct plan_work *work,
     if (!str_is_null(from)) {
         return !str_eq(plan_config_text(work, name, from), out->to);
     }
-    out->initial = plan_config_initial(work, topic, name);
+    out->initial = plan_config_initial(work, replicas, name);
     return !str_eq(out->initial, out->to);
 }
 
 /* Whether the topic has a value that the file takes back; then *out says so. */
 static bool plan_reset_differs(struct plan_work *work,
-                               const struct topic *topic,
+                               const struct topic *topic, int32_t replicas,
                                const struct settings_config *reset,
                                struct plan_config *out)
 {
@@ -69,7 +69,7 @@ static bool plan_reset_differs(struct plan_work *work,
     }
     *out = (struct plan_config){.name = name,
                                 .from = from,
-                                .to = plan_config_initial(work, topic, name),
+                                .to = plan_config_initial(work, replicas, name),
                                 .is_reset = true};
     return true;
 }
@@ -82,13 +82,17 @@ static size_t plan_find_differences(struct plan_work *work,
 {
     size_t sets = wanted->configs.count;
     size_t all = sets + wanted->resets.count;
+    /* The default of min.insync.replicas follows the replication factor. */
+    int32_t replicas = wanted->replication_factor > 0
+                           ? wanted->replication_factor
+                           : topic->partitions[0].replicas_count;
     struct plan_config config;
     size_t count = 0;
 
     for (size_t i = 0; i < all; i++) {
-        if (i < sets ? !plan_config_differs(work, topic,
+        if (i < sets ? !plan_config_differs(work, topic, replicas,
                                             &wanted->configs.items[i], &config)
-                     : !plan_reset_differs(work, topic,
+                     : !plan_reset_differs(work, topic, replicas,
                                            &wanted->resets.items[i - sets],
                                            &config)) {
             continue;

@@ -48,3 +48,13 @@ def test_a_file_of_topics_is_planned_against_all_brokers(cluster, tmp_path):
          if other is not cluster.controller()).stop()
     row, = plan(TOPICS % (3, "config = { ['retention.ms'] = '1h' }"), 2)
     assert (row["deletes"]["records"], row["deletes"]["exact"]) == (20, False)
+
+
+def test_a_declared_minimum_survives_more_replicas(cluster, tmp_path):
+    config = tmp_path / "topics.lua"
+    where = ("--config", config, "--data", cluster[1].data)
+    for topic in ("replication_factor = 1", "replication_factor = 3, "
+                  "config = { ['min.insync.replicas'] = 1 }"):
+        config.write_text("topics = { grows = { %s } }" % topic)
+        cluster[1].cli("apply", *where, "--yes")
+    cluster[1].cli("plan", *where, status=0)
