@@ -20,6 +20,7 @@ struct diff {
     struct diff_change *changes;
     size_t count;
     size_t omitted; /* changes beyond count_max */
+    bool is_exact;  /* private: inner strings of JSON are compared as wholes */
 };
 
 /* Copies the path. */

@@ -218,8 +218,10 @@ static bool diff_parts(struct diff *diff, struct str path,
                        const struct jsonscan_value *from,
                        const struct jsonscan_value *to, int depth)
 {
-    struct str from_text = diff_unescape(from, diff->arena);
-    struct str to_text = diff_unescape(to, diff->arena);
+    struct str from_text =
+        diff->is_exact ? STR_NULL : diff_unescape(from, diff->arena);
+    struct str to_text =
+        diff->is_exact ? STR_NULL : diff_unescape(to, diff->arena);
     struct jsonscan_value a = diff_unwrap(from, from_text);
     struct jsonscan_value b = diff_unwrap(to, to_text);
 
@@ -255,4 +257,17 @@ void diff_json(struct diff *diff, struct str path,
                const struct jsonscan_value *to)
 {
     diff_values(diff, path, from, to, 0);
+}
+
+bool diff_json_is_same(const struct jsonscan_value *from,
+                       const struct jsonscan_value *to)
+{
+    struct arena arena = {0};
+    struct diff diff = {.arena = &arena, .is_exact = true};
+    struct jsonscan_value a = diff_unwrap(from, diff_unescape(from, &arena));
+    struct jsonscan_value b = diff_unwrap(to, diff_unescape(to, &arena));
+
+    diff_values(&diff, STR_LIT(""), &a, &b, 0);
+    arena_reset(&arena);
+    return diff.omitted == 0;
 }

@@ -14,4 +14,9 @@ void diff_json(struct diff *diff, struct str path,
                const struct jsonscan_value *from,
                const struct jsonscan_value *to);
 
+/* Whether two objects or arrays differ at most in blanks and in the order of
+ * members. Each may also be a string that holds such a value. */
+bool diff_json_is_same(const struct jsonscan_value *from,
+                       const struct jsonscan_value *to);
+
 #endif

@@ -48,21 +48,6 @@ bool plan_option_is_secret(const struct plan_plugin *pair, struct str name)
     return before > after;
 }
 
-bool plan_option_find(struct str options, struct str name,
-                      struct jsonscan_value *out)
-{
-    struct jsonscan scan = {.at = options.ptr,
-                            .end = options.ptr + options.len};
-    struct jsonscan_value key;
-
-    while (jsonscan_next(&scan, &key, out)) {
-        if (str_eq(key.text, name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool details_is_binary(const struct jsonscan_value *value)
 {
     struct jsonscan_value bytes;
@@ -108,7 +93,8 @@ static void details_add_options(struct diff *diff,
         bool is_long =
             MAX(to.text.len, was_set ? from.text.len : 0) > PLAN_OPTION_SHOWN;
 
-        if ((!was_set || from.kind != to.kind || !str_eq(from.text, to.text)) &&
+        if ((!was_set ||
+             !plan_option_is_same(pair->wanted, key.text, &from, &to)) &&
             (is_long || has_short) && !plan_option_is_secret(pair, key.text)) {
             details_add_option(diff, key.text, was_set ? &from : NULL, &to);
         }

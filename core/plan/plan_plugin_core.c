@@ -40,8 +40,7 @@ bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin)
         plugin->digest == NULL) {
         return plugin->source == NULL && plugin->digest == NULL;
     }
-    return attachment_spec_matches(&wanted->spec, now) &&
-           now->flags == wanted->spec.flags &&
+    return plan_plugin_matches(plugin) && now->flags == wanted->spec.flags &&
            strcmp(plugin->digest, plan_digest(work, plugin->source->files,
                                               plugin->source->files_count)) ==
                0;

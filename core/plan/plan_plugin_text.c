@@ -88,7 +88,8 @@ static void plan_options_text(struct arena *arena,
         const char *name = value_escape(arena, key.text).ptr;
         bool was_there = plan_option_find(before, key.text, &from);
 
-        if (was_there && from.kind == to.kind && str_eq(from.text, to.text)) {
+        if (was_there &&
+            plan_option_is_same(pair->wanted, key.text, &from, &to)) {
             continue;
         }
         if (plan_option_is_secret(pair, key.text)) {

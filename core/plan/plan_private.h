@@ -71,8 +71,17 @@ struct str plan_details_text(const struct plan_item *item, struct arena *arena);
 void plan_details_write(const struct plan_item *item, FILE *out);
 /* Whether the option must not be shown. The pair has both plugins. */
 bool plan_option_is_secret(const struct plan_plugin *pair, struct str name);
-/* A member of a JSON object. False: it has none of this name. */
+
+/* plan_options_core.c: a member of a JSON object. False: it has none of this
+ * name. */
 bool plan_option_find(struct str options, struct str name,
                       struct jsonscan_value *out);
+/* Whether the plugin would get the same value for the option. */
+bool plan_option_is_same(const struct settings_plugin *wanted, struct str name,
+                         const struct jsonscan_value *from,
+                         const struct jsonscan_value *to);
+/* Whether the two plugins of the pair have the same name, settings and options.
+ * Their code may differ. */
+bool plan_plugin_matches(const struct plan_plugin *pair);
 
 #endif

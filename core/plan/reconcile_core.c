@@ -1,6 +1,8 @@
 /* reconcile_core.c - the table of occasions, and the age of a declaration. */
 #include "plan/reconcile_core.h"
 
+#include "plan/plan_private.h"
+
 /* Each age is the highest that the occasion carries out; 0: none. */
 static const struct reconcile_rule {
     enum reconcile_age create;
@@ -59,7 +61,7 @@ static bool reconcile_updates_source(const struct plan_plugin *pair,
                                      bool is_edited)
 {
     return is_edited && pair->wanted != NULL && pair->source != NULL &&
-           attachment_spec_matches(&pair->wanted->spec, pair->attached);
+           plan_plugin_matches(pair);
 }
 
 /* Whether one plugin may change in a list that does not count as edited. */

@@ -55,6 +55,8 @@ struct settings_plugin {
     const struct plugin_file *files; /* spec.files, as the loader takes them */
     const struct str *secrets; /* names of options that are not to be shown */
     int32_t secrets_count;
+    const struct str *tables; /* names of options that decode a JSON text */
+    int32_t tables_count;
 };
 
 static inline bool

@@ -231,6 +231,27 @@ static void load_keep_secrets(struct settings_plugin *plugin,
     plugin->secrets = secrets;
 }
 
+/* Remembers which options are tables, and so decode a JSON text. */
+static void load_keep_tables(struct settings_plugin *plugin,
+                             struct arena *arena,
+                             const struct plugin_manifest *manifest)
+{
+    struct str *tables =
+        arena_array(arena, manifest->options_count, sizeof(*tables));
+
+    for (size_t i = 0; i < manifest->options_count; i++) {
+        struct str type = manifest->options[i].type;
+
+        if (str_eq(type, STR_LIT("json")) || str_eq(type, STR_LIT("table")) ||
+            memchr(type.ptr, '<', type.len) != NULL ||
+            memchr(type.ptr, '[', type.len) != NULL) {
+            tables[plugin->tables_count++] =
+                arena_str(arena, manifest->options[i].name);
+        }
+    }
+    plugin->tables = tables;
+}
+
 static int32_t load_flags(const struct plugin_manifest *manifest)
 {
     static const int32_t of_hook[PLUGIN_HOOKS] = {
@@ -253,6 +274,7 @@ void settings_describe_plugin(struct settings_plugin *plugin,
     plugin->spec.is_by_key = manifest->steadiness == PLUGIN_BY_KEY;
     plugin->spec.flags |= load_flags(manifest);
     load_keep_secrets(plugin, arena, manifest);
+    load_keep_tables(plugin, arena, manifest);
 }
 
 /* Loads it with the partitions that the topic will have. is_new: no other topic

@@ -39,6 +39,28 @@ def plan(site, *args, code=2):
             for line in out.splitlines()[1:-1]]
 
 
+def test_json_in_another_layout_is_no_change(site):
+    value = {"required": ["a"], "properties": {"a": {"const": "{ }"}}}
+    schema, note = site.path / "schema.json", site.path / "note.json"
+    schema.write_text(json.dumps(value))
+    note.write_text('{"eu":1}')
+    topics = ("{ t = { serializers = { { 'json-schema',\n"
+              "  schema = include 'schema.json' } },\n"
+              "  partitioner = { 'mine', map = %s, note = include 'note.json' }"
+              " } }")
+    site.declare(topics % "include 'note.json'")
+    site.apply()
+    schema.write_text(json.dumps(value, indent=2, sort_keys=True))
+    site.declare(topics % "{ eu = 1 }")
+    assert plan(site, code=0) == []
+
+    # The plugins can see these blanks.
+    schema.write_text(json.dumps(value).replace("{ }", "{}"))
+    note.write_text('{"eu": 1}')
+    assert [line.split("  ")[0] for line in plan(site)] == [
+        "~ topic t partitioner", "~ topic t serializers"]
+
+
 def test_a_plugin_that_only_moves_is_no_change(site):
     topics = ("{ a = { partitioner = inline [[\n"
               "  return function(key, all) return all[1] end ]] },\n"
