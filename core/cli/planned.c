@@ -177,7 +177,8 @@ bool planned_open_saved(const struct args *args, const struct plan_file *file,
         mem_free(out->folder);
         settings_free(out->settings);
     } else if (plan_file_check(file, &out->look.state, &why) ||
-               planned_check_deletions(out->plan, &why)) {
+               planned_check_deletions(out->plan, &why) ||
+               plan_look_at_saved(&out->look, &file->plan, stderr, &why)) {
         planned_close(out);
     } else {
         return true;

@@ -15,6 +15,7 @@
 enum {
     PEEK_PAYLOAD_MAX = 64 << 20,
     PEEK_ENTRY_BYTES_MAX = 12,
+    PEEK_SMALL_BYTES = 8 << 10, /* such a segment is read without its indexes */
     PEEK_TIME_BYTES_MAX = 16 << 20, /* read behind an entry of the time index */
 };
 
@@ -68,12 +69,14 @@ static enum err peek_list_bases(struct disk *disk, const char *folder,
     return err;
 }
 
-/* The last entry of an index whose key is not above key. Without one, the key
- * is -1 and the value 0: an index may lag behind, and it can be made again. */
-static struct index_entry peek_floor(struct disk *disk, const char *folder,
-                                     int64_t base, enum index_kind kind,
-                                     int64_t key)
+/* The last entry of an index whose key and value are not above those of limit.
+ * Without one, the key is -1 and the value 0: an index may lag behind, and it
+ * can be made again. */
+static struct index_entry peek_search(struct disk *disk, const char *folder,
+                                      int64_t base, enum index_kind kind,
+                                      struct index_entry limit)
 {
+    bool wants_last = limit.key == INT64_MAX && limit.value == INT64_MAX;
     const struct index index = {.kind = kind, .base = base};
     uint32_t entry_bytes = index_entry_bytes(kind);
     struct index_entry found = {.key = -1};
@@ -89,14 +92,16 @@ static struct index_entry peek_floor(struct disk *disk, const char *folder,
     }
     high = file_size(file, &high, NULL) ? 0 : high / entry_bytes;
     while (low < high) {
-        uint64_t at = key == INT64_MAX ? high - 1 : low + (high - low) / 2;
+        uint64_t at = wants_last ? high - 1 : low + (high - low) / 2;
         uint8_t bytes[PEEK_ENTRY_BYTES_MAX];
+        struct index_entry entry;
 
         if (file_read_whole(file, at * entry_bytes, bytes, entry_bytes, NULL)) {
             break;
         }
-        if (index_decode(&index, bytes).key <= key) {
-            found = index_decode(&index, bytes);
+        entry = index_decode(&index, bytes);
+        if (entry.key <= limit.key && entry.value <= limit.value) {
+            found = entry;
             low = at + 1;
         } else {
             high = at;
@@ -106,10 +111,22 @@ static struct index_entry peek_floor(struct disk *disk, const char *folder,
     return found;
 }
 
-/* The position of a batch that is not behind the offset. */
-static uint64_t peek_position(struct disk *disk, const char *folder,
-                              int64_t base, int64_t offset)
+static struct index_entry peek_floor(struct disk *disk, const char *folder,
+                                     int64_t base, enum index_kind kind,
+                                     int64_t key)
 {
+    return peek_search(disk, folder, base, kind,
+                       (struct index_entry){key, INT64_MAX});
+}
+
+/* The position of a batch that is not behind the offset, in a segment of so
+ * many bytes. On another broker's disk, each further file costs a request. */
+static uint64_t peek_position(struct disk *disk, const char *folder,
+                              int64_t base, uint64_t bytes, int64_t offset)
+{
+    if (offset <= base || bytes <= PEEK_SMALL_BYTES) {
+        return 0;
+    }
     return (uint64_t)peek_floor(disk, folder, base, INDEX_OFFSETS, offset)
         .value;
 }
@@ -161,7 +178,8 @@ static enum err peek_segment(struct peek_job *job, int64_t base,
     }
     err = file_size(file, &end, why);
     scan_init(&scan, file,
-              peek_position(job->disk, peek->folder, base, peek->from), end);
+              peek_position(job->disk, peek->folder, base, end, peek->from),
+              end);
     while (!err && !job->is_over && !scan_next(&scan, &batch, NULL)) {
         if (batch.header.base_offset >= peek->to ||
             job->bytes > peek->bytes_max) {
@@ -215,10 +233,13 @@ static enum err peek_measure(struct disk *disk, const char *folder,
         out->max_timestamp = -1; /* retention may have been faster */
         return err == ERR_NOT_FOUND ? ERR_NONE : err;
     }
-    out->max_timestamp =
-        peek_floor(disk, folder, base, INDEX_TIMES, INT64_MAX).key;
     err = file_size(file, &out->bytes, why);
-    scan_init(&scan, file, peek_position(disk, folder, base, INT64_MAX),
+    out->max_timestamp =
+        out->bytes <= PEEK_SMALL_BYTES
+            ? -1
+            : peek_floor(disk, folder, base, INDEX_TIMES, INT64_MAX).key;
+    scan_init(&scan, file,
+              peek_position(disk, folder, base, out->bytes, INT64_MAX),
               out->bytes);
     scan.headers_only = true;
     while (!err && !scan_next(&scan, &batch, NULL)) {
@@ -284,14 +305,67 @@ int64_t peek_find_time(struct disk *disk, const char *folder,
     }
     if (i < segments->count) {
         int64_t base = segments->bases[i];
-        struct index_entry older =
-            peek_floor(disk, folder, base, INDEX_TIMES, time_ms - 1);
+        int64_t older =
+            segments->items[i].bytes <= PEEK_SMALL_BYTES
+                ? base
+                : peek_floor(disk, folder, base, INDEX_TIMES, time_ms - 1)
+                      .value;
 
-        search.offset = peek.from = MAX(base, older.value);
+        search.offset = peek.from = MAX(base, older);
         peek.to = segments->items[i].end_offset;
         (void)!peek_records(disk, &peek, NULL);
     }
     return search.offset;
+}
+
+/* The first offset of the batch that holds the byte at this position. */
+static int64_t peek_find_position(struct disk *disk, const char *folder,
+                                  int64_t base, uint64_t position)
+{
+    struct index_entry limit = {INT64_MAX, (int64_t)position};
+    char path[NAMES_PATH_BYTES];
+    struct scan_batch batch;
+    struct scan scan;
+    struct file *file;
+    int64_t offset = base;
+    uint64_t end;
+
+    names_path(path, folder, base, NAMES_LOG);
+    if (file_open(disk, path, FILE_READ, &file, NULL)) {
+        return base;
+    }
+    if (file_size(file, &end, NULL) == ERR_NONE) {
+        scan_init(
+            &scan, file,
+            (uint64_t)peek_search(disk, folder, base, INDEX_OFFSETS, limit)
+                .value,
+            end);
+        scan.headers_only = scan.skims = true;
+        while (scan.position <= position && !scan_next(&scan, &batch, NULL)) {
+            offset = batch.header.base_offset;
+        }
+        scan_fini(&scan);
+    }
+    file_close(file);
+    return offset;
+}
+
+int64_t peek_find_size(struct disk *disk, const char *folder,
+                       const struct peek_segments *segments, uint64_t bytes)
+{
+    for (uint32_t i = segments->count; i > 0; i--) {
+        const struct retain_segment *segment = &segments->items[i - 1];
+
+        if (bytes == 0) {
+            return segment->end_offset;
+        }
+        if (segment->bytes > bytes) {
+            return peek_find_position(disk, folder, segments->bases[i - 1],
+                                      segment->bytes - bytes);
+        }
+        bytes -= segment->bytes;
+    }
+    return 0;
 }
 
 struct peek_last {

@@ -56,6 +56,10 @@ MUST_USE enum err peek_list_segments(struct disk *disk, const char *folder,
  * records cannot be read, it may be lower. */
 int64_t peek_find_time(struct disk *disk, const char *folder,
                        const struct peek_segments *segments, int64_t time_ms);
+/* The first offset of the batches that hold the last `bytes` of the log. If the
+ * log is not larger, or cannot be read, it is lower. */
+int64_t peek_find_size(struct disk *disk, const char *folder,
+                       const struct peek_segments *segments, uint64_t bytes);
 
 /* Whether the folder of a closed log has no segment, or its last segment is
  * shorter than it was at the flushed point. False if that cannot be read. */

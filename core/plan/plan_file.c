@@ -183,6 +183,9 @@ static void file_write_steps(FILE *out, const struct plan *plan)
             out, str_of(wanted == NULL ? item->lineup->file : wanted->file));
         fprintf(out, ",\"line\":%d",
                 wanted == NULL ? item->lineup->line : wanted->line);
+        if (item->loss != NULL) {
+            fprintf(out, ",\"deletes\":%" PRId64, item->loss->records);
+        }
         file_write_member(out, "step", &step);
         fputc('}', out);
         comma = ",";
@@ -275,6 +278,12 @@ static bool file_read_step(const struct jsontree *step, struct arena *arena,
         .part = arena_str(arena, jsontree_member(step, "part")->text).ptr,
         .saved_step = jsontree_member(step, "step")->text,
         .lineup = lineup};
+    if (jsontree_number(step, "deletes") >= 0) {
+        struct plan_loss *loss = ARENA_NEW(arena, struct plan_loss);
+
+        loss->records = jsontree_number(step, "deletes");
+        out->loss = loss;
+    }
     wanted->name = out->topic.ptr;
     wanted->file = arena_str(arena, jsontree_member(step, "file")->text).ptr;
     wanted->line = (int)jsontree_number(step, "line");

@@ -300,7 +300,7 @@ static void keys_read(struct keys_job *job, int64_t all, int64_t records,
             .arg = job};
         if (job->peek.from < job->peek.to) {
             /* Records that cannot be read do not count. */
-            (void)!peek_records(p->disk, &job->peek, NULL);
+            (void)!peek_records(p->nearest, &job->peek, NULL);
         }
         arena_reset(&arena);
     }

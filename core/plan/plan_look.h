@@ -11,6 +11,8 @@
 #include "plan/plan.h"
 #include "run/file.h"
 
+#include <stdio.h>
+
 struct plan_look;
 
 /* The way to the running broker, and through it to the others. */
@@ -50,6 +52,13 @@ void plan_look_at(void *arg, struct plan_item *items, size_t count,
                   struct arena *arena);
 /* Adds the settings of the file that are not in force. */
 void plan_look_at_settings(const struct plan_look *look, struct plan *plan);
+/* Counts again the records that the steps of a saved plan would delete, and
+ * prints a warning for each topic that would lose more than the plan says.
+ * Errors: ERR_INVALID (a step would delete records, and the plan did not warn
+ *         of that). */
+MUST_USE enum err plan_look_at_saved(struct plan_look *look,
+                                     const struct plan *saved, FILE *warnings,
+                                     struct why *why);
 void plan_look_close(struct plan_look *look);
 
 #endif

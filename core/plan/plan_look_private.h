@@ -7,8 +7,11 @@
 /* A partition as its leader describes it. */
 struct look_partition {
     struct disk *disk; /* of the leader; NULL: no leader has answered */
-    int64_t start;     /* the first offset ... */
-    int64_t end;       /* ... and the one behind the last */
+    /* For reading records: the asked broker's disk if it has the same records
+     * as the leader, because that needs no requests. */
+    struct disk *nearest;
+    int64_t start; /* the first offset ... */
+    int64_t end;   /* ... and the one behind the last */
 };
 
 /* An existing topic whose records or readers matter for the plan. */

@@ -1,8 +1,9 @@
 /* plan_loss.c - the stored records that a change of configs would delete.
  *
  * Retention is computed with the broker's own rule, from the leader's segments.
- * Records that are older than a new limit also count while they share a segment
- * with newer ones. For compaction, the keys of the latest records are read. */
+ * Records beyond a new limit of age or size also count while they share a
+ * segment with others. For compaction, the keys of the latest records are read.
+ */
 #include "plan/plan_look_private.h"
 
 #include "base/mem.h"
@@ -18,17 +19,27 @@ enum {
     LOSS_PARTITION_RECORDS_MIN = 1000,
     LOSS_PARTITION_RECORDS_MAX = 1000000,
     LOSS_PARTITION_BYTES_MIN = 64 << 10,
+    LOSS_DISORDER_BYTES = 4 << 20, /* behind the first record that stays */
 };
+
+/* A follower may have begun its segments at other offsets than the leader. But
+ * with more partitions than this, the requests to leaders take too long. */
+enum { LOSS_LEADER_PARTITIONS_MAX = 500 };
 
 /* The offsets that one partition would lose: a range, and a sorted list. */
 struct loss_job {
     const struct look_partition *log;
+    struct disk *segments_disk;
     struct peek peek;
     int64_t records_max;
     int64_t from;
     int64_t to;
     int64_t at_once_end; /* the next retention check deletes those below */
-    int64_t *offsets;    /* from mem_ */
+    int64_t oldest_ms;   /* older records are beyond the new retention.ms */
+    /* Only records of these times newly displace older ones of their key. */
+    int64_t displaces_from_ms;
+    int64_t displaces_to_ms;
+    int64_t *offsets; /* from mem_ */
     size_t count;
     size_t capacity;
     struct map latest; /* the offset of each key, by its hash */
@@ -63,18 +74,24 @@ static bool loss_retains_less(const struct topic_settings *before,
            loss_is_lower(old.retention_bytes, new.retention_bytes);
 }
 
-static bool loss_begins_compaction(const struct topic_settings *before,
-                                   const struct topic_settings *after)
+static bool loss_compacts(const struct topic_settings *settings)
 {
-    return (before->cleanup_policy & TOPIC_CLEANUP_COMPACT) == 0 &&
-           (after->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0;
+    return (settings->cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0;
+}
+
+static bool loss_compacts_more(const struct topic_settings *before,
+                               const struct topic_settings *after)
+{
+    return loss_compacts(after) &&
+           (!loss_compacts(before) ||
+            after->compaction_lag_ms_min < before->compaction_lag_ms_min);
 }
 
 bool plan_loss_is_possible(const struct topic_settings *before,
                            const struct topic_settings *after)
 {
     return loss_retains_less(before, after) ||
-           loss_begins_compaction(before, after);
+           loss_compacts_more(before, after);
 }
 
 static void loss_add(struct loss_job *job, int64_t offset)
@@ -95,7 +112,7 @@ static bool loss_read(struct loss_job *job, int64_t from, int64_t to,
     job->peek.from = from;
     job->peek.to = to;
     job->peek.each = each;
-    return peek_records(job->log->disk, &job->peek, NULL) == ERR_NONE &&
+    return peek_records(job->log->nearest, &job->peek, NULL) == ERR_NONE &&
            !job->peek.is_cut;
 }
 
@@ -114,9 +131,9 @@ static void loss_leave_out_gaps(struct loss_job *job, const struct topic *topic)
 {
     int64_t end = job->to;
 
-    if ((topic->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) == 0) {
+    if (!loss_compacts(&topic->settings)) {
         int64_t clean_end =
-            small_files_load_clean(job->log->disk, job->peek.folder);
+            small_files_load_clean(job->log->nearest, job->peek.folder);
 
         end = MIN(end, clean_end);
     }
@@ -147,14 +164,40 @@ static int64_t loss_retain(const struct loss_job *job,
                      job->log->end);
 }
 
+static bool loss_take_old(void *arg, const struct batch_header *batch,
+                          const struct record *record)
+{
+    struct loss_job *job = arg;
+
+    return record_timestamp(batch, record) >= job->oldest_ms ||
+           loss_take_record(job, batch, record);
+}
+
+/* Producers may set any time, so old records can follow newer ones. To read all
+ * records that stay would take too long, so only the first ones are searched.
+ */
+static void loss_find_disordered(struct loss_job *job)
+{
+    uint64_t bytes_max = job->peek.bytes_max;
+    size_t count = job->count;
+
+    job->peek.bytes_max = MIN(bytes_max, (uint64_t)LOSS_DISORDER_BYTES);
+    if (!loss_read(job, job->to, job->log->end, loss_take_old) &&
+        job->count > count) {
+        job->loss->may_be_more = true;
+    }
+    job->peek.bytes_max = bytes_max;
+}
+
 static void loss_find_expired(struct loss_job *job,
                               const struct look_topic *used, int64_t now_ms)
 {
     struct retain_limits old = loss_limits(&used->topic->settings);
     struct retain_limits new = loss_limits(&used->after);
+    bool is_shorter = loss_is_lower(old.retention_ms, new.retention_ms);
     struct peek_segments segments;
 
-    if (peek_list_segments(job->log->disk, job->peek.folder, job->log->end,
+    if (peek_list_segments(job->segments_disk, job->peek.folder, job->log->end,
                            &job->arena, &segments, NULL) != ERR_NONE) {
         job->loss->unknown_partitions++;
         return;
@@ -162,13 +205,24 @@ static void loss_find_expired(struct loss_job *job,
     job->from = loss_retain(job, &segments, old, now_ms);
     job->at_once_end = loss_retain(job, &segments, new, now_ms);
     job->to = MAX(job->from, job->at_once_end);
-    if (loss_is_lower(old.retention_ms, new.retention_ms)) {
-        int64_t young = peek_find_time(job->log->disk, job->peek.folder,
-                                       &segments, now_ms - new.retention_ms);
+    job->oldest_ms = now_ms - new.retention_ms;
+    if (is_shorter) {
+        int64_t young = peek_find_time(job->log->nearest, job->peek.folder,
+                                       &segments, job->oldest_ms);
 
         job->to = MAX(job->to, MIN(young, job->log->end));
     }
+    if (loss_is_lower(old.retention_bytes, new.retention_bytes)) {
+        int64_t kept =
+            peek_find_size(job->segments_disk, job->peek.folder, &segments,
+                           (uint64_t) new.retention_bytes);
+
+        job->to = MAX(job->to, MIN(kept, job->log->end));
+    }
     loss_leave_out_gaps(job, used->topic);
+    if (is_shorter && job->to < job->log->end) {
+        loss_find_disordered(job);
+    }
 }
 
 /* Compaction keeps only the latest record of a key, and none without a key. */
@@ -180,16 +234,21 @@ static bool loss_take_key(void *arg, const struct batch_header *batch,
     uint64_t hash = map_hash(record->key);
     struct str key = str_sub(&hash, sizeof(hash));
     int64_t *latest = map_find(&job->latest, key);
+    int64_t time_ms = record_timestamp(batch, record);
+    bool displaces =
+        time_ms >= job->displaces_from_ms && time_ms <= job->displaces_to_ms;
 
     if (str_is_null(record->key)) {
-        loss_add(job, offset);
+        if (displaces) {
+            loss_add(job, offset);
+        }
         return true;
     }
-    if (latest != NULL) {
-        loss_add(job, *latest);
-    } else {
+    if (latest == NULL) {
         latest = ARENA_NEW(&job->arena, int64_t);
         (void)map_put(&job->latest, key, latest);
+    } else if (displaces) {
+        loss_add(job, *latest);
     }
     *latest = offset;
     return true;
@@ -203,17 +262,40 @@ static int loss_order_offsets(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-static void loss_find_compacted(struct loss_job *job)
+/* Retention and compaction may both have listed a record. */
+static void loss_sort_offsets(struct loss_job *job)
 {
-    int64_t from = MAX(job->to, job->log->end - job->records_max);
+    size_t count = MIN(job->count, (size_t)1);
 
+    if (job->count > 1) {
+        qsort(job->offsets, job->count, sizeof(*job->offsets),
+              loss_order_offsets);
+    }
+    for (size_t i = 1; i < job->count; i++) {
+        if (job->offsets[i] != job->offsets[count - 1]) {
+            job->offsets[count++] = job->offsets[i];
+        }
+    }
+    job->count = count;
+}
+
+static void loss_find_compacted(struct loss_job *job,
+                                const struct look_topic *used, int64_t now_ms)
+{
+    const struct topic_settings *before = &used->topic->settings;
+    int64_t from = MAX(job->to, job->log->end - job->records_max);
+    int64_t lag_ms = used->after.compaction_lag_ms_min;
+
+    job->displaces_from_ms = INT64_MIN;
+    job->displaces_to_ms = INT64_MAX;
+    if (loss_compacts(before)) {
+        job->displaces_from_ms = now_ms - before->compaction_lag_ms_min;
+        job->displaces_to_ms = lag_ms == 0 ? INT64_MAX : now_ms - lag_ms;
+    }
     if (!loss_read(job, from, job->log->end, loss_take_key) || from > job->to) {
         job->loss->may_be_more = true;
     }
     map_fini(&job->latest);
-    if (job->count > 0) {
-        qsort(job->offsets, job->count, sizeof(from), loss_order_offsets);
-    }
 }
 
 /* How many of the lost records have this offset or a higher one. */
@@ -248,9 +330,10 @@ static void loss_add_partition(const struct plan_look *look,
     if (loss_retains_less(&used->topic->settings, &used->after)) {
         loss_find_expired(job, used, look->now_ms);
     }
-    if (loss_begins_compaction(&used->topic->settings, &used->after)) {
-        loss_find_compacted(job);
+    if (loss_compacts_more(&used->topic->settings, &used->after)) {
+        loss_find_compacted(job, used, look->now_ms);
     }
+    loss_sort_offsets(job);
     loss->records += loss_count_from(job, 0);
     loss->records_at_once +=
         loss_count_from(job, 0) - loss_count_from(job, job->at_once_end);
@@ -307,6 +390,9 @@ void plan_loss_count(const struct plan_look *look,
     for (int32_t i = 0; i < count; i++) {
         struct loss_job job = {
             .log = &used->partitions[i],
+            .segments_disk = shares > LOSS_LEADER_PARTITIONS_MAX
+                                 ? used->partitions[i].nearest
+                                 : used->partitions[i].disk,
             .peek.bytes_max =
                 (uint64_t)MAX(LOSS_BYTES / shares, LOSS_PARTITION_BYTES_MIN),
             .records_max =

@@ -281,7 +281,7 @@ static void plan_tell_loss(const struct plan_teller *to)
                             loss->unknown_partitions == 1 ? "" : "s");
     } else if (loss->may_be_more) {
         text = arena_printf(
-            arena, "%s; the topic is too large to compare all keys", text.ptr);
+            arena, "%s; the topic is too large to read all records", text.ptr);
     }
     plan_say(to, '-', text);
 }

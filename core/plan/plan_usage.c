@@ -115,6 +115,21 @@ static struct disk *usage_find_disk(struct usage *usage, int64_t broker_id)
     return disk;
 }
 
+/* Whether the asked broker has the same records as the leader. Each replica
+ * compacts its log in its own time. */
+static bool usage_has_own_copy(const struct usage *usage,
+                               const struct topic *topic, int64_t index)
+{
+    const struct topic_partition *p = &topic->partitions[index];
+    bool is_in_sync = false;
+
+    for (int32_t i = 0; i < p->isr_count; i++) {
+        is_in_sync |= p->isr[i] == usage->look->broker_id;
+    }
+    return is_in_sync && p->damaged_count == 0 &&
+           (topic->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) == 0;
+}
+
 /* A row of live.partitions. */
 static void usage_take_partition(void *arg, const struct jsontree *row)
 {
@@ -143,6 +158,10 @@ static void usage_take_partition(void *arg, const struct jsontree *row)
         .disk = usage_find_disk(usage, jsontree_number(row, "broker")),
         .start = jsontree_number(row, "log_start"),
         .end = jsontree_number(row, "high_watermark")};
+    used->partitions[index].nearest =
+        usage_has_own_copy(usage, used->topic, index)
+            ? disk_real()
+            : used->partitions[index].disk;
 }
 
 /* Names of topics need no escapes in JSON. */

@@ -113,6 +113,51 @@ def test_the_plan_counts_both_changes_of_the_cleanup_policy(site):
     assert losses(site) == {"t": (100, 100, {"g": 100})}
 
 
+def test_losses_inside_a_log_file_are_counted(site):
+    def compact(lag):
+        return {"cleanup.policy": "compact", "min.compaction.lag.ms": lag}
+    month = {"retention.ms": "30d"}
+    site.declare(configs(size={}, shuffled=month, both=month,
+                         lag=compact("30d")))
+    site.apply()
+    for _ in range(50):
+        send(site, "size", 0, count=2, size=5000)
+    for topic in "shuffled", "both":
+        for days in 0, 2, 0, 2:
+            send(site, topic, days, KEYS)
+    for days in 9, 5, 0:
+        send(site, "lag", days, KEYS)
+    commit(site.raw, "g", "shuffled", 150)
+    day = {"retention.ms": "1d"}
+    site.declare(configs(size={"retention.bytes": 95000}, shuffled=day,
+                         both={**day, "cleanup.policy": "compact,delete"},
+                         lag=compact("1d")))
+    assert losses(site) == {"size": (80, 0, {}), "lag": (100, 0, {}),
+                            "shuffled": (200, 0, {"g": 150}),
+                            "both": (400, 0, {})}
+
+
+def test_a_saved_plan_counts_the_records_again(site):
+    letters = ("letters = { serializers = { { 'check', on_error = "
+               "'dead_letter' } }, dead_letter = { retention = '%s' } } }")
+    site.declare(configs(t={"retention.ms": "30d"})[:-1] + ", "
+                 + letters % "30d")
+    site.apply()
+    site.declare(configs(t={"retention.ms": "default"})[:-1] + ", "
+                 + letters % "1d")
+    for topic in "t", "letters.dlq":
+        site.run("plan", "--out", "p", code=2)
+        send(site, topic, 9, count=5)
+        assert (f'no deleted records in topic "{topic}", but would now delete '
+                "5 records") in site.run("apply", "p", code=1)[1]
+    site.run("plan", "--out", "p", code=2)
+    send(site, "t", 9, count=2)
+    assert site.run("apply", "p")[1] == (
+        "warning: the saved plan now deletes 7 records of topic t; it had "
+        "counted 5\n")
+    site.run("plan")
+
+
 def test_a_shorter_retention_of_dead_letters_is_a_loss_too(site):
     topics = ("{ t = { serializers = { { 'check', on_error = 'dead_letter' } },"
               " dead_letter = { retention = '%s' } } }")
