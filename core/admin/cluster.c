@@ -225,7 +225,10 @@ static void cluster_move(struct admin_call *call)
     size_t count;
     const struct jsontree *at = cluster_read_list(&c->members, &count);
 
-    out->keeps_factor = true;
+    out->keeps_factor = true; /* but a cancelled move restores the old factor */
+    out->at_ms =
+        env_wall_ms(loop_env(controller_loop(call->options->controller)));
+    out->source = STR_LIT("cli");
     out->bytes_per_second = members_number(&c->members, "rate", 0, INT64_MAX);
     out->partitions =
         arena_array(&call->arena, count, sizeof(*out->partitions));

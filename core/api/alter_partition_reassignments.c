@@ -111,6 +111,7 @@ static enum flow_verdict reassign_gather(struct flow *flow)
     struct reassign *a = api_own(flow);
     struct arena *arena = a->all.r->arena;
     struct command *command = &a->all.change.command;
+    struct author by = api_author(a->all.r);
     size_t count = 0;
 
     for (int32_t i = 0; i < a->body.topics_count; i++) {
@@ -120,6 +121,9 @@ static enum flow_verdict reassign_gather(struct flow *flow)
         return FLOW_FAIL;
     }
     command->type = COMMAND_REASSIGN;
+    command->reassign.at_ms = a->all.r->request->begun_wall_ms;
+    command->reassign.source = STR_LIT("client");
+    AUTHOR_COPY(&command->reassign.by, &by);
     command->reassign.keeps_factor = !a->body.allow_replication_factor_change;
     command->reassign.partitions =
         arena_array(arena, count, sizeof(*command->reassign.partitions));

@@ -45,6 +45,8 @@ static bool auto_balance_move(struct auto_balance *balance,
     if (!auto_balance_plan_moves(state, &change->arena, &change->command)) {
         return false;
     }
+    change->command.reassign.at_ms = env_wall_ms(balance->task.env);
+    change->command.reassign.source = STR_LIT("broker");
     count = change->command.reassign.partitions_count;
     trace(
         TRACE_INFO,

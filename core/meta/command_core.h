@@ -38,7 +38,7 @@
     COMMAND(18, CHANGE_BROKER, change_broker, 6, 0, true)                      \
     COMMAND(19, ALTER_ISR, alter_isr, 6, level >= 8 ? 1 : 0, true)             \
     COMMAND(20, ELECT_LEADERS, elect_leaders, 6, level >= 8 ? 1 : 0, true)     \
-    COMMAND(21, REASSIGN, reassign, 6, 0, true)                                \
+    COMMAND(21, REASSIGN, reassign, 6, level >= 8, true)                       \
     COMMAND(22, SHOW_DIGEST, show_digest, 6, 0, true)                          \
     COMMAND(23, ENVELOPE, envelope, 6, 0, true)                                \
     COMMAND(24, SET_LINEUP, set_lineup, 7, 0, false)                           \

@@ -1,5 +1,5 @@
 /* state_history_core.c - notes who created and deleted topics, and who changed
- * plugins. A part of state_core.c. */
+ * plugins and replication factors. A part of state_core.c. */
 #include "meta/attachment_spec_core.h"
 #include "meta/state_private.h"
 #include "meta/topics_private.h"
@@ -51,6 +51,46 @@ void state_note_deleted(struct state_step *step, const struct topic *topic,
     history_topic_cells(step, topic, c->at_ms, &by);
     rows_add(step->rows, ROW_DELETED_TOPICS_TRIM);
     rows_i64(step->rows, STATE_DELETED_TOPICS_MAX);
+}
+
+/* "3", or "2..3" if the partitions differ. */
+static struct str history_factor_text(const struct topic_partition *partitions,
+                                      int32_t count, struct arena *arena)
+{
+    int32_t least = INT32_MAX;
+    int32_t most = 0;
+
+    for (int32_t i = 0; i < count; i++) {
+        int32_t replicas = topic_partition_target_count(&partitions[i]);
+
+        least = MIN(least, replicas);
+        most = MAX(most, replicas);
+    }
+    return least == most ? arena_printf(arena, "%d", most)
+                         : arena_printf(arena, "%d..%d", least, most);
+}
+
+void state_audit_replicas(struct state_step *step, const struct topic *before,
+                          const struct topic_partition *after,
+                          const struct command_reassign *c)
+{
+    struct arena *arena = &step->state->arena;
+    int32_t count = before->partitions_count;
+    struct topics_history h = {
+        .index = step->result->index,
+        .at_ms = c->at_ms,
+        .topic = before->name,
+        .name = STR_LIT("replication_factor"),
+        .old_value = history_factor_text(before->partitions, count, arena),
+        .new_value = history_factor_text(after, count, arena),
+        .source = c->source};
+
+    /* A command that was encoded below feature level 8 has no source. */
+    if (history_is_complete(step) && c->source.len > 0 &&
+        !str_eq(h.old_value, h.new_value)) {
+        AUTHOR_COPY(&h.by, &c->by);
+        topics_note(&step->state->topics, step->rows, &h);
+    }
 }
 
 static bool history_is_worth_showing(struct str value)

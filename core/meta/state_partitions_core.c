@@ -197,6 +197,9 @@ enum err state_reassign(struct state_step *step,
                 ? ERR_UNKNOWN_TOPIC_OR_PARTITION
                 : state_reassign_one(draft, c, p);
     }
+    for (struct draft *d = batch.newest; d != NULL; d = d->next) {
+        state_audit_replicas(step, d->topic, d->partitions, c);
+    }
     batch_end(&batch);
     return ERR_NONE;
 }

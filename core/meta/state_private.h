@@ -117,6 +117,9 @@ void state_note_created(struct state_step *step, const struct topic *topic,
 void state_note_deleted(struct state_step *step, const struct topic *topic,
                         const struct command_delete_topic *c);
 /* Add rows to config_history, from feature level 8 on. before: may be NULL. */
+void state_audit_replicas(struct state_step *step, const struct topic *before,
+                          const struct topic_partition *after,
+                          const struct command_reassign *c);
 void state_audit_partitioner(struct state_step *step, struct str topic,
                              const struct attachment *before,
                              const struct attachment *after,

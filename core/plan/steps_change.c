@@ -140,12 +140,18 @@ static enum err steps_change_plan_copies(struct controller_change *change,
                                          const struct state *state,
                                          struct why *why)
 {
-    const struct step *step =
-        container_of(change, struct steps_change, copies)->step;
+    const struct steps_change *own =
+        container_of(change, struct steps_change, copies);
+    const struct step *step = own->step;
+    struct command_reassign *command = &change->command.reassign;
+    enum err err = topic_copies_plan(topics_find(&state->topics, step->topic),
+                                     step->to.copies, state->brokers,
+                                     &change->arena, &change->command, why);
 
-    return topic_copies_plan(topics_find(&state->topics, step->topic),
-                             step->to.copies, state->brokers, &change->arena,
-                             &change->command, why);
+    command->at_ms = env_wall_ms(own->env);
+    command->source = STR_LIT("config.lua");
+    AUTHOR_COPY(&command->by, &step->by);
+    return err;
 }
 
 static void steps_change_copies(struct steps_change *own)
