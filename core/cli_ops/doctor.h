@@ -48,7 +48,10 @@ void doctor_check_cluster(struct doctor *doctor, const char *folder,
 /* Passes on the brokers' advice about partitioners that split batches badly. */
 void doctor_check_partitioners(struct doctor *doctor, const char *folder);
 
-/* Where the broker of that data folder listens, if it runs. */
+/* HOST:PORT of the broker of that data folder, in the doctor's arena; null if
+ * it does not run. */
+struct str doctor_read_address(struct doctor *doctor, char *folder);
+/* Reports that address. */
 void doctor_find_server(struct doctor *doctor, char *folder);
 
 /* Tells a finding. Texts: in the arena, or constant. */

@@ -251,25 +251,31 @@ void doctor_check_cluster(struct doctor *doctor, const char *folder,
     cluster_view_close(&view);
 }
 
-void doctor_find_server(struct doctor *doctor, char *folder)
+struct str doctor_read_address(struct doctor *doctor, char *folder)
 {
     struct sql_source source = sql_ask_source(folder);
     struct sql_options options = {&source, LOCAL_MEMORY_BYTES};
     struct sql_mistake mistake;
     struct local local = {.doctor = doctor};
-    struct arena *arena = &doctor->arena;
     struct sql *sql = NULL;
+    bool is_read = sql_open(&options, &sql, NULL) == ERR_NONE &&
+                   local_ask(&local, sql, local_address, &mistake) == ERR_NONE;
 
-    if (sql_open(&options, &sql, NULL) == ERR_NONE &&
-        local_ask(&local, sql, local_address, &mistake) == ERR_NONE &&
-        !str_is_null(local.text)) {
-        doctor_tell(doctor, "server", DOCTOR_OK,
-                    arena_printf(arena,
-                                 "the broker with the data folder \"%s\" "
-                                 "listens at %.*s",
-                                 folder, STR_ARG(local.text)),
-                    arena_printf(arena, "use this address: --server %.*s",
-                                 STR_ARG(local.text)));
-    }
     sql_close(sql);
+    return is_read ? arena_str(&doctor->arena, local.text) : STR_NULL;
+}
+
+void doctor_find_server(struct doctor *doctor, char *folder)
+{
+    struct str address = doctor_read_address(doctor, folder);
+    struct arena *arena = &doctor->arena;
+
+    if (!str_is_null(address)) {
+        doctor_tell(
+            doctor, "server", DOCTOR_OK,
+            arena_printf(arena,
+                         "the broker with the data folder \"%s\" listens at %s",
+                         folder, address.ptr),
+            arena_printf(arena, "use this address: --server %s", address.ptr));
+    }
 }

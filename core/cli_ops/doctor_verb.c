@@ -78,9 +78,26 @@ static char *doctor_folder(const struct args *args, bool has_answered)
     return folder != NULL ? folder : folder_of_config(args);
 }
 
+/* --server, else the running broker of --data, else the default. */
+static const char *doctor_choose_servers(struct doctor *doctor,
+                                         const struct args *args)
+{
+    struct str address = STR_NULL;
+
+    if (args_has(args, "server")) {
+        return args_value(args, "server");
+    }
+    if (args_has(args, "data")) {
+        char *folder = mem_dupz(args_value(args, "data"));
+
+        address = doctor_read_address(doctor, folder);
+        mem_free(folder);
+    }
+    return str_is_null(address) ? "127.0.0.1:9092" : address.ptr;
+}
+
 int doctor_verb(const struct args *args)
 {
-    const char *servers = args_value(args, "server");
     struct doctor_out out = {.json = args_has(args, "json")};
     struct doctor doctor = {.names = {doctor_names_resolve, NULL},
                             .answer_ms = DOCTOR_ANSWER_MS,
@@ -97,8 +114,7 @@ int doctor_verb(const struct args *args)
     }
     client_close(client); /* it has checked --server */
     cli_catch_signals();
-    cluster =
-        doctor_servers(&doctor, servers == NULL ? "127.0.0.1:9092" : servers);
+    cluster = doctor_servers(&doctor, doctor_choose_servers(&doctor, args));
     folder = client_stop ? NULL : doctor_folder(args, !str_is_null(cluster));
     if (folder != NULL && str_is_null(cluster)) {
         doctor_find_server(&doctor, folder);

@@ -39,6 +39,14 @@ def test_a_healthy_broker_has_no_problem(start_broker):
         ("server", "ok"), ("advertised", "ok"), ("groups", "ok")]
 
 
+def test_a_data_folder_alone_names_the_broker(start_broker):
+    broker = start_broker()
+    done = subprocess.run([clients.PROGRAM, "doctor", "--data", broker.dir()],
+                          text=True, capture_output=True, timeout=60,
+                          check=False)
+    assert done.returncode == 0 and broker.bootstrap in done.stdout, done
+
+
 def test_a_wrong_advertised_address_is_found(start_broker):
     with socket.create_server(("127.0.0.1", 0)) as closed:
         port = closed.getsockname()[1]
