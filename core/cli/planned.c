@@ -44,7 +44,7 @@ static struct disk *planned_open_disk(const struct plan_look *look,
     return &remote->disk;
 }
 
-static const struct plan_asker planned_asker = {planned_ask, planned_open_disk};
+const struct plan_asker planned_asker = {planned_ask, planned_open_disk};
 
 /* Whether the command is an apply that will ask on a terminal. */
 static bool planned_will_ask(const struct args *args)

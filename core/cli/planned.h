@@ -17,6 +17,9 @@ struct planned {
     struct plan_failures failures;
 };
 
+/* Asks the broker of the look's folder over its admin.sock. */
+extern const struct plan_asker planned_asker;
+
 /* Reads the config, asks the broker of its data folder to store all changes,
  * reads the cluster and compares. Options: config, data, allow-delete, force.
  * On success ends with planned_close(). False: it has said on stderr what is

@@ -245,6 +245,8 @@ enum err rollback_plan(struct rollback *rollback, struct why *why)
             rollback->plan.kinds[item->kind]++;
         }
     }
+    plan_look_at_usage(&stored->look, items, rollback->plan.count,
+                       &stored->arena);
     return ERR_NONE;
 }
 

@@ -6,6 +6,7 @@
 #include "base/must.h"
 #include "cli/cli_private.h"
 #include "cli/folder.h"
+#include "cli/planned.h"
 #include "settings/machine.h"
 #include "settings/settings_stored.h"
 
@@ -118,8 +119,8 @@ bool stored_plugin_open(const struct args *args, bool needs_broker,
     err = ask_sync(out->folder, &why);
     if (!err ||
         (!needs_broker && (err == ERR_CLOSED || err == ERR_NOT_CONTROLLER))) {
-        err =
-            plan_look_open(&out->look, out->folder, out->settings, NULL, &why);
+        err = plan_look_open(&out->look, out->folder, out->settings,
+                             needs_broker ? &planned_asker : NULL, &why);
     }
     if (err) {
         settings_free(out->settings);
@@ -157,6 +158,9 @@ bool stored_plugin_is_selected(const struct args *args, struct str topic,
 struct str stored_plugin_subject(struct stored_plugin *stored, struct str topic,
                                  const struct attachment *a)
 {
+    if (a->stage == ATTACHMENT_SHADOW_PARTITIONER) {
+        return arena_printf(&stored->arena, "%.*s (shadow)", STR_ARG(topic));
+    }
     return topic.len > 0 ? topic
                          : arena_printf(&stored->arena, "groups %.*s",
                                         STR_ARG(a->pattern));

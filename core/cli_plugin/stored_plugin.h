@@ -35,7 +35,7 @@ void stored_plugin_close(struct stored_plugin *stored);
 /* Whether --topic and --group select the attachment; without both, all are. */
 bool stored_plugin_is_selected(const struct args *args, struct str topic,
                                const struct attachment *a);
-/* "orders", or "groups billing*" */
+/* "orders", "orders (shadow)", or "groups billing*" */
 struct str stored_plugin_subject(struct stored_plugin *stored, struct str topic,
                                  const struct attachment *a);
 

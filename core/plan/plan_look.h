@@ -50,6 +50,10 @@ MUST_USE enum err plan_look_open(struct plan_look *look, const char *folder,
  * stays unknown. */
 void plan_look_at(void *arg, struct plan_item *items, size_t count,
                   struct arena *arena);
+/* A part of plan_look_at(), in plan_usage.c: finds the records, keys and
+ * readers that the items would affect. */
+void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
+                        size_t count, struct arena *arena);
 /* Adds the settings of the file that are not in force. */
 void plan_look_at_settings(const struct plan_look *look, struct plan *plan);
 /* Counts again the records that the steps of a saved plan would delete, and

@@ -47,9 +47,6 @@ MUST_USE enum err plan_running_read(struct plan_look *look,
 /* plan_history.c: who set the values that would change. */
 void plan_look_at_history(struct plan_look *look, struct plan_item *items,
                           size_t count, struct arena *arena);
-/* plan_usage.c: the records and the readers that the items would affect. */
-void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
-                        size_t count, struct arena *arena);
 
 /* plan_loss.c: whether a topic could lose records that it keeps today. */
 bool plan_loss_is_possible(const struct topic_settings *before,

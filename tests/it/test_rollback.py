@@ -34,6 +34,19 @@ def rollback(served, *args, status=0):
     return served.cli("plugin", "rollback", *args, status=status)
 
 
+def test_the_preview_warns_of_moved_keys(served):
+    served.plugin("v", goes_to(1))
+    served.topics(t="partitioner = 'v'")
+    served.start()
+    served.plugin("v", goes_to(2))
+    served.cli("apply", "--yes")
+    served.spread("t")
+    assert "warning: 100 % of the last 6 records" in rollback(
+        served, "v", "--dry-run").stdout
+    assert served.rows("plugin", "rollback", "v",
+                       "--dry-run")[0]["keys_moved"] == 6
+
+
 def test_a_rollback_restores_source_and_options_until_the_next_apply(served):
     def declare(version, n):
         served.plugin("v", TO.replace("VERSION", version))
