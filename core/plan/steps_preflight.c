@@ -21,6 +21,7 @@ struct preflight_topic {
     bool gets_shadow;
     bool gets_lineup;
     bool has_failed;
+    bool has_live_failure; /* of a plugin that is not the shadow_partitioner */
 };
 
 struct preflight {
@@ -169,9 +170,13 @@ static void preflight_refuse(struct preflight *preflight, struct step *step,
                              struct str error)
 {
     if (step->err == ERR_NONE) {
+        struct preflight_topic *topic = preflight_topic(preflight, step);
+
         step->err = ERR_INVALID_CONFIG;
         step->error = arena_str(preflight->queue->arena, error);
-        preflight_topic(preflight, step)->has_failed = true;
+        topic->has_failed = true;
+        topic->has_live_failure |=
+            step_has_plugins(step) && !step_is_shadow(step);
     }
 }
 
@@ -290,8 +295,10 @@ static void preflight_end(struct preflight *preflight)
         struct step *step = &queue->steps[i];
         const struct preflight_topic *topic = preflight_topic(preflight, step);
 
-        if (topic->has_failed &&
-            (!topic->exists || step->kind == STEP_PARTITIONS)) {
+        /* A new partitioner may depend on the output of new serializers. */
+        if ((topic->has_live_failure && step_has_plugins(step)) ||
+            (topic->has_failed &&
+             (!topic->exists || step->kind == STEP_PARTITIONS))) {
             preflight_refuse(
                 preflight, step,
                 STR_LIT("left out, because a plugin of this topic failed"));

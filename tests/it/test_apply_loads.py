@@ -66,6 +66,8 @@ def test_a_plugin_that_the_broker_cannot_load_changes_nothing(site):
              "partitioner signed"),
             ("topics = { t = { serializers = { 'check', { 'salted', %s } } } }",
              "serializer salted"),
+            ("topics = { t = { partitioner = 'murmur2',\n"
+             "  serializers = { { 'salted', %s } } } }", "serializer salted"),
             ("groups = { g = { assignor = { 'sealed', %s } } }",
              "assignor sealed"),
             ("topics = { t = { partitions = 3,\n"
