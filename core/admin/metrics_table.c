@@ -213,8 +213,7 @@ static const struct metric plugins[] = {
      "partitioner.",
      NULL},
     {"tidemark_plugin_skipped_records_total", "counter",
-     "Records that a shadow_partitioner did not see, because it was too slow.",
-     NULL},
+     "Records that a shadow did not see, because it was too slow.", NULL},
     {"tidemark_plugin_loaded", "gauge",
      "1 if this broker could load the plugin, else 0.", NULL},
 };

@@ -36,6 +36,11 @@ struct runner {
     int32_t unnoted;             /* failures since the last note */
 };
 
+/* The time of all shadows on this plugin thread, so that many slow shadows
+ * cannot fill it. With two shares, one slow shadow starves no other. */
+enum { RUNNER_SHARES_OF_THREAD = 2 };
+static _Thread_local struct breaker runner_thread_shadows;
+
 void runner_specify(enum attachment_stage stage, size_t memory_bytes,
                     struct plugin_spec *spec)
 {
@@ -279,6 +284,11 @@ void runner_leave(struct runner *runner, const struct runner_call *call)
     runner_add(runner, RUNNER_TIMEOUTS, call->timed_out);
     must(pthread_mutex_lock(&runner->lock) == 0);
     runner_remember(runner, call);
+    if (runner->attachment.mode == ATTACHMENT_SHADOW) {
+        breaker_spend_time(&runner->breaker, call->now_ms, call->cpu_ns);
+        breaker_spend_time(&runner_thread_shadows, call->now_ms,
+                           call->cpu_ns / RUNNER_SHARES_OF_THREAD);
+    }
     if (breaker_saw(&runner->breaker, call->now_ms,
                     call->ran_away || call->is_load_over_limit)) {
         runner_add(runner, RUNNER_TRIPS, 1);
@@ -300,21 +310,19 @@ void runner_report(struct runner *runner, const struct runner_call *call)
     must(pthread_mutex_unlock(&runner->lock) == 0);
 }
 
-bool runner_has_time(struct runner *runner, int64_t now_ms)
+bool runner_skips(struct runner *runner, int64_t now_ms, int32_t records)
 {
     bool has_time;
 
+    if (runner->attachment.mode != ATTACHMENT_SHADOW) {
+        return false;
+    }
     must(pthread_mutex_lock(&runner->lock) == 0);
-    has_time = breaker_has_time(&runner->breaker, now_ms);
+    has_time = breaker_has_time(&runner->breaker, now_ms) &&
+               breaker_has_time(&runner_thread_shadows, now_ms);
     must(pthread_mutex_unlock(&runner->lock) == 0);
-    return has_time;
-}
-
-void runner_spend_time(struct runner *runner, int64_t now_ms, int64_t spent_ns)
-{
-    must(pthread_mutex_lock(&runner->lock) == 0);
-    breaker_spend_time(&runner->breaker, now_ms, spent_ns);
-    must(pthread_mutex_unlock(&runner->lock) == 0);
+    runner_add(runner, RUNNER_SKIPPED, has_time ? 0 : records);
+    return !has_time;
 }
 
 bool runner_is_failing(struct runner *runner, struct why *why)

@@ -58,12 +58,13 @@ struct runner_call {
     int32_t partition;                    /* -1: none */
     const struct plugin_context *context; /* may be NULL */
     int32_t records;                      /* 1 for a rebalance */
-    int32_t failures;                     /* errors; a verdict is not one */
-    int32_t failed_record;                /* the first; -1: not a single one */
-    struct str failed_key;                /* of that record; may be null */
-    bool is_stored;                       /* that record has an offset ... */
-    int64_t failed_offset;                /* ... which is this */
-    bool timed_out;                       /* or ran out of memory */
+    int64_t cpu_ns;   /* that the call took; only a shadow is charged for it */
+    int32_t failures; /* errors; a verdict is not one */
+    int32_t failed_record; /* the first; -1: not a single one */
+    struct str failed_key; /* of that record; may be null */
+    bool is_stored;        /* that record has an offset ... */
+    int64_t failed_offset; /* ... which is this */
+    bool timed_out;        /* or ran out of memory */
     bool ran_away; /* it counts for the breaker (struct plugin_overruns) */
     const char *message; /* of the first failure */
 
@@ -84,10 +85,10 @@ void runner_report(struct runner *runner, const struct runner_call *call);
 bool runner_may_log(struct runner *runner, int64_t now_ms);
 /* Any thread. When a tripped plugin is tried again; 0: it is not tripped. */
 int64_t runner_tries_at_ms(struct runner *runner);
-/* Any thread. Whether a shadow may take another batch; see breaker_core.h. */
-bool runner_has_time(struct runner *runner, int64_t now_ms);
-/* Any thread. Notes the processor time that a shadow took for a batch. */
-void runner_spend_time(struct runner *runner, int64_t now_ms, int64_t spent_ns);
+/* A plugin thread. Whether the plugin is a shadow that must skip this batch,
+ * because it has used up its share of time (see breaker_core.h), or the shadows
+ * of this thread together have used two shares. Counts the skipped records. */
+bool runner_skips(struct runner *runner, int64_t now_ms, int32_t records);
 /* Any thread. Whether its last call failed for all records. why: gets the
  * reason of its last failure, or an empty text. */
 bool runner_is_failing(struct runner *runner, struct why *why);

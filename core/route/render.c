@@ -47,6 +47,7 @@ static void render_leave(struct render_chain *chain, int32_t at)
     struct runner *runner = chain->runners[at];
 
     call->records = tally->records;
+    call->cpu_ns = tally->cpu_ns;
     call->failures = tally->failures;
     call->failed_record = tally->failed_record;
     call->failed_key = tally->failed_key;
@@ -79,7 +80,9 @@ static enum err render_one(struct render *render, struct str stored,
     enum err err;
 
     for (int32_t i = 0; i < plugins->lineup->count; i++) {
-        if ((plugins->lineup->items[i].flags & ATTACHMENT_HAS_ON_FETCH) != 0) {
+        if ((plugins->lineup->items[i].flags & ATTACHMENT_HAS_ON_FETCH) != 0 &&
+            !runner_skips(plugins->items[i], render->now_ms,
+                          header->record_count)) {
             render_enter(render, &chain, plugins->items[i], PLUGIN_ON_FETCH);
         }
     }

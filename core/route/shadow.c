@@ -1,8 +1,6 @@
 /* shadow.c - see shadow.h. */
 #include "route/shadow.h"
 
-#include "script/watchdog.h"
-
 /* What the live partitioner did with a record: a partition, PLUGIN_DEAD_LETTER
  * or PLUGIN_REJECTED. The homes of a refused batch were never settled. */
 static int32_t shadow_live_home(const struct partitioner_ask *live,
@@ -22,10 +20,8 @@ void shadow_compare(struct runner *shadow, const struct partitioner_ask *live,
     struct partitioner_ask ask = *live;
     struct arena arena = {0}; /* not from the budget that admits clients */
     int32_t disagreed = 0;
-    int64_t begun_ns;
 
-    if (!runner_has_time(shadow, ask.now_ms)) {
-        runner_add(shadow, RUNNER_SKIPPED, count);
+    if (runner_skips(shadow, ask.now_ms, count)) {
         return;
     }
     ask.arena = &arena;
@@ -33,9 +29,7 @@ void shadow_compare(struct runner *shadow, const struct partitioner_ask *live,
     for (int32_t i = 0; i < count; i++) {
         ask.homes[i] = ask.lane; /* stays so if `keep` names the client */
     }
-    begun_ns = watchdog_cpu_ns();
     (void)partitioner_decide(shadow, &ask);
-    runner_spend_time(shadow, ask.now_ms, watchdog_cpu_ns() - begun_ns);
     for (int32_t i = 0; i < count; i++) {
         disagreed += ask.homes[i] != shadow_live_home(live, verdict, i);
     }

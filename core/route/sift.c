@@ -194,7 +194,9 @@ static enum err sift_partition(struct sift *sift)
         .homes = arena_array(&sift->arena, (size_t)sift->plan.count,
                              sizeof(int32_t)),
     };
-    if (topic_has_partitioner(job->topic)) {
+    if (topic_has_partitioner(job->topic) &&
+        !runner_skips(job->plugins->partitioner, ask.now_ms,
+                      ask.header->record_count)) {
         verdict = partitioner_decide(job->plugins->partitioner, &ask);
     }
     if (topic_has_shadow(job->topic)) {

@@ -25,7 +25,10 @@ static void sift_enter(struct sift *sift, struct sift_chain *chain,
     struct why why;
 
     flags &= attachment->flags;
-    if (flags == 0) {
+    if (flags == 0 ||
+        (sift->is_retry && attachment->mode == ATTACHMENT_SHADOW) ||
+        runner_skips(runner, sift->job->now_ms,
+                     sift->records.payload_header.record_count)) {
         return;
     }
     chain->runners[chain->count++] = runner;
@@ -66,6 +69,7 @@ static void sift_leave(struct sift *sift, struct sift_chain *chain, int32_t at)
     struct runner_call *call = &chain->calls[at];
 
     call->records = tally->records;
+    call->cpu_ns = tally->cpu_ns;
     call->failures = tally->failures;
     call->failed_record = tally->failed_record;
     call->failed_key = tally->failed_key;

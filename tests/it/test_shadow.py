@@ -4,7 +4,7 @@ import json
 import pytest
 
 import records
-from calls import append, delete
+from calls import append, delete, to_produce
 from test_config import refused, run
 from test_plugins import Folder, goes_to
 from wire import Connection
@@ -117,6 +117,27 @@ def test_a_bad_shadow_changes_no_record_and_refuses_none(served, tmp_path):
         delete(raw, "alone")
     assert served.sql("select * from plugin_attachments "
                       "where topic = 'alone'") == []
+
+
+@pytest.mark.slow
+def test_slow_shadows_of_many_topics_share_their_time(served):
+    """A record of 900 kB gives a serializer 0.9 s: less than its own burst."""
+    served.plugin("hangs", "return { api = 1, on_produce = function(record)\n"
+                  "  while record.size > 1000 do end end }")
+    names = [f"t{n}" for n in range(8)]
+    served.topics(**dict.fromkeys(
+        names, "serializers = { { 'hangs', mode = 'shadow' } }"))
+    served.start(**{"limits.plugin_threads": 1})
+    large = records.batch([b"x" * 900_000])
+    with Connection(served.broker.bootstrap, timeout=120) as raw:
+        for name in names:
+            append(raw, name, records.batch([b"opens the lane"]))
+        data = [to_produce(name, large)["TopicData"][0] for name in names]
+        raw.call("Produce", 9, Acks=-1, TimeoutMs=100_000, TopicData=data)
+        assert [served.count(raw, name, 0) for name in names] == [2] * 8
+    (seen, skipped), = served.sql(
+        "select sum(records), sum(skipped) from plugin_stats")
+    assert seen + skipped == 16 and skipped > 0
 
 
 def test_a_shadow_with_a_typo_does_not_stop_a_start(served):
