@@ -109,6 +109,11 @@ struct str kit_report(struct kit *kit, const struct why *why)
             : arena_printf(&kit->arena, "%s: option ", kit->name.ptr).ptr;
     char *report;
 
+    if (kit->complaints.count == 0 && kit->program != NULL &&
+        str_is_null(message_split(str_of(why->text)).file)) {
+        return arena_printf(&kit->arena, "%s: %s\n",
+                            kit->files.items[0].name.ptr, why->text);
+    }
     if (kit->complaints.count == 0) {
         return arena_printf(&kit->arena, "%s\n", why->text);
     }

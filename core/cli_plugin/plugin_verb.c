@@ -71,8 +71,7 @@ static enum err plugin_verb_review(struct kit *kit, struct complaints *warnings)
     /* Only now are the kind and so its limit known. */
     if (plugin_open(kit->program, &kit->plugin, &why) == ERR_LIMIT) {
         complaint_add(warnings, place, NULL,
-                      "%s, so a broker with the default limits.plugin_memory "
-                      "refuses it",
+                      "a broker with the default limits refuses it: %s",
                       why.text);
     }
     return kit->complaints.count > 0 ? ERR_INVALID : ERR_NONE;

@@ -590,6 +590,10 @@ void option_type_convert(lua_State *lua, const struct option_type *type,
         lua_type(lua, -1) == LUA_TSTRING) {
         option_read_secret(lua, o, path);
     }
+    if (type->kind == OPTION_STRING && o->splits_lists &&
+        lua_isinteger(lua, -1)) {
+        (void)lua_tostring(lua, -1); /* a command line has no quotes */
+    }
     given = lua_type(lua, -1) == LUA_TNUMBER || type->kind == OPTION_DURATION ||
                     type->kind == OPTION_BYTES
                 ? option_show(lua, o->arena)

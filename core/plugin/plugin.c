@@ -73,6 +73,13 @@ static enum err plugin_open_with(struct plugin_program *program,
     err = err ? err : vm_run(&plugin->vm, plugin_fill, &opening, why);
     plugin->host.is_silent = false;
     arena_reset(&plugin->host.scratch);
+    if (err == ERR_LIMIT && !plugin->vm.expired) {
+        const struct why reason = *why;
+
+        why_set(why, err,
+                "%s to load: raise limits.plugin_memory, or give it less data",
+                reason.text);
+    }
     if (err) {
         plugin_close(plugin);
         return err;

@@ -206,6 +206,22 @@ def test_options_that_cannot_be_read_are_reported(broker, kit):
             code=1 if "@" in option else 2)[1]
 
 
+def test_a_plugin_that_is_too_large_is_named_with_a_remedy(kit):
+    kit.plugin("large", """local parts = {}
+for i = 1, 6 do parts[i] = ("x"):rep(1 << 20) end
+return function() return #parts end""")
+    for said in plugin(kit.path, "run", "large", code=1), plugin(
+            kit.path, "check", "large"):
+        assert "plugins/large.lua: " in "".join(said)
+        assert "to load: raise limits.plugin_memory" in "".join(said)
+
+
+def test_digits_on_the_command_line_can_be_text(kit):
+    row, = kit.rows("run", "redact", "--option", "mask=n", "--option", "with=0",
+                    given='{"n":1}')
+    assert row["value"] == '{"n":"0"}'
+
+
 def test_run_shows_each_changed_part_and_numbers_empty_lines(kit):
     folder = serializer(
         kit, 'return { key = "z", headers = { a = r.headers.t } }')
