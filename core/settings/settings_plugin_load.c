@@ -185,6 +185,17 @@ static struct value_place load_place(const struct value *value,
     return value->place;
 }
 
+/* An existing topic may have more partitions than the config tells. */
+static const char *load_advise_partitions(const struct plugin_taken *p,
+                                          const struct complaint *complaint)
+{
+    return p->topic != NULL && p->topic->partitions < 0 &&
+                   strstr(complaint->text, "does not exist (") != NULL
+               ? "; that number is defaults.partitions: declare the topic's "
+                 "partitions, also if it exists already"
+               : "";
+}
+
 /* What a plugin says of its options gets their place in the config; what is
  * wrong in its source that of the plugin. */
 static void load_complain(struct plugin_taken *p,
@@ -201,7 +212,8 @@ static void load_complain(struct plugin_taken *p,
             complaint_add_missing(load_complaints(p), at, path, "%s",
                                   complaint->text);
         } else {
-            complaint_add(load_complaints(p), at, path, "%s", complaint->text);
+            complaint_add(load_complaints(p), at, path, "%s%s", complaint->text,
+                          load_advise_partitions(p, complaint));
         }
     } else {
         complaint_add(

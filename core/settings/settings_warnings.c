@@ -71,6 +71,39 @@ static void warnings_check_dead_letters(const struct settings *settings,
             topic->name, mask->spec.plugin.ptr, STR_ARG(dlq), STR_ARG(dlq));
 }
 
+/* Each change of the serializers sets the retention of NAME.dlq again. */
+static void warnings_check_dlq_retention(const struct settings *settings,
+                                         const struct settings_topic *topic,
+                                         FILE *out)
+{
+    char room[TOPIC_NAME_BYTES_MAX];
+    struct str name = topic_name_of_dead_letters(str_of(topic->name), room);
+    const struct settings_topic *dlq;
+    const struct settings_config *config;
+    int64_t own_ms;
+
+    if (topic->serializers == NULL || str_is_null(name) ||
+        topic->serializers->dead_letter_retention_ms == 0) {
+        return;
+    }
+    dlq = settings_find_topic(settings, name);
+    config = dlq == NULL
+                 ? NULL
+                 : settings_find_config(&dlq->configs, STR_LIT("retention.ms"));
+    if (config == NULL || !str_to_i64(str_of(config->value), &own_ms) ||
+        own_ms == topic->serializers->dead_letter_retention_ms) {
+        return;
+    }
+    if (dlq->file != NULL && dlq->line > 0) {
+        fprintf(out, "%s:%d: ", dlq->file, dlq->line);
+    }
+    fprintf(out,
+            "warning: topics.%s: retention.ms differs from "
+            "dead_letter.retention of %s, which replaces it at each change of "
+            "the serializers: remove one of them\n",
+            dlq->name, topic->name);
+}
+
 /* The replicas that the topic will have; without a state, at most. */
 static int32_t warnings_count_replicas(const struct settings *settings,
                                        const struct state *state,
@@ -149,6 +182,7 @@ void settings_warn(const struct settings *settings, const struct state *state,
     }
     for (size_t i = 0; i < settings->topic_count; i++) {
         warnings_check_dead_letters(settings, &settings->topics[i], out);
+        warnings_check_dlq_retention(settings, &settings->topics[i], out);
         warnings_check_min_insync(settings, state, &settings->topics[i], out);
     }
 }
