@@ -345,6 +345,13 @@ void plan_keys_count(const struct plan_look *look,
             arena, "keys may move, but no sample could be placed: %s",
             job.why.text);
     }
+    if (job.before.partitioner.state != NULL &&
+        job.after.partitioner.state == NULL && job.item->keys > 0 &&
+        job.item->keys_moved == 0 && job.item->why.len == 0) {
+        job.item->why =
+            STR_LIT("keys move if a client does not hash them as Java's do; "
+                    "librdkafka needs partitioner=murmur2_random for that");
+    }
     keys_close(&job.before.partitioner);
     keys_close(&job.after.partitioner);
     keys_close(&job.codec);

@@ -139,6 +139,21 @@ static bool running_was_adopted(const struct plan_running *row,
     return rows != NULL && rows->value.len == 0;
 }
 
+/* Whether another broker has another default for topics. The plan computes with
+ * only one of them. */
+static bool running_is_disputed(const struct plan_look *look,
+                                const struct plan_running *row,
+                                const struct settings_difference *difference)
+{
+    for (const struct plan_running *at = look->running;
+         at != NULL && difference->is_of_topics; at = at->next) {
+        if (str_eq(at->name, row->name) && !str_eq(at->value, row->value)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool running_counts(const struct plan_look *look,
                            const struct plan_running *row,
                            const struct settings_difference *difference)
@@ -151,12 +166,20 @@ static bool running_counts(const struct plan_look *look,
     if (difference->is_of_node && row->broker_id != running_find_node(look)) {
         return false;
     }
-    return difference->origin != NULL || running_is_from_file(look, row);
+    return difference->origin != NULL || running_is_from_file(look, row) ||
+           running_is_disputed(look, row, difference);
 }
 
-static const char *running_remedy(const struct plan_running *row,
+static const char *running_remedy(const struct plan_look *look,
+                                  const struct plan_running *row,
                                   const struct settings_difference *difference)
 {
+    if (difference->origin == NULL &&
+        running_is_disputed(look, row, difference)) {
+        return "the brokers have different defaults, so their replicas may "
+               "behave differently from this plan: start all with the same "
+               "value";
+    }
     if (str_eq(row->source, STR_LIT("--set"))) {
         return "--set overrides the config: restart without it";
     }
@@ -189,9 +212,9 @@ static void running_add_broker(struct plan_setting *setting, int32_t id,
 
 /* Brokers with the same value for the same reason share an entry. */
 static void running_note(struct plan *plan, const struct plan_running *row,
-                         const struct settings_difference *difference)
+                         const struct settings_difference *difference,
+                         const char *why)
 {
-    const char *why = running_remedy(row, difference);
     struct plan_setting **at = &plan->settings;
     struct arena *arena = &plan->arena;
 
@@ -230,7 +253,8 @@ void plan_look_at_settings(const struct plan_look *look, struct plan *plan)
         }
         /* Without advertise, that row only repeats the listeners. */
         if (listeners == NULL || strcmp(listeners, difference.wanted) != 0) {
-            running_note(plan, row, &difference);
+            running_note(plan, row, &difference,
+                         running_remedy(look, row, &difference));
         }
         if (str_eq(row->name, STR_LIT("listeners"))) {
             listeners = difference.wanted;

@@ -125,7 +125,7 @@ static struct str plan_value_text(struct str name, struct str value,
             return arena_printf(arena, "%.*s (%s)", STR_ARG(value), text);
         }
     }
-    return value_escape(arena, value);
+    return value.len == 0 ? STR_LIT("\"\"") : value_escape(arena, value);
 }
 
 static void plan_tell_configs(const struct plan_teller *to)

@@ -55,6 +55,20 @@ def test_a_declared_minimum_survives_more_replicas(cluster, tmp_path):
     where = ("--config", config, "--data", cluster[1].data)
     for topic in ("replication_factor = 1", "replication_factor = 3, "
                   "config = { ['min.insync.replicas'] = 1 }"):
-        config.write_text("topics = { grows = { %s } }" % topic)
+        config.write_text("topics = { grows = { " + topic + " } }")
         cluster[1].cli("apply", *where, "--yes")
     cluster[1].cli("plan", *where, status=0)
+
+
+def test_brokers_with_different_defaults_are_named(new_cluster, tmp_path):
+    cluster = new_cluster()
+    cluster[3].settings["log.retention.ms"] = 86400000
+    cluster.start()
+    config = tmp_path / "topics.lua"
+    config.write_text("topics = {}")
+
+    def plan():
+        return cluster[1].cli("plan", "--config", config, "--data",
+                              cluster[1].data).stdout
+    until("the plan names broker 3", lambda: (
+        "broker 3 runs with 1d; the brokers have different defaults" in plan()))

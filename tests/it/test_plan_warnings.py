@@ -166,6 +166,11 @@ def test_a_shorter_retention_of_dead_letters_is_a_loss_too(site):
     send(site, "t.dlq", 2, count=3)
     site.declare(topics % "1d")
     assert losses(site) == {"t.dlq": (3, 3, {})}
+    site.declare(topics % "30d" + "\ntopics['t.dlq'] = { config = { "
+                 "['retention.ms'] = '9d', ['cleanup.policy'] = '' } }")
+    out, err = site.run("plan", code=2)
+    assert "retention.ms differs from dead_letter.retention of t" in err
+    assert '-> ""' in out
 
 
 def answer(site, *answers):
@@ -245,11 +250,17 @@ def test_the_partitioners_run_on_the_sample(site):
                  "  hash = { partitioner = false },\n"
                  "  plain = { partitioner = 'place' } }") == {
         "own": (10, 100), "hash": (0, 100), "plain": (75, 100)}
+    assert "keys move if a client does not hash them as Java's do" in site.run(
+        "plan", code=2)[0]
     assert moved(site, "{ own = { partitioner = 'first' } }") == {
         "own": (75, 100)}
     assert ("warning: 75 % of the last 100 records with a key would go to "
             "another partition") in site.run("plan", code=2)[0]
     assert moved(site, "{ own = { partitioner = false } }")["own"][0] > 50
+
+    site.declare("{ own = { partitioner = { 'by-region', field = 'n', "
+                 "regions = { a = { 3 } } } } }")
+    assert "declare the topic's partitions" in site.run("plan", code=1)[1]
 
     site.declare("{ own = { partitioner = { inline 'return function() error() "
                  "end', on_error = 'reject' } } }")
