@@ -41,6 +41,13 @@ bool breaker_saw(struct breaker *breaker, int64_t now_ms, bool ran_away)
     return true;
 }
 
+int64_t breaker_delay_ns(int64_t cpu_ns, struct breaker_time whole)
+{
+    int64_t percent = 100 * whole.wall_ns / MAX(whole.cpu_ns, 1);
+
+    return cpu_ns * MIN(percent, (int64_t)100 * BREAKER_SLOWDOWN_MAX) / 100;
+}
+
 bool breaker_has_time(const struct breaker *breaker, int64_t now_ms)
 {
     return breaker->repaid_at_ns / 1000000 - now_ms <

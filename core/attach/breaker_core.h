@@ -21,6 +21,7 @@ enum {
     BREAKER_PAUSE_MS = 30000,
     BREAKER_BURST_MS = 1000,
     BREAKER_SHARE = 5, /* a shadow may use one of so many milliseconds */
+    BREAKER_SLOWDOWN_MAX = 10,
 };
 
 /* Zero is a valid one that has seen nothing. */
@@ -38,6 +39,15 @@ bool breaker_lets_through(struct breaker *breaker, int64_t now_ms);
 /* Notes how the batch went. Returns whether it tripped the breaker. */
 bool breaker_saw(struct breaker *breaker, int64_t now_ms, bool ran_away);
 
+struct breaker_time {
+    int64_t cpu_ns;
+    int64_t wall_ns;
+};
+
+/* How long a shadow has held up its thread, if it used cpu_ns of the whole
+ * call. Producers also wait while the thread waits for a processor, so that
+ * counts. BREAKER_SLOWDOWN_MAX keeps a pause of the broker from counting. */
+int64_t breaker_delay_ns(int64_t cpu_ns, struct breaker_time whole);
 /* Whether a shadow has not used up its share. */
 bool breaker_has_time(const struct breaker *breaker, int64_t now_ms);
 void breaker_spend_time(struct breaker *breaker, int64_t now_ms,

@@ -4,14 +4,15 @@
  * last reference closes them on a plugin thread, as close() is Lua too. */
 #include "attach/runner.h"
 
-#include "attach/breaker_core.h"
 #include "base/jsonscan.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
 #include "run/loop.h"
+#include "script/watchdog.h"
 
 #include <pthread.h>
+#include <time.h>
 
 struct runner {
     _Atomic uint32_t refs;
@@ -183,11 +184,24 @@ bool runner_keeps(const struct runner *runner, struct str client_id)
     return false;
 }
 
+static struct breaker_time runner_read_clocks(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (struct breaker_time){.cpu_ns = watchdog_cpu_ns(),
+                                 .wall_ns = (int64_t)now.tv_sec * 1000000000 +
+                                            now.tv_nsec};
+}
+
 struct plugin *runner_enter(struct runner *runner, struct runner_call *call,
                             struct why *why)
 {
     struct plugin **state = &runner->states[call->thread];
 
+    if (runner->attachment.mode == ATTACHMENT_SHADOW) {
+        call->begun = runner_read_clocks();
+    }
     must(pthread_mutex_lock(&runner->lock) == 0);
     call->is_admitted = breaker_lets_through(&runner->breaker, call->now_ms);
     if (!call->is_admitted) {
@@ -275,6 +289,22 @@ static void runner_remember(struct runner *runner,
     }
 }
 
+/* Under the lock. Takes a call's time from the shares of its shadow. */
+static void runner_charge(struct runner *runner, const struct runner_call *call)
+{
+    struct breaker_time now = runner_read_clocks();
+    struct breaker_time whole = {.cpu_ns = now.cpu_ns - call->begun.cpu_ns,
+                                 .wall_ns = now.wall_ns - call->begun.wall_ns};
+    int64_t spent_ns = breaker_delay_ns(
+        runner->attachment.stage == ATTACHMENT_SERIALIZER ? call->cpu_ns
+                                                          : whole.cpu_ns,
+        whole);
+
+    breaker_spend_time(&runner->breaker, call->now_ms, spent_ns);
+    breaker_spend_time(&runner_thread_shadows, call->now_ms,
+                       spent_ns / RUNNER_SHARES_OF_THREAD);
+}
+
 void runner_leave(struct runner *runner, const struct runner_call *call)
 {
     if (!call->is_admitted) {
@@ -285,9 +315,7 @@ void runner_leave(struct runner *runner, const struct runner_call *call)
     must(pthread_mutex_lock(&runner->lock) == 0);
     runner_remember(runner, call);
     if (runner->attachment.mode == ATTACHMENT_SHADOW) {
-        breaker_spend_time(&runner->breaker, call->now_ms, call->cpu_ns);
-        breaker_spend_time(&runner_thread_shadows, call->now_ms,
-                           call->cpu_ns / RUNNER_SHARES_OF_THREAD);
+        runner_charge(runner, call);
     }
     if (breaker_saw(&runner->breaker, call->now_ms,
                     call->ran_away || call->is_load_over_limit)) {

@@ -6,6 +6,7 @@
 #ifndef ATTACH_RUNNER_H
 #define ATTACH_RUNNER_H
 
+#include "attach/breaker_core.h"
 #include "attach/plugin_errors.h"
 #include "attach/splits_core.h"
 #include "plugin/plugin.h"
@@ -58,8 +59,8 @@ struct runner_call {
     int32_t partition;                    /* -1: none */
     const struct plugin_context *context; /* may be NULL */
     int32_t records;                      /* 1 for a rebalance */
-    int64_t cpu_ns;   /* that the call took; only a shadow is charged for it */
-    int32_t failures; /* errors; a verdict is not one */
+    int64_t cpu_ns;        /* serializers only: its part of its chain's time */
+    int32_t failures;      /* errors; a verdict is not one */
     int32_t failed_record; /* the first; -1: not a single one */
     struct str failed_key; /* of that record; may be null */
     bool is_stored;        /* that record has an offset ... */
@@ -70,6 +71,7 @@ struct runner_call {
 
     bool is_admitted; /* private from here on */
     bool is_load_over_limit;
+    struct breaker_time begun; /* shadows only */
 };
 
 /* Gives this thread's state of the plugin. NULL: the plugin is tripped or could

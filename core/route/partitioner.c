@@ -8,7 +8,6 @@
 #include "base/checksum.h"
 #include "base/murmur2.h"
 #include "base/trace.h"
-#include "script/watchdog.h"
 
 /* The first records of a batch tell whether the plugin hashes as clients do. */
 enum { PARTITIONER_SAMPLE_RECORDS = 16 };
@@ -217,9 +216,6 @@ static bool partitioner_run(struct runner *runner, struct partitioner_ask *ask,
                                .context = ask->context,
                                .records = ask->header->record_count,
                                .message = batch->why.text};
-    /* Reading the processor's clock is a system call. */
-    bool is_timed = runner_attachment(runner)->mode == ATTACHMENT_SHADOW;
-    int64_t begun_ns = is_timed ? watchdog_cpu_ns() : 0;
     struct why absence;
     struct plugin *state = runner_enter(runner, &call, &absence);
 
@@ -228,7 +224,6 @@ static bool partitioner_run(struct runner *runner, struct partitioner_ask *ask,
     } else {
         partitioner_fail(runner_attachment(runner), batch, absence.text);
     }
-    call.cpu_ns = is_timed ? watchdog_cpu_ns() - begun_ns : 0;
     call.failures = batch->failures;
     call.failed_record = batch->failed_record;
     call.failed_key = partitioner_find_failed_key(batch);

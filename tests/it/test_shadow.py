@@ -121,7 +121,7 @@ def test_a_bad_shadow_changes_no_record_and_refuses_none(served, tmp_path):
 
 @pytest.mark.slow
 def test_slow_shadows_of_many_topics_share_their_time(served):
-    """A record of 900 kB gives a serializer 0.9 s: less than its own burst."""
+    """A record of 900 kB gives a serializer 0.9 s. Each topic gets only one."""
     served.plugin("hangs", "return { api = 1, on_produce = function(record)\n"
                   "  while record.size > 1000 do end end }")
     names = [f"t{n}" for n in range(8)]

@@ -63,6 +63,16 @@ static void a_shadow_gets_a_burst_and_then_its_share(void **state)
     assert_int_equal(spent_ms, BREAKER_BURST_MS + 100000 / BREAKER_SHARE);
 }
 
+static void a_busy_machine_counts_against_a_shadow_but_no_pause(void **state)
+{
+    (void)state;
+    assert_int_equal(breaker_delay_ns(20, (struct breaker_time){50, 50}), 20);
+    assert_int_equal(breaker_delay_ns(20, (struct breaker_time){50, 200}), 80);
+    assert_int_equal(breaker_delay_ns(20, (struct breaker_time){50, 9000000}),
+                     20 * BREAKER_SLOWDOWN_MAX);
+    assert_int_equal(breaker_delay_ns(0, (struct breaker_time){0, 7}), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -70,6 +80,7 @@ int main(void)
         cmocka_unit_test(three_runaways_in_a_minute_trip_it),
         cmocka_unit_test(one_batch_tries_it_again),
         cmocka_unit_test(a_shadow_gets_a_burst_and_then_its_share),
+        cmocka_unit_test(a_busy_machine_counts_against_a_shadow_but_no_pause),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
