@@ -5,6 +5,7 @@
 #include "cli/print.h"
 #include "cli_plugin/plugin_verb.h"
 #include "cli_plugin/stored_plugin.h"
+#include "cluster/plugin_attach_core.h"
 #include "wire/writer.h"
 
 #include <inttypes.h>
@@ -75,14 +76,24 @@ static struct str history_uses_text(struct stored_plugin *stored,
     return count == 0 ? STR_LIT("-") : text;
 }
 
+/* As in a plan. The stored hash differs if an older release stored it. */
+static struct str history_digest(const struct plugin_source *source,
+                                 char into[PLUGIN_ATTACH_DIGEST_BYTES])
+{
+    plugin_attach_digest(source->files, source->files_count, into);
+    return str_of(into);
+}
+
 static void history_begin_source_json(const struct stored_plugin *stored,
                                       const struct plugin_source *source)
 {
+    char digest[PLUGIN_ATTACH_DIGEST_BYTES];
+
     printf("{\"kind\":\"generation\"");
     history_json_text("plugin", source->name);
     printf(",\"generation\":%" PRId32, source->generation);
     history_json_text("version", source->version);
-    history_json_text("sha256", source->sha256);
+    history_json_text("sha256", history_digest(source, digest));
     printf(",\"put_at\":%" PRId64 ",\"running\":%s", source->put_at_ms,
            history_runs(stored, source->generation) ? "true" : "false");
 }
@@ -128,6 +139,7 @@ static void history_print_generations(struct stored_plugin *stored,
     }
     for (int32_t i = 0; i < all->count; i++) {
         const struct plugin_source *source = all->items[i];
+        char digest[PLUGIN_ATTACH_DIGEST_BYTES];
 
         if (!str_eq(source->name, stored->name)) {
             continue;
@@ -141,8 +153,8 @@ static void history_print_generations(struct stored_plugin *stored,
             (struct str[]){
                 print_number(arena, source->generation),
                 source->version.len > 0 ? source->version : STR_LIT("-"),
-                str_sub(source->sha256.ptr,
-                        MIN(source->sha256.len, (size_t)HISTORY_DIGEST_SHOWN)),
+                str_sub(history_digest(source, digest).ptr,
+                        HISTORY_DIGEST_SHOWN),
                 history_time(arena, source->put_at_ms),
                 history_uses_text(stored, source->generation, false),
                 history_uses_text(stored, source->generation, true)});

@@ -65,6 +65,11 @@ static enum err mistake_table(struct str text, struct str name,
                       "there is no table \"%.*s\"; `tidemark sql .tables` "
                       "lists all",
                       STR_ARG(name));
+    } else if (str_eq(guess.nearest, name)) {
+        (void)why_set(&mistake->why, ERR_INVALID,
+                      "the table \"%.*s\" needs a higher feature level: "
+                      "`tidemark cluster status` shows the cluster's level",
+                      STR_ARG(name));
     } else {
         (void)why_set(&mistake->why, ERR_INVALID,
                       "there is no table \"%.*s\"; did you mean \"%.*s\"?",

@@ -24,3 +24,12 @@ def test_a_new_replication_factor_is_in_the_history(
     for node in cluster:
         until("the broker has the row", lambda node=node: factors(node))
         assert factors(node) == [("3", "2", "config.lua", 2, 1)]
+
+
+def test_the_history_asks_for_its_feature_level(new_cluster: Any) -> None:
+    cluster = new_cluster(1)
+    cluster.configure(peers=[])
+    cluster[1].settings["cluster.max_feature_level"] = 7
+    failed = cluster[1].start().cli("sql", "select * from topic_history",
+                                    status=1)
+    assert '"topic_history" needs a higher feature level' in failed.stderr

@@ -391,3 +391,20 @@ def test_a_plugin_that_an_old_broker_cannot_load_is_taken_back(
     test_apply_loads.declare(cluster, "'one'")
     assert not cluster[1].cli("apply", "--yes").stderr
     assert test_apply_loads.states(cluster[1]) == [("one", "works")]
+
+
+def test_the_history_has_the_hash_that_a_plan_shows(new_cluster):
+    cluster = new_cluster(1)
+    source = cluster.plugins / "one.lua"
+    source.write_text("return function() return 1 end")
+    cluster.configure("topics = { t = { partitioner = 'one' } }", peers=[])
+    node = cluster[1]
+    node.program = RELEASED
+    node.start().stop()
+    node.program = PROGRAM
+    node.start()
+    source.write_text("return function() return 0 end")
+    planned = node.cli("plan", status=2).stdout
+    digest = planned.partition("one@")[2][:8]
+    assert len(digest) == 8
+    assert digest in node.cli("plugin", "history", "one").stdout
