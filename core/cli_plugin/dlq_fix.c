@@ -28,6 +28,7 @@ int dlq_fix_open(struct dlq_fix *fix, const struct args *args, struct str topic,
     if (option_json(given, count, args->arena, &options, &why)) {
         return args_misused(args->command, "--option: %s", why.text);
     }
+    (void)option_json_check_repeats(given, count, false);
     if (kit_find(kit, name, &why)) {
         return cli_failed(&why);
     }

@@ -286,6 +286,17 @@ static int kit_chain_check(const struct kit_chain *chain,
     return ARGS_DONE;
 }
 
+/* False: the config is strict, and the JSON of an --option repeats a name. */
+static bool kit_chain_check_repeats(const struct kit_chain *chain,
+                                    const struct args *args)
+{
+    size_t count;
+    const char *const *given = args_values(args, "option", &count);
+
+    return option_json_check_repeats(
+        given, count, chain->settings != NULL && chain->settings->strict);
+}
+
 int kit_chain_open(struct kit_chain *chain, const struct args *args,
                    struct decide *decide)
 {
@@ -299,6 +310,9 @@ int kit_chain_open(struct kit_chain *chain, const struct args *args,
     }
     if ((!str_is_null(chain->topic) || !str_is_null(chain->group)) &&
         !kit_chain_read(chain, args, &declared)) {
+        return ARGS_FAILED;
+    }
+    if (!kit_chain_check_repeats(chain, args)) {
         return ARGS_FAILED;
     }
     if (decide->partitions == 0 && str_is_null(chain->group) &&

@@ -3,6 +3,7 @@
  * An object is written from all options that begin with its name: the first of
  * them opens it, the others are found behind it and skipped later. */
 #include "base/jsonscan.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "cli/print.h"
 #include "cli_plugin/option_json.h"
@@ -229,6 +230,32 @@ enum err option_json(const char *const *given, size_t count,
     }
     free(text);
     return err;
+}
+
+bool option_json_check_repeats(const char *const *given, size_t count,
+                               bool is_strict)
+{
+    struct arena arena = {0};
+    struct complaints found = {.arena = &arena, .are_warnings = !is_strict};
+    char *report;
+
+    for (size_t i = 0; i < count; i++) {
+        struct str value = str_of(strchr(given[i], '=') + 1);
+        struct data_file file;
+        struct why why;
+
+        if (!option_is_file(value)) {
+            data_file_find_repeats(value, "--option", &found);
+        } else if (data_file_read(disk_real(), value.ptr + 1, &arena, &file,
+                                  &why) == ERR_NONE) {
+            data_file_find_repeats(file.text, value.ptr + 1, &found);
+        }
+    }
+    report = complaint_report(&found);
+    fputs(report, stderr);
+    mem_free(report);
+    arena_reset(&arena);
+    return !is_strict || found.count == 0;
 }
 
 static bool option_has_member(struct str object, struct str name)

@@ -17,6 +17,12 @@ MUST_USE enum err option_json(const char *const *given, size_t count,
                               struct arena *arena, struct str *out,
                               struct why *why);
 
+/* After option_json(): reports on stderr each name that the JSON of a value or
+ * of its file repeats. With is_strict these are errors, and it returns false.
+ */
+bool option_json_check_repeats(const char *const *given, size_t count,
+                               bool is_strict);
+
 /* The JSON object `base`, in which the members of `over` replace those of their
  * name. In the arena. */
 struct str option_json_merge(struct arena *arena, struct str base,

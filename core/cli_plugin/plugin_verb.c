@@ -133,6 +133,7 @@ int plugin_verb_check(const struct args *args)
     if (count > 0 && option_json(given, count, args->arena, &options, &why)) {
         return args_misused(args->command, "--option: %s", why.text);
     }
+    (void)option_json_check_repeats(given, count, false);
     for (size_t i = 0; i < args->operand_count; i++) {
         const char *file = args->operands[i];
 

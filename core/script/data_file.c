@@ -2,6 +2,8 @@
 #include "script/data_file.h"
 
 #include "base/base64.h"
+#include "base/jsonscan.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/text.h"
@@ -69,4 +71,69 @@ enum err data_file_read(struct disk *disk, const char *path,
     }
     mem_free(bytes);
     return text_check_utf8(out->text, str_of(path), 1, why);
+}
+
+struct repeats {
+    struct jsonscan scan;
+    struct value_place place; /* of `counted` */
+    const char *counted;      /* line ends before it are in place.line */
+    struct complaints *doubts;
+    struct arena arena;
+};
+
+/* names: those of the object so far, each with its line. */
+static void repeats_note(struct repeats *r, struct map *names, struct str raw)
+{
+    char *room = arena_raw(&r->arena, raw.len + 1);
+    struct str name = str_sub(room, jsonscan_unescape(raw, room));
+    int *first = map_find(names, name);
+
+    for (; r->counted < raw.ptr; r->counted++) {
+        r->place.line += *r->counted == '\n';
+    }
+    if (first != NULL) {
+        complaint_add(r->doubts, r->place, NULL,
+                      "the name \"%.*s\" is given twice, first on line %d: "
+                      "remove one of them",
+                      STR_ARG(name), *first);
+        return;
+    }
+    first = ARENA_NEW(&r->arena, int);
+    *first = r->place.line;
+    (void)map_put(names, name, first);
+}
+
+/* Walks over the members of an object or array, from behind its bracket. */
+static void repeats_walk(struct repeats *r, bool is_object)
+{
+    struct map names = {0};
+    struct jsonscan_value token;
+
+    while (jsonscan_token(&r->scan, &token)) {
+        if (is_object) {
+            repeats_note(r, &names, token.text);
+            (void)jsonscan_token(&r->scan, &token);
+        }
+        if (token.kind == JSONSCAN_OBJECT || token.kind == JSONSCAN_ARRAY) {
+            repeats_walk(r, token.kind == JSONSCAN_OBJECT);
+        }
+    }
+    map_fini(&names);
+}
+
+void data_file_find_repeats(struct str text, const char *path,
+                            struct complaints *doubts)
+{
+    struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
+    struct repeats r = {.scan = scan,
+                        .place = {path, 1},
+                        .counted = text.ptr,
+                        .doubts = doubts};
+    struct jsonscan_value whole;
+
+    if (doubts != NULL && jsonscan_read(&scan, &whole) &&
+        jsonscan_ends(&scan)) {
+        repeats_walk(&r, false);
+    }
+    arena_reset(&r.arena);
 }

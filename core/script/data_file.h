@@ -7,6 +7,7 @@
 
 #include "base/arena.h"
 #include "run/file.h"
+#include "script/complaint.h"
 
 #define DATA_FILE_BYTES "$bytes"
 
@@ -24,5 +25,10 @@ struct data_file {
 MUST_USE enum err data_file_read(struct disk *disk, const char *path,
                                  struct arena *arena, struct data_file *out,
                                  struct why *why);
+
+/* Adds a doubt for each name that an object of the text repeats. Does nothing
+ * if the text is not JSON, or doubts is NULL. path: is not copied. */
+void data_file_find_repeats(struct str text, const char *path,
+                            struct complaints *doubts);
 
 #endif

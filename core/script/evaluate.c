@@ -147,6 +147,9 @@ void evaluate_data(lua_State *lua, const char *path)
 
     if (file.is_binary) {
         lua_createtable(lua, 0, 1);
+    } else {
+        data_file_find_repeats(file.text, path,
+                               evaluate_of(lua)->input->doubts);
     }
     lua_pushlstring(lua, file.text.ptr, file.text.len);
     if (file.is_binary) {
@@ -171,6 +174,7 @@ void evaluate_json(lua_State *lua, const char *path)
                    "comma, quote or bracket, or a comment",
                    path, text_line_at(text, (size_t)(scan.at - text.ptr)));
     }
+    data_file_find_repeats(text, path, evaluate_of(lua)->input->doubts);
     lua_pushlstring(lua, text.ptr, text.len);
 }
 
@@ -194,9 +198,8 @@ void evaluate_chunk(lua_State *lua, const char *path)
     snprintf(chunk, sizeof(chunk), "=#%d", number);
     vm_load_text(lua, source, chunk);
     file->loading = false;
-    lines_scan(&e->lines, source, file->path);
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, LUA_RIDX_GLOBALS);
-    lua_setupvalue(lua, -2, 1);
+    evaluate_fields_watch(lua, source, chunk,
+                          lines_scan(&e->lines, source, file->path));
     evaluate_entries_forget_read(lua);
     lua_call(lua, 0, 1);
     evaluate_entries_forget_read(lua);
@@ -244,6 +247,7 @@ enum err evaluate_file(const struct evaluate_input *input,
         err = vm_run(&e->vm, evaluate_body, NULL, &why);
     }
     if (!err) {
+        evaluate_fields_report(e);
         err = vm_run(&e->vm, evaluate_body_convert, NULL, &why);
     }
     if (err) {

@@ -47,8 +47,11 @@ struct evaluate_input {
      * none. */
     const char *joined;
     /* Takes the mistakes that do not stop a run: an entry of `joined` that is
-     * replaced, an include of a missing folder. NULL: they are ignored. */
+     * replaced, an include of a missing folder, a setting from a field that is
+     * nil, a name that a JSON file repeats. NULL: they are ignored. */
     struct complaints *doubts;
+    /* Whether a key names a setting in any table; may be NULL. */
+    bool (*is_key)(struct str key);
     /* The table for settings with dots in their names: for suggestions. */
     const char *dotted;
 };

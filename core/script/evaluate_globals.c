@@ -16,6 +16,7 @@
  * itself. MAY_LJMP: all of this runs under vm_run(); nothing here owns more
  * than arena memory when it raises. */
 #include "script/evaluate_private.h"
+#include "base/wildcard.h"
 #include "script/explain.h"
 #include <lauxlib.h>
 #include <stdlib.h>
@@ -97,34 +98,6 @@ static int evaluate_inline(lua_State *lua)
     return 1;
 }
 
-/* Whether name is what pattern means, where '*' is any text and '?' any
- * character. One place to come back to is enough: a later '*' can take over
- * all that an earlier one could. */
-static bool evaluate_glob(const char *pattern, const char *name)
-{
-    const char *star = NULL;
-    const char *again = NULL;
-
-    while (*name != '\0') {
-        if (*pattern == '*') {
-            star = pattern++;
-            again = name;
-        } else if (*pattern == '?' || *pattern == *name) {
-            pattern++;
-            name++;
-        } else if (star != NULL) {
-            pattern = star + 1;
-            name = ++again;
-        } else {
-            return false;
-        }
-    }
-    while (*pattern == '*') {
-        pattern++;
-    }
-    return *pattern == '\0';
-}
-
 /* The files of a folder that a pattern means. */
 struct evaluate_matches {
     struct arena *arena;
@@ -138,7 +111,7 @@ static void evaluate_match(void *arg, const char *name, bool is_folder)
 {
     struct evaluate_matches *matches = arg;
 
-    if (is_folder || !evaluate_glob(matches->pattern, name) ||
+    if (is_folder || !wildcard_matches(matches->pattern, name) ||
         (name[0] == '.' && matches->pattern[0] != '.')) {
         return;
     }
@@ -279,7 +252,8 @@ static int evaluate_include(lua_State *lua)
         return evaluate_include_all(lua, folder, pattern);
     }
     path = arena_printf(arena, "%.*s%s", STR_ARG(folder), pattern).ptr;
-    if (evaluate_glob("*.json", pattern) || evaluate_glob("*.avsc", pattern)) {
+    if (wildcard_matches("*.json", pattern) ||
+        wildcard_matches("*.avsc", pattern)) {
         if (evaluate_is_statement(e, place)) {
             return luaL_error(lua,
                               "a JSON file can only be a value, as in schema = "
@@ -289,8 +263,8 @@ static int evaluate_include(lua_State *lua)
         evaluate_json(lua, path);
         return 1;
     }
-    if (!evaluate_glob("*.lua", pattern) && !evaluate_is_statement(e, place) &&
-        !evaluate_is_lua(lua, path)) {
+    if (!wildcard_matches("*.lua", pattern) &&
+        !evaluate_is_statement(e, place) && !evaluate_is_lua(lua, path)) {
         evaluate_data(lua, path);
         return 1;
     }

@@ -24,7 +24,7 @@ struct evaluate {
     size_t data_bytes; /* of the data files that were included */
     int file_count;
     bool lacks_variable; /* env() has complained of one */
-    struct map entries; /* of input->joined: where each was last given */
+    struct map entries;  /* of input->joined: where each was last given */
     struct value *root;
     size_t value_count; /* so far; EVALUATE_VALUES_MAX at most */
     size_t text_bytes;  /* EVALUATE_TEXT_BYTES_MAX at most */
@@ -73,6 +73,14 @@ void evaluate_entries_unwrap(lua_State *lua, int index);
 void evaluate_entries_forget_read(lua_State *lua);
 /* The table at index `now` is about to be joined with the value at `before`. */
 void evaluate_entries_note(lua_State *lua, int before, int now);
+
+/* evaluate_fields.c: notices a setting whose value is a misspelled field. */
+/* Replaces the loaded file on top of the stack by a function that does the
+ * same, and watches the last `count` accesses of lines.h. MAY_LJMP. */
+void evaluate_fields_watch(lua_State *lua, struct str source, const char *chunk,
+                           size_t count);
+/* Adds a doubt for each access that gave only nil. */
+void evaluate_fields_report(const struct evaluate *e);
 
 /* Where the calling Lua function is; level as in lua_getstack(). */
 struct value_place evaluate_place(lua_State *lua, int level);

@@ -44,7 +44,8 @@ struct scanner {
     const char *file;
     struct lexer lexer;
     struct lines_path path;
-    int blocks; /* functions, loops and conditions around the lexer */
+    int blocks;      /* functions, loops and conditions around the lexer */
+    size_t accesses; /* found in this file */
 };
 
 void lines_init(struct lines *lines, struct complaints *complaints,
@@ -256,6 +257,83 @@ static struct str lines_bracket(struct scanner *s)
     return alone ? name : LINES_ANY;
 }
 
+/* The source of a value that is only `a.b` or `a[x]["b"]`, from its first token
+ * on; null for any other value. `a[x]` is a lookup, which may find nothing.
+ * is_statement: the value is assigned, and not in a constructor. */
+static struct str lines_read_access(struct lexer lexer, bool is_statement)
+{
+    const char *begin = lexer.begin;
+    const char *end = NULL;
+    bool is_whole;
+
+    if (lexer.kind != LEXER_NAME) {
+        return STR_NULL;
+    }
+    lexer_next(&lexer);
+    while (lexer_is_sign(&lexer, '.') || lexer_is_sign(&lexer, '[')) {
+        bool is_bracket = lexer.sign == '[';
+        bool is_named;
+
+        lexer_next(&lexer);
+        is_named = !is_bracket || lexer.kind == LEXER_TEXT;
+        for (int tokens = 0; is_bracket && !lexer_is_sign(&lexer, ']');
+             tokens++) {
+            if (lexer.kind == LEXER_END || lexer_is_sign(&lexer, '[') ||
+                lexer_is_sign(&lexer, '=') || lexer_is_sign(&lexer, '{')) {
+                return STR_NULL;
+            }
+            is_named = is_named && tokens == 0;
+            lexer_next(&lexer);
+        }
+        end = is_named ? lexer.at : NULL;
+        lexer_next(&lexer);
+    }
+    is_whole =
+        is_statement
+            ? lexer.kind == LEXER_END ||
+                  (lexer.kind == LEXER_NAME && !lexer_is_word(&lexer, "and") &&
+                   !lexer_is_word(&lexer, "or"))
+            : lexer_is_sign(&lexer, ',') || lexer_is_sign(&lexer, '}');
+    return end != NULL && (is_whole || lexer_is_sign(&lexer, ';'))
+               ? str_sub(begin, (size_t)(end - begin))
+               : STR_NULL;
+}
+
+/* Whether the current path is a setting. Of a table that a variable or a
+ * function holds, only the key can tell. */
+static bool lines_is_in_setting(const struct scanner *s, struct str key)
+{
+    const char *join = memchr(s->path.text, LINES_JOIN, s->path.bytes);
+    size_t bytes = join == NULL ? s->path.bytes : (size_t)(join - s->path.text);
+
+    return lines_is_setting(s, str_sub(s->path.text, bytes)) ||
+           (s->path.depth > 1 && s->lines->input->is_key != NULL &&
+            s->lines->input->is_key(key));
+}
+
+/* Keeps the value that begins at the lexer, if it is a setting's access. */
+static void lines_keep_access(struct scanner *s, struct str key,
+                              bool is_statement)
+{
+    struct arena *arena = s->lines->complaints->arena;
+    struct str source = lines_read_access(s->lexer, is_statement);
+    struct lines_access *access;
+    int64_t position;
+
+    if (str_is_null(source) || !lines_is_in_setting(s, key)) {
+        return;
+    }
+    access = ARENA_NEW(arena, struct lines_access);
+    *access = (struct lines_access){.place = {s->file, s->lexer.line},
+                                    .source = source,
+                                    .next = s->lines->accesses};
+    if (!str_eq(key, LINES_ANY) && !str_to_i64(key, &position)) {
+        access->key = arena_str(arena, key).ptr;
+    }
+    s->lines->accesses = access;
+    s->accesses++;
+}
+
 static void lines_table(struct scanner *s, int nested);
 
 /* The value of a field, up to the ',' ';' or '}' behind it. */
@@ -323,6 +401,7 @@ static void lines_field(struct scanner *s, int nested, const char *table,
     before = lines_known(s);
     now = lines_keep(s, line, table);
     begin = s->lexer;
+    lines_keep_access(s, name, false);
     lines_field_value(s, nested);
     if (now != NULL) {
         now->source =
@@ -362,10 +441,11 @@ static bool lines_target(struct scanner *s)
 {
     struct lines_value *before;
     struct lines_value *now;
+    struct str key = s->lexer.text;
     int line = s->lexer.line;
 
     s->path = (struct lines_path){.bytes = 0};
-    lines_push(&s->path, s->lexer.text);
+    lines_push(&s->path, key);
     lexer_next(&s->lexer);
     while (lexer_is_sign(&s->lexer, '.') || lexer_is_sign(&s->lexer, '[')) {
         lines_keep_around(s, line);
@@ -374,11 +454,12 @@ static bool lines_target(struct scanner *s)
             if (s->lexer.kind != LEXER_NAME) {
                 return false;
             }
-            lines_push(&s->path, s->lexer.text);
+            key = s->lexer.text;
         } else {
             lexer_next(&s->lexer);
-            lines_push(&s->path, lines_bracket(s));
+            key = lines_bracket(s);
         }
+        lines_push(&s->path, key);
         lexer_next(&s->lexer);
     }
     if (!lexer_is_sign(&s->lexer, '=')) {
@@ -387,6 +468,7 @@ static bool lines_target(struct scanner *s)
     before = lines_known(s);
     now = lines_keep(s, line, NULL);
     lexer_next(&s->lexer);
+    lines_keep_access(s, key, true);
     if (lexer_is_sign(&s->lexer, '{')) {
         const char *begin = s->lexer.begin;
         struct lines_path path = s->path;
@@ -464,7 +546,7 @@ static void lines_block(struct scanner *s)
     }
 }
 
-void lines_scan(struct lines *lines, struct str source, const char *file)
+size_t lines_scan(struct lines *lines, struct str source, const char *file)
 {
     struct scanner s = {
         .lines = lines,
@@ -517,6 +599,7 @@ void lines_scan(struct lines *lines, struct str source, const char *file)
         }
         member = false;
     }
+    return s.accesses;
 }
 
 /* The value at path, or the nearest table around it; *exact: which. */

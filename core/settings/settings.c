@@ -66,6 +66,17 @@ static void settings_keep_broker(struct settings_work *work, struct value *root)
     }
 }
 
+/* Whether a topic or its config has this key. */
+static bool settings_is_topic_key(struct str key)
+{
+    for (size_t i = 0; i < TOPIC_FIELDS; i++) {
+        if (str_eq(key, str_of(settings_of_topic[i].path))) {
+            return true;
+        }
+    }
+    return topic_config_find(key) != NULL;
+}
+
 /* False: the file could not be run, and has said nothing. */
 static bool settings_read_file(struct settings_work *work)
 {
@@ -77,6 +88,7 @@ static bool settings_read_file(struct settings_work *work)
         .name_count = settings_root_count,
         .joined = "topics",
         .doubts = &work->doubts,
+        .is_key = settings_is_topic_key,
         .dotted = "node = { config = { ... } }",
     };
     struct value root;
