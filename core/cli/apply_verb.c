@@ -201,7 +201,14 @@ static bool apply_allowed_all_loss(const struct plan *plan, const char *command,
                 "true, %s needs --allow-delete\n",
                 apply_changes(arena, plan->blocked_losses), command);
     }
-    return plan->blocked_losses == 0;
+    if (plan->blocked_deletions > 0) {
+        fprintf(stderr,
+                "tidemark: skipped the deletion of %zu topic%s, which is an "
+                "error with strict = true: the plan names the missing flag\n",
+                plan->blocked_deletions,
+                plan->blocked_deletions == 1 ? "" : "s");
+    }
+    return plan->blocked_losses + plan->blocked_deletions == 0;
 }
 
 static int apply_planned(const struct args *args, const struct planned *planned)

@@ -172,9 +172,10 @@ struct plan_input {
 struct plan {
     const struct plan_item *items; /* in the order of their kinds, then names */
     size_t count;
-    size_t kinds[PLAN_KINDS];      /* how many of each, without ... */
-    size_t blocked;                /* ... those that need a flag */
-    size_t blocked_losses;         /* of these, those that delete records */
+    size_t kinds[PLAN_KINDS]; /* how many of each, without ... */
+    size_t blocked;           /* ... those that need a flag */
+    size_t blocked_losses;    /* of these, those that delete records */
+    size_t blocked_deletions; /* and those that delete a topic, if strict */
     struct plan_setting *settings; /* set by plan_look_at_settings() */
     size_t settings_count;
     size_t

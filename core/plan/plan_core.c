@@ -389,6 +389,8 @@ void plan_compare(const struct plan_input *input,
         if (work.items[i].needs != NULL) {
             plan->blocked++;
             plan->blocked_losses += work.items[i].loss != NULL;
+            plan->blocked_deletions +=
+                input->settings->strict && work.items[i].kind == PLAN_DELETE;
         } else {
             plan->kinds[work.items[i].kind]++;
         }

@@ -2,8 +2,9 @@
  *
  *   tidemark plan 1 SHA256
  *   {"cluster":"...","text":"...","json":"...","blocked":0,"blocked_losses":0,
- *    "force":false,"seen":{"TOPIC":"SHA256"},"steps":[{"kind":0,"topic":"a",
- *    "part":null,"file":"config.lua","line":3,"step":"{\"do\":...}"}]}
+ *    "blocked_deletions":0,"force":false,"seen":{"TOPIC":"SHA256"},
+ *    "steps":[{"kind":0,"topic":"a","part":null,"file":"config.lua","line":3,
+ *    "step":"{\"do\":...}"}]}
  *
  * The checksum finds damage. It does not stop somebody who may write the file.
  */
@@ -232,9 +233,9 @@ enum err plan_file_write(const char *path, const struct plan *plan,
     }
     fprintf(memtext_open(&body),
             "{\"cluster\":\"%s\",\"blocked\":%zu,\"blocked_losses\":%zu,"
-            "\"force\":%s",
+            "\"blocked_deletions\":%zu,\"force\":%s",
             input->state->cluster_id, plan->blocked, plan->blocked_losses,
-            input->force ? "true" : "false");
+            plan->blocked_deletions, input->force ? "true" : "false");
     file_write_printed(body.out, plan, title);
     file_write_seen(body.out, input);
     file_write_steps(body.out, plan);
@@ -313,6 +314,8 @@ static bool file_read_body(struct str body, struct plan_file *out)
     out->plan.blocked = (size_t)MAX(jsontree_number(root, "blocked"), 0);
     out->plan.blocked_losses =
         (size_t)MAX(jsontree_number(root, "blocked_losses"), 0);
+    out->plan.blocked_deletions =
+        (size_t)MAX(jsontree_number(root, "blocked_deletions"), 0);
     out->is_forced = jsontree_member(root, "force")->whole != 0;
     out->seen = jsontree_member(root, "seen");
     steps = jsontree_member(root, "steps");

@@ -112,6 +112,7 @@ def test_a_start_and_sighup_refuse_the_file_of_another_cluster(
 
 
 LOOP = "for _, n in ipairs { 'a', 'b' } do topics[n] = { partitions = 2 } end\n"
+STAGE = "local stage = { n = 1, off = false }\n"
 TWICE = "topics.b: is given twice with different values, first at "
 
 
@@ -128,6 +129,19 @@ TWICE = "topics.b: is given twice with different values, first at "
      "config.lua:2", TWICE + "config.lua:1"),
     ("\ninclude 'topcis/*.lua'", "",
      "config.lua:2", 'include "topcis/*.lua": the folder topcis/ does not'),
+    (STAGE + "cluster = { id = stage.idd }", "",
+     "config.lua:2", "id: stage.idd is nil"),
+    (STAGE + "cluster = {} cluster.id = stage['idd'] topics = {}", "",
+     "config.lua:2", "id: stage['idd'] is nil"),
+    ("topics = {} include 'more.lua'", STAGE + """for _, n in ipairs { 1, 2 } do
+       topics['t' .. n] = { config = { ['retention.ms'] = stage.retension } }
+     end""", "more.lua:3", "retention.ms: stage.retension is nil"),
+    (STAGE + "local function topic() return { partitions = stage.m } end\n"
+     "topics = { a = topic() }", "",
+     "config.lua:2", "partitions: stage.m is nil"),
+    ("include 'more.lua'",
+     STAGE + "return { topics = { a = { serializers = { stage.check } } } }",
+     "more.lua:2", "stage.check is nil"),
 ])
 def test_a_doubtful_line_is_a_warning_and_with_strict_an_error(
         tmp_path, config, more, place, said):
@@ -138,6 +152,66 @@ def test_a_doubtful_line_is_a_warning_and_with_strict_an_error(
     assert done.stderr.startswith(f"{place}: warning: {said}")
     line, = refused(tmp_path, config + "\nstrict = true")
     assert line.startswith(f"{place}: {said}")
+
+
+def test_a_deliberate_nil_is_no_mistake(tmp_path):
+    (tmp_path / "config.lua").write_text(STAGE + """strict = true
+        local other, by_name = stage.none, { note = stage.none }
+        cluster = { id = stage.id or nil }
+        topics = { a = { partitions = nil, partitioner = stage.off },
+          b = { partitions = stage.off and stage.none or nil },
+          c = stage.off and { partitions = stage.none } or {},
+          d = { partitions = by_name[tostring(other)] } }
+        if stage.off then topics.a.partitions = stage.none end
+        for name, optional in pairs { e = stage, f = {} } do
+          topics[name] = { partitions = optional.n }
+        end
+        topics.a.partitions = stage.none
+          or 2
+        assert(topics.a.partitioner == false and topics.e.partitions == 1)
+        assert(select('#', ...) == 0) -- the last line has no line end""")
+    done = run(tmp_path, "config", "check")
+    assert (done.returncode, done.stderr) == (0, "")
+
+
+def test_a_name_that_a_json_file_repeats_is_reported(tmp_path):
+    (tmp_path / "plugins").mkdir()
+    (tmp_path / "plugins/any.lua").write_text(
+        "return { api = 1, options = { x = { type = 'json' } },"
+        " partition = function() end }")
+    (tmp_path / "t.json").write_text(
+        '{"a": [{"a": 1}, {"a": "a"}],\n"b": {"c": 1,\n"\\u0063": 2},\n"a": 3}')
+    said = ['t.json:3: {}the name "c" is given twice, first on line 2',
+            't.json:4: {}the name "a" is given twice, first on line 1']
+    config = "topics = { a = { partitioner = { 'any', x = %s } } }"
+    option = "plugins/any.lua", "--option", "x=@t.json"
+    check, tried = ("config", "check"), ("plugin", "run", *option, "--topic=a")
+    for strict, value, command in (
+            (False, "include 't.json'", check),
+            (True, "include 't.json'", check),
+            (False, "{}", ("plugin", "check", *option)),
+            (False, "{}", tried), (True, "{}", tried)):
+        (tmp_path / "config.lua").write_text(
+            f"strict = {str(strict).lower()} " + config % value)
+        done = subprocess.run(
+            [clients.PROGRAM, *command], cwd=tmp_path, input="", text=True,
+            capture_output=True, timeout=60, check=False)
+        assert done.returncode == int(strict), done
+        assert re.findall(r"t\.json:.* line \d", done.stderr) == [
+            line.format("" if strict else "warning: ") for line in said]
+
+
+def test_a_strict_apply_fails_if_it_skipped_a_deletion(site):
+    calls.create(site.raw, "old")
+    for strict, code in ("false", 0), ("true", 1):
+        write(site, f"strict = {strict} topics = {{ {strict}_ = {{}}, "
+              "old = { state = 'absent' } }")
+        site.run("plan", "--out", "p", code=2)
+        for _, err in site.run("apply", "p", code=code), site.apply(code=code):
+            assert ("skipped the deletion of 1 topic" in err) == (code == 1)
+        assert {"old", f"{strict}_"} <= set(site.topics())
+    site.apply("--allow-delete")
+    assert "old" not in site.topics()
 
 
 def test_a_strict_file_may_read_and_change_its_topics(tmp_path):
