@@ -2,8 +2,11 @@
 #include "cli/folder.h"
 
 #include "base/mem.h"
+#include "base/memtext.h"
 #include "admin/ask.h"
 #include "cli/cli_private.h"
+#include "client/client_topic.h"
+#include "meta/db.h"
 #include "run/file.h"
 #include "settings/settings.h"
 #include "wire/describe_log_dirs.h"
@@ -85,6 +88,42 @@ char *folder_of_server(const char *servers, struct why *why)
     client_close(client);
     arena_reset(&arena);
     return folder;
+}
+
+/* Writes the first listener of each live broker, as --server takes them. */
+static void folder_write_servers(const struct brokers *brokers, FILE *out)
+{
+    for (int32_t i = 0; brokers != NULL && i < brokers->count; i++) {
+        const struct broker *broker = &brokers->items[i];
+
+        if (broker->state == BROKER_LIVE && broker->listeners_count > 0) {
+            fprintf(out, "[%.*s]:%d,", STR_ARG(broker->listeners[0].host),
+                    (int)broker->listeners[0].port);
+        }
+    }
+}
+
+enum err folder_connect(const char *folder, struct client **out,
+                        struct why *why)
+{
+    char *path = mem_printf("%s/meta.db", folder);
+    struct memtext servers;
+    struct state state;
+    enum err err = ask_sync(folder, why);
+
+    err = err ? err : db_read_state(path, &state, why);
+    mem_free(path);
+    if (err) {
+        return err;
+    }
+    folder_write_servers(state.brokers, memtext_open(&servers));
+    state_fini(&state);
+    err = client_open(memtext_get(&servers).ptr, out, why);
+    memtext_free(&servers);
+    if (!err) {
+        client_set_stop(*out, &client_stop);
+    }
+    return err;
 }
 
 char *folder_find(const struct args *args)

@@ -125,6 +125,20 @@ static void decide_settle(const struct decide *decide, int32_t home,
     }
 }
 
+/* Whether a broker would reject a failed record in place of applying on_error,
+ * as route/partitioner.c does on a compacted topic after an exceeded limit. */
+static bool decide_refuses_fallback(const struct decide *decide,
+                                    const struct plugin_batch *batch)
+{
+    enum attachment_on_error on_error =
+        decide->partitioner.attachment->on_error;
+
+    return batch->overruns.count > 0 && decide->checks != NULL &&
+           (decide->checks->settings.cleanup_policy & TOPIC_CLEANUP_COMPACT) !=
+               0 &&
+           on_error != ATTACHMENT_REJECT && on_error != ATTACHMENT_DEAD_LETTER;
+}
+
 /* Calls the partitioner for a batch. item: the last of the batch's ring. */
 static void decide_place(struct decide *decide, struct arena *arena,
                          struct plugin_batch *batch, struct decide_item *item)
@@ -151,6 +165,16 @@ static void decide_place(struct decide *decide, struct arena *arena,
         item = item->next;
         if (home >= 0) {
             decision->to = home;
+        } else if (home == PLUGIN_FAILED &&
+                   decide_refuses_fallback(decide, batch)) {
+            decision->fate = CHAIN_REJECT;
+            decision->why =
+                arena_printf(&decide->arena,
+                             "a compacted topic cannot store the key "
+                             "elsewhere: %.*s",
+                             STR_ARG(batch->reasons[i]))
+                    .ptr;
+            decision->reason = decision->why;
         } else if (home != PLUGIN_KEEP) {
             const char *reason =
                 arena_str(&decide->arena, batch->reasons[i]).ptr;

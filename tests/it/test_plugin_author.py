@@ -53,6 +53,11 @@ return { api = 1, init = function(o) map, shift = o.map, o.shift end,
     "diverts": """return { api = 1, deterministic = "key",
   partition = function(key) return key == "out" and tm.dead_letter() or nil end
 }""",
+    "greedy": """return { api = 1, deterministic = "key",
+  partition = function(key)
+    assert(key ~= "bad")
+    return #("x"):rep(1 << 30)
+  end }""",
     "obeys": """return { api = 1, on_produce = function(record)
   if record.value == "micros" then
     return { timestamp = record.timestamp * 1000 }
@@ -80,6 +85,8 @@ topics = {
   noisy = { serializers = { "noisy" } },
   picky = { partitions = 1, serializers = { "obeys" }, partitioner = "diverts",
     config = { ["cleanup.policy"] = "compact", ["max.message.bytes"] = 1000 } },
+  keyed = { partitioner = { "greedy", on_error = "murmur2" },
+    config = { ["cleanup.policy"] = "compact" } },
   ten = { partitions = 5,
     serializers = {
       { "sign", key = secret "file:%s", allow_key_change = true,
@@ -173,6 +180,25 @@ def test_run_rejects_what_the_topic_rejects(broker, key, value, reason):
         timeout=100, check=False)
     assert sent.returncode == (1 if reason else 0), sent
     assert not reason or (reason in tried["reason"] and reason in sent.stderr)
+
+
+def test_a_compacted_topic_rejects_when_the_partitioner_exceeds_a_limit(broker):
+    for key, verdict, code in ("bad", "keep", 0), ("large", "reject", 1):
+        tried, = rows(plugin(broker.path, "run", "--topic", "keyed", "--key",
+                             key, "--json", given="x", code=1))
+        assert tried.get("verdict", "keep") == verdict
+        _, said = broker.run("produce", "keyed", "--key", key, data="x",
+                             code=code)
+    assert "cannot store the key elsewhere" in said
+    assert "cannot store the key elsewhere" in tried["reason"]
+
+
+def test_replay_finds_the_broker_by_its_data_folder(broker):
+    broker.run("produce", "keyed", "--key", "bad", data="x")
+    replay = "replay", "murmur2", "--topic", "keyed", "--json", "--data"
+    found, = rows(plugin(broker.path, *replay, broker.broker.dir()))
+    assert found["records"] > 0
+    assert "nowhere" in plugin(broker.path, *replay, "nowhere", code=1)[1]
 
 
 def test_run_warns_of_a_topic_that_is_not_declared(broker):
