@@ -12,6 +12,7 @@
  * Misuse gives one line that names the command and the nearest name; the exit
  * code is then ARGS_MISUSED and nothing was done. */
 #include "base/args.h"
+#include "base/streams.h"
 #include "base/must.h"
 #include <errno.h>
 #include <inttypes.h>
@@ -402,7 +403,7 @@ static bool args_reader_gone(void)
 int args_output(int code)
 {
     bool failed = ferror(stdout) != 0;
-    int error = fflush(stdout) == 0 ? 0 : errno;
+    int error = fflush(stdout) == 0 ? streams_output_error() : errno;
 
     if ((!failed && error == 0) || error == EPIPE || args_reader_gone()) {
         return code;

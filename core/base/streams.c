@@ -6,6 +6,7 @@
 
 #include "base/escape.h"
 #include "base/must.h"
+#include <errno.h>
 #include <unistd.h>
 
 enum { STREAMS_CHARACTER_BYTES_MAX = 4 };
@@ -16,6 +17,7 @@ struct stream {
     /* The start of a character whose other bytes come with the next write. */
     char held[STREAMS_CHARACTER_BYTES_MAX];
     size_t held_count;
+    int error; /* errno of the last write that failed */
 };
 
 static struct stream streams_out;
@@ -86,9 +88,11 @@ static ssize_t streams_write(void *cookie, const char *bytes, size_t count)
     if (at < count) {
         streams_escape(stream, str_sub(bytes + at, count - at), true);
     }
-    return fflush(stream->original) != 0 || ferror(stream->original)
-               ? 0
-               : (ssize_t)count;
+    if (fflush(stream->original) != 0 || ferror(stream->original)) {
+        stream->error = errno;
+        return 0;
+    }
+    return (ssize_t)count;
 }
 
 static FILE *streams_wrap(struct stream *stream, FILE *original, int buffering)
@@ -119,6 +123,11 @@ FILE *streams_unescaped(FILE *out)
     return out == streams_out.escaping   ? streams_out.original
            : out == streams_err.escaping ? streams_err.original
                                          : out;
+}
+
+int streams_output_error(void)
+{
+    return streams_out.error;
 }
 
 void streams_allow_exact(void)

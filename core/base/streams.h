@@ -13,6 +13,8 @@
 void streams_open(void);
 /* From now on stdout passes exact bytes, unless it is a terminal. */
 void streams_allow_exact(void);
+/* The errno of the last failed write to the escaping stdout, or 0. */
+int streams_output_error(void);
 
 /* Sends a sequence of our own, such as a colour, to stdout or stderr. */
 void streams_control(FILE *out, const char *sequence);

@@ -330,9 +330,13 @@ static const struct args_command cli_table[] = {
      OPTIONS(cli_apply_options),
      .run = apply_verb},
     {.name = "export",
+     .operands = "[TOPIC...]",
+     .operands_max = ARGS_ANY,
      .about = "Prints the cluster as a config whose plan is empty. It has the "
               "topics with\ntheir configs and plugins, the assignors, and the "
-              "source of your own plugins.\n\n"
+              "source of your own plugins.\n"
+              "With names or patterns such as 'orders.*', it prints only those "
+              "topics.\n\n"
               "From Apache Kafka, or from a broker on another machine, it "
               "reads only topics\nand configs. Configs that Tidemark does not "
               "support become comments.",

@@ -67,6 +67,15 @@ static void export_verb_warn(const struct export *export)
                 "on the machine of a broker, as root or the broker's user\n",
                 topics, topics == 1 ? "" : "s");
     }
+    if (export->reserved_count > 0) {
+        fprintf(stderr,
+                "warning: %zu topic%s left out, such as %.*s: Tidemark "
+                "reserves names that begin with __lanes., so declare another "
+                "name\n",
+                export->reserved_count,
+                export->reserved_count == 1 ? " is" : "s are",
+                STR_ARG(export->reserved));
+    }
     if (export->defaults.count > 0) {
         fputs("warning: the brokers give all topics other defaults than "
               "Tidemark's: see the top of the Lua output\n",
@@ -74,9 +83,21 @@ static void export_verb_warn(const struct export *export)
     }
 }
 
-static void export_verb_print(const struct args *args,
-                              const struct export *export)
+/* Returns the exit code. */
+static int export_verb_print(const struct args *args,
+                             const struct export *export)
 {
+    const char *unmatched = export_find_unmatched(export);
+    struct why why;
+
+    if (unmatched != NULL) {
+        (void)why_set(&why, ERR_NOT_FOUND,
+                      "no topic matches \"%s\": see `tidemark topic list`; "
+                      "internal topics and unchanged dead-letter topics are "
+                      "not exported",
+                      unmatched);
+        return cli_failed(&why);
+    }
     if (args_has(args, "json")) {
         export_write_json(export, stdout);
     } else {
@@ -85,6 +106,7 @@ static void export_verb_print(const struct args *args,
     fflush(stdout);
     export_verb_warn(export);
     export_verb_warn_of_secrets(export, args->arena);
+    return ARGS_DONE;
 }
 
 /* A row of live.settings. */
@@ -105,9 +127,11 @@ static void export_verb_take_setting(void *arg, const struct jsontree *row,
 static int export_verb_local(const struct args *args, const char *folder)
 {
     const char *path = arena_printf(args->arena, "%s/meta.db", folder).ptr;
-    struct export export = {0};
+    struct export export = {.patterns = args->operands,
+                            .patterns_count = args->operand_count};
     struct why why = {""};
     struct state state;
+    int code;
 
     if (ask_sync(folder, &why) ||
         ask(folder, STR_LIT("{\"verb\":\"live.settings\"}"),
@@ -117,15 +141,16 @@ static int export_verb_local(const struct args *args, const char *folder)
     }
     export_read_state(&export, &state);
     export_find_secrets(&export);
-    export_verb_print(args, &export);
+    code = export_verb_print(args, &export);
     arena_reset(&export.arena);
     state_fini(&state);
-    return ARGS_DONE;
+    return code;
 }
 
 static int export_verb_server(const struct args *args)
 {
-    struct export export = {0};
+    struct export export = {.patterns = args->operands,
+                            .patterns_count = args->operand_count};
     struct why why = {""};
     struct client *client;
     int code = ARGS_DONE;
@@ -134,7 +159,7 @@ static int export_verb_server(const struct args *args)
         return code;
     }
     if (export_read_server(&export, client, &why) == ERR_NONE) {
-        export_verb_print(args, &export);
+        code = export_verb_print(args, &export);
     } else {
         code = cli_failed(&why);
     }

@@ -42,9 +42,16 @@ struct export_secret {
 
 struct export
 {
+    /* In: names of topics, with * and ?; borrowed. None: the whole cluster. */
+    const char *const *patterns;
+    size_t patterns_count;
     struct str cluster_id;       /* may be null */
     struct export_topic *topics; /* sorted by name */
     size_t count;
+    /* Kafka's topics that are left out because Tidemark reserves their names.
+     */
+    size_t reserved_count;
+    struct str reserved; /* one of them */
     /* What the brokers set for all topics; known only by Kafka's protocol. */
     struct export_configs defaults;
     int64_t plugin_memory_bytes; /* the broker's limit, if it was set; else 0 */
@@ -62,6 +69,11 @@ void export_find_secrets(struct export *export);
 MUST_USE enum err export_read_server(struct export *export,
                                      struct client *client, struct why *why);
 
+/* After reading: a pattern that selected no topic, or NULL. */
+const char *export_find_unmatched(const struct export *export);
+/* The assignors to write. NULL: none, also if patterns select topics. */
+const struct lineup *export_assignors(const struct export *export);
+
 /* Writes a config file whose plan against this cluster is empty. */
 void export_write_lua(const struct export *export, FILE *out);
 /* Writes an object for each topic and each assignor, without sources. */
@@ -71,6 +83,8 @@ void export_write_json(const struct export *export, FILE *out);
  */
 struct export_config export_config_of(struct str name, struct str value,
                                       struct arena *arena);
+/* For the readers: whether the patterns select the topic. */
+bool export_selects(const struct export *export, struct str topic);
 /* For the readers: sorts topics and configs. */
 void export_sort(struct export *export);
 

@@ -80,8 +80,7 @@ static void json_topic(FILE *out, const struct export_topic *topic)
 
 void export_write_json(const struct export *export, FILE *out)
 {
-    const struct lineup *assignors =
-        export->state == NULL ? NULL : state_assignors(export->state);
+    const struct lineup *assignors = export_assignors(export);
 
     for (size_t i = 0; i < export->count; i++) {
         json_topic(out, &export->topics[i]);

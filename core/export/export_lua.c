@@ -191,8 +191,8 @@ static void file_write_head(struct file_writer *w, const struct export *export)
     const char *id = file_comment(w, export->cluster_id);
     int32_t partitions = 0;
 
-    fprintf(w->out,
-            "-- The topics of the cluster %s, from `tidemark export`.\n", id);
+    fprintf(w->out, "-- %s topics of the cluster %s, from `tidemark export`.\n",
+            export->patterns_count > 0 ? "Selected" : "The", id);
     if (export->state != NULL) {
         fprintf(w->out,
                 "-- To tie this file to that cluster, uncomment the next "
@@ -244,9 +244,7 @@ void export_write_lua(const struct export *export, FILE *out)
         file_write_topic(&w, &export->topics[i]);
     }
     fputs("}\n", w.out);
-    if (export->state != NULL) {
-        file_write_groups(&w, state_assignors(export->state));
-    }
+    file_write_groups(&w, export_assignors(export));
     file_write_part(&options,
                     "\n-- Large options of plugins.\nlocal options = {\n",
                     "}\n", out);

@@ -105,6 +105,6 @@ void export_find_secrets(struct export *export)
         secrets_check(&secrets, topic->name, topic->shadow);
         secrets_check_lineup(&secrets, topic->name, topic->serializers);
     }
-    secrets_check_lineup(&secrets, STR_LIT(""), state_assignors(export->state));
+    secrets_check_lineup(&secrets, STR_LIT(""), export_assignors(export));
     map_fini(&secrets.described);
 }

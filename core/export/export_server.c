@@ -24,7 +24,14 @@ static enum err server_take_topic(struct export *export,
 {
     struct export_topic *out;
 
-    if (topic->is_internal || topic_name_is_reserved(topic->name)) {
+    if (topic->is_internal || !export_selects(export, topic->name)) {
+        return ERR_NONE;
+    }
+    if (topic_name_is_lanes(topic->name)) {
+        export->reserved = topic->name;
+        export->reserved_count++;
+    }
+    if (topic_name_is_reserved(topic->name)) {
         return ERR_NONE;
     }
     if (topic->partitions_count < 1) {

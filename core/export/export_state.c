@@ -61,6 +61,7 @@ static void export_take_topic(struct export *export, const struct topic *topic)
     struct export_topic *out;
 
     if (topic->is_lanes || topic_name_is_reserved(topic->name) ||
+        !export_selects(export, topic->name) ||
         (owner != NULL && !export_is_changed(topic, owner))) {
         return;
     }

@@ -2,11 +2,13 @@
 import json
 import pathlib
 import shutil
+import subprocess
 
 import pytest
 
 import calls
 import clients
+from proxy import Proxy
 from test_apply import PLUGINS, Site
 from test_config import run
 from test_plan import all_configs, alter
@@ -151,11 +153,12 @@ def test_an_export_warns_of_secrets_in_plain_text(site):
         "export", "--server", site.broker.bootstrap)[1]
 
 
-def export_remotely(broker, folder):
+def export_remotely(broker, folder, *topics, server=None):
     """Without its socket, the broker looks like one on another machine."""
     socket = pathlib.Path(broker.dir()) / "admin.sock"
     away = socket.rename(socket.with_name("away"))
-    done = good(folder, "export", "--server", broker.bootstrap)
+    done = good(folder, "export", "--server", server or broker.bootstrap,
+                *topics)
     away.rename(socket)
     return done
 
@@ -173,6 +176,54 @@ def test_a_broker_without_a_local_socket_is_read_by_the_protocol(
     assert '-- ["leader.replication.throttled.replicas"] = "0:1"' in done.stdout
     (site.path / "config.lua").write_text(done.stdout)
     assert "Nothing to do: 2 unmanaged." in site.run("plan")[0]
+
+
+def test_operands_select_topics(site, tmp_path):
+    (site.path / "config.lua").write_text(
+        "topics = { a1 = {}, a2 = {}, b = {}, c = { partitioner = 'first' } }"
+        " groups = { g = { assignor = 'deal' } }")
+    site.apply()
+    for out in (site.run("export", "--json", "b", "a?", "a*")[0],
+                export_remotely(site.broker, tmp_path, "--json", "b",
+                                "a*").stdout):
+        assert [json.loads(line).get("topic")
+                for line in out.splitlines()] == ["a1", "a2", "b"]
+    text = site.run("export", "b")[0]
+    assert "first" not in text and "deal" not in text
+    out, err = site.run("export", "b", "d*", code=1)
+    assert out == "" and 'no topic matches "d*"' in err
+
+
+def test_a_tiny_ratio_is_not_rounded(site):
+    calls.create(site.raw, "a", **{"min.cleanable.dirty.ratio": "1.0E-9"})
+    calls.create(site.raw, "b", **{"min.cleanable.dirty.ratio": "1.0E-4"})
+    text = site.run("export")[0]
+    assert '"1.0E-9"' in text and '"0.0001"' in text
+    (site.path / "config.lua").write_text(text)
+    site.run("plan")
+
+
+def test_a_full_disk_is_named(site):
+    with open("/dev/full", "w") as full:
+        done = subprocess.run(
+            [clients.PROGRAM, "export", "--data", site.broker.dir()], text=True,
+            stdout=full, stderr=subprocess.PIPE, timeout=60, check=False)
+    assert done.returncode == 1 and "No space left on device" in done.stderr
+
+
+def test_a_foreign_topic_with_a_reserved_name_gets_a_warning(site, tmp_path):
+    def add_topic(answer):
+        proxy.redirect(answer)
+        answer["Topics"] += [{**topic, "Name": "__lanes.mine"}
+                             for topic in answer["Topics"]
+                             if topic["Name"] == "a"]
+
+    site.declare("{ a = { partitioner = 'first' } }")
+    site.apply()
+    with Proxy(site.broker.bootstrap, answers={"Metadata": add_topic}) as proxy:
+        done = export_remotely(site.broker, tmp_path, server=proxy.bootstrap)
+    assert "1 topic is left out, such as __lanes.mine" in done.stderr
+    assert "__lanes" not in done.stdout
 
 
 def test_the_defaults_of_a_remote_broker_are_named(start_broker, tmp_path):
