@@ -69,7 +69,7 @@ static struct str plan_author_text(const struct author *by, struct arena *arena)
                              STR_ARG(value_escape(arena, parts[i])));
         }
     }
-    return text.len > 0 ? text : STR_LIT("a client");
+    return text.len > 0 ? text : STR_LIT("the broker");
 }
 
 /* "2026-11-25T10:00:00Z" */

@@ -170,7 +170,7 @@ def test_a_shorter_retention_of_dead_letters_is_a_loss_too(site):
                  "['retention.ms'] = '9d', ['cleanup.policy'] = '' } }")
     out, err = site.run("plan", code=2)
     assert "retention.ms differs from dead_letter.retention of t" in err
-    assert '-> ""' in out
+    assert '-> ""' in out and "set by the broker" in out
 
 
 def answer(site, *answers):
