@@ -10,18 +10,36 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* The groups of all brokers. */
+/* So many groups go into one request, which keeps its answer small. */
+enum { GROUP_BATCH_MAX = 500 };
+
+struct group_row {
+    struct list_groups_response_listed_group listed;
+    int32_t node;    /* the broker that has listed it */
+    int64_t members; /* -1: unknown */
+    int64_t lag;     /* likewise */
+};
+
+/* The groups of all brokers, one broker after another. */
 struct group_list {
-    struct list_groups_response_listed_group *groups;
+    struct group_row *groups;
     size_t count;
 };
 
 static int group_verb_compare(const void *a, const void *b)
 {
-    const struct list_groups_response_listed_group *x = a;
-    const struct list_groups_response_listed_group *y = b;
+    const struct group_row *x = a;
+    const struct group_row *y = b;
 
-    return str_cmp(x->group_id, y->group_id);
+    return str_cmp(x->listed.group_id, y->listed.group_id);
+}
+
+static void group_verb_sort(struct group_list *list)
+{
+    if (list->count > 0) {
+        qsort(list->groups, list->count, sizeof(*list->groups),
+              group_verb_compare);
+    }
 }
 
 /* Each broker tells of the groups that it coordinates. */
@@ -29,7 +47,7 @@ static enum err group_verb_ask_node(struct client *client, int32_t node,
                                     struct arena *arena,
                                     struct group_list *list, struct why *why)
 {
-    struct list_groups_response_listed_group *groups;
+    struct group_row *groups;
     struct list_groups_request request;
     struct list_groups_response response;
     struct exchange x = {.arena = arena};
@@ -55,7 +73,8 @@ static enum err group_verb_ask_node(struct client *client, int32_t node,
         groups[i] = list->groups[i];
     }
     for (int32_t i = 0; i < response.groups_count; i++) {
-        groups[list->count++] = response.groups[i];
+        groups[list->count++] =
+            (struct group_row){response.groups[i], node, -1, -1};
     }
     list->groups = groups;
     return ERR_NONE;
@@ -80,10 +99,6 @@ static enum err group_verb_ask(struct client *client, struct arena *arena,
                                       arena, list, why);
         }
     } while (client_retry(client, err, deadline_ms));
-    if (!err && list->count > 0) {
-        qsort(list->groups, list->count, sizeof(*list->groups),
-              group_verb_compare);
-    }
     return err;
 }
 
@@ -126,65 +141,90 @@ static struct str group_verb_offset(struct arena *arena, int64_t number)
     return number < 0 ? STR_LIT("-") : print_number(arena, number);
 }
 
-/* -1: unknown. */
-struct group_sums {
-    int64_t members;
-    int64_t lag;
-};
-
-/* The sums of each group. After an error of the cluster, the other groups stay
- * unknown, because each would wait for the same error. */
-static struct group_sums *group_verb_sums(struct client *client,
-                                          const struct group_list *list,
-                                          struct arena *arena)
+/* Whether the error concerns only one group. */
+static bool group_verb_is_own_error(enum err err)
 {
-    struct group_sums *sums = arena_array(arena, list->count, sizeof(*sums));
-    struct group_topics topics = {0};
-    bool goes_on = true;
-
-    for (size_t i = 0; i < list->count; i++) {
-        struct group_state state = {.partitions_count = 0};
-        struct arena scratch = {0};
-        struct why why = {{0}};
-        enum err err = goes_on
-                           ? group_state_ask(client, list->groups[i].group_id,
-                                             &topics, &scratch, &state, &why)
-                           : ERR_CANCELLED;
-
-        sums[i] = err ? (struct group_sums){-1, -1}
-                      : (struct group_sums){state.group->members_count,
-                                            group_state_lag(&state)};
-        if (goes_on && err && err != ERR_GROUP_ID_NOT_FOUND &&
-            err != ERR_INVALID_GROUP_ID &&
-            err != ERR_GROUP_AUTHORIZATION_FAILED) {
-            (void)why_wrap(&why, err, "members and lag are incomplete");
-            (void)cli_failed(&why);
-            goes_on = false;
-        }
-        arena_reset(&scratch);
-    }
-    group_topics_fini(&topics);
-    return sums;
+    return err == ERR_GROUP_ID_NOT_FOUND || err == ERR_INVALID_GROUP_ID ||
+           err == ERR_GROUP_AUTHORIZATION_FAILED;
 }
 
-static void group_verb_list_json(const struct group_list *list,
-                                 const struct group_sums *sums)
+/* Fills the members and the lag of groups that one broker has listed. The
+ * result is an error of the cluster. */
+static enum err group_verb_sum_batch(struct client *client,
+                                     struct group_row *rows, size_t count,
+                                     struct group_topics *topics,
+                                     struct why *why)
+{
+    struct arena arena = {0};
+    struct group_query *queries = arena_array(&arena, count, sizeof(*queries));
+    enum err err = ERR_NONE;
+
+    for (size_t i = 0; i < count; i++) {
+        queries[i].name = rows[i].listed.group_id;
+    }
+    group_state_ask_many(client, queries, count, topics, &arena);
+    for (size_t i = 0; !err && i < count; i++) {
+        struct group_query *it = &queries[i];
+        struct arena scratch = {0};
+
+        /* The group may have moved, the answer may have been full, or the
+         * error may be that of another group. */
+        if (it->err) {
+            it->err = group_state_ask(client, it->name, topics, &scratch,
+                                      &it->state, why);
+        }
+        if (!it->err) {
+            rows[i].members = it->state.group->members_count;
+            rows[i].lag = group_state_lag(&it->state);
+        }
+        err = group_verb_is_own_error(it->err) ? ERR_NONE : it->err;
+        arena_reset(&scratch);
+    }
+    arena_reset(&arena);
+    return err;
+}
+
+/* Fills the members and the lag of each group. After an error of the cluster,
+ * the other groups stay unknown, because each would wait for the same error. */
+static void group_verb_sum(struct client *client, struct group_list *list)
+{
+    struct group_topics topics = {0};
+    struct why why = {{0}};
+    enum err err = ERR_NONE;
+
+    for (size_t first = 0, end = 0; !err && first < list->count; first = end) {
+        while (end < MIN(list->count, first + GROUP_BATCH_MAX) &&
+               list->groups[end].node == list->groups[first].node) {
+            end++;
+        }
+        err = group_verb_sum_batch(client, &list->groups[first], end - first,
+                                   &topics, &why);
+    }
+    if (err) {
+        (void)why_wrap(&why, err, "members and lag are incomplete");
+        (void)cli_failed(&why);
+    }
+    group_topics_fini(&topics);
+}
+
+static void group_verb_list_json(const struct group_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
+        const struct group_row *row = &list->groups[i];
+
         fputs("{\"group\":", stdout);
-        print_json_text(stdout, list->groups[i].group_id);
+        print_json_text(stdout, row->listed.group_id);
         fputc(',', stdout);
-        group_verb_member("state", list->groups[i].group_state);
+        group_verb_member("state", row->listed.group_state);
         fputc(',', stdout);
-        group_verb_member("protocol_type", list->groups[i].protocol_type);
-        group_verb_number("members", sums[i].members);
-        group_verb_number("lag", sums[i].lag);
+        group_verb_member("protocol_type", row->listed.protocol_type);
+        group_verb_number("members", row->members);
+        group_verb_number("lag", row->lag);
         fputs("}\n", stdout);
     }
 }
 
 static void group_verb_list_table(const struct group_list *list,
-                                  const struct group_sums *sums,
                                   struct arena *arena)
 {
     struct print_table table = {
@@ -193,11 +233,12 @@ static void group_verb_list_table(const struct group_list *list,
         .columns = 5};
 
     for (size_t i = 0; i < list->count; i++) {
-        struct str cells[] = {list->groups[i].group_id,
-                              group_verb_cell(list->groups[i].group_state),
-                              group_verb_cell(list->groups[i].protocol_type),
-                              group_verb_offset(arena, sums[i].members),
-                              group_verb_offset(arena, sums[i].lag)};
+        const struct group_row *row = &list->groups[i];
+        struct str cells[] = {row->listed.group_id,
+                              group_verb_cell(row->listed.group_state),
+                              group_verb_cell(row->listed.protocol_type),
+                              group_verb_offset(arena, row->members),
+                              group_verb_offset(arena, row->lag)};
 
         print_table_add(&table, cells);
     }
@@ -217,11 +258,14 @@ int group_verb_list(const struct args *args)
     }
     if (group_verb_ask(client, &arena, &list, &why)) {
         code = cli_failed(&why);
-    } else if (args_has(args, "json")) {
-        group_verb_list_json(&list, group_verb_sums(client, &list, &arena));
     } else {
-        group_verb_list_table(&list, group_verb_sums(client, &list, &arena),
-                              &arena);
+        group_verb_sum(client, &list);
+        group_verb_sort(&list);
+        if (args_has(args, "json")) {
+            group_verb_list_json(&list);
+        } else {
+            group_verb_list_table(&list, &arena);
+        }
     }
     client_close(client);
     arena_reset(&arena);
@@ -237,9 +281,11 @@ static void group_verb_unknown(struct client *client, struct str group,
     struct arena arena = {0};
 
     if (group_verb_ask(client, &arena, &list, NULL) == ERR_NONE) {
+        group_verb_sort(&list);
         for (size_t i = 0; i < list.count; i++) {
-            args_guess(&guess, list.groups[i].group_id,
-                       list.groups[i].group_id);
+            struct str name = list.groups[i].listed.group_id;
+
+            args_guess(&guess, name, name);
         }
     }
     if (str_is_null(guess.nearest)) {

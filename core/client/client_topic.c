@@ -2,6 +2,7 @@
 #include "client/client_topic.h"
 
 #include "base/args.h"
+#include "base/map.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -84,6 +85,12 @@ static int client_compare_partitions(const void *a, const void *b)
     return x->partition_index < y->partition_index ? -1 : 1;
 }
 
+static void client_sort_partitions(struct metadata_response_topic *topic)
+{
+    qsort(topic->partitions, (size_t)topic->partitions_count,
+          sizeof(*topic->partitions), client_compare_partitions);
+}
+
 enum err client_topic(struct client *client, struct str name, bool create,
                       struct arena *arena,
                       struct metadata_response_topic **topic, struct why *why)
@@ -118,8 +125,7 @@ enum err client_topic_for(struct client *client, struct str name, bool create,
         *topic = response.topics; /* the arena's */
         err = client_topic_ready(*topic, needed);
         if (!err) {
-            qsort((*topic)->partitions, (size_t)(*topic)->partitions_count,
-                  sizeof(*(*topic)->partitions), client_compare_partitions);
+            client_sort_partitions(*topic);
             return ERR_NONE;
         }
         /* A topic that is just being created is unknown for a moment. */
@@ -133,6 +139,40 @@ enum err client_topic_for(struct client *client, struct str name, bool create,
         client_try_another(client);
         client_sleep(client, 100);
     }
+}
+
+enum err client_topic_many(struct client *client, const struct str *names,
+                           size_t count, struct arena *arena,
+                           struct metadata_response_topic **out,
+                           struct why *why)
+{
+    struct client_topics wanted = {.names = names, .count = (int32_t)count};
+    struct metadata_response response;
+    struct map answered = {0};
+    enum err err = client_metadata(client, &wanted, arena, &response, why);
+
+    for (int32_t i = 0; !err && i < response.topics_count; i++) {
+        (void)map_put(&answered, response.topics[i].name, &response.topics[i]);
+    }
+    for (size_t i = 0; !err && i < count; i++) {
+        enum err state = ERR_MALFORMED;
+
+        out[i] = map_find(&answered, names[i]);
+        if (out[i] != NULL) {
+            state = client_topic_ready(out[i], CLIENT_NO_LEADERS);
+        }
+        if (state == ERR_NONE) {
+            client_sort_partitions(out[i]);
+        } else if (state == ERR_UNKNOWN_TOPIC_OR_PARTITION) {
+            out[i] = NULL;
+        } else {
+            /* This call waits for a new topic, and explains other errors. */
+            err = client_topic_for(client, names[i], false, CLIENT_NO_LEADERS,
+                                   arena, &out[i], why);
+        }
+    }
+    map_fini(&answered);
+    return err;
 }
 
 enum err client_choose_partition(struct metadata_response_topic *topic,

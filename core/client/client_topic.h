@@ -35,6 +35,14 @@ MUST_USE enum err client_topic_for(struct client *client, struct str name,
                                    struct metadata_response_topic **topic,
                                    struct why *why);
 
+/* The metadata of many topics with one request; partitions may have the leader
+ * -1. out: for each name, in the arena; NULL if the topic does not exist. */
+MUST_USE enum err client_topic_many(struct client *client,
+                                    const struct str *names, size_t count,
+                                    struct arena *arena,
+                                    struct metadata_response_topic **out,
+                                    struct why *why);
+
 /* Leaves only this partition in the topic.
  * Errors: ERR_INVALID (the topic does not have it). */
 MUST_USE enum err client_choose_partition(struct metadata_response_topic *topic,

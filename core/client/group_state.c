@@ -1,7 +1,8 @@
 /* group_state.c - see group_state.h.
  *
  * The coordinator tells of the members, then of the committed offsets; the
- * leaders tell the ends of the partitions, topic by topic. */
+ * leaders tell the ends of the partitions. Each of these steps is one request
+ * to a broker, however many groups and topics there are. */
 #include "client/group_state.h"
 
 #include "base/map.h"
@@ -11,25 +12,33 @@
 #include "wire/offset_fetch.h"
 #include <stdlib.h>
 
+/* The first version of OffsetFetch that takes many groups: KIP-709. */
+enum { GROUP_FETCH_MANY_VERSION = 8 };
+
 struct group_found {
     struct group_partition partition;
     struct group_found *next;
 };
 
-/* An entry of struct group_topics. */
-struct group_topic {
-    struct metadata_response_topic *topic; /* NULL: it is gone */
-    int64_t *ends;                         /* by partition; NULL: not asked */
-    int64_t *firsts;
-};
-
-/* Partitions as they are found. */
+/* The partitions of a group as they are found. */
 struct group_finds {
     struct arena *arena; /* borrowed */
-    struct group_topics *topics;
+    struct group_query *query;
+    bool has_offsets;  /* the coordinator has answered for them */
     struct map places; /* "INDEX TOPIC" -> struct group_found */
     struct group_found *newest;
     size_t count;
+};
+
+/* Groups that are asked for together. Borrows everything but by_name. */
+struct group_batch {
+    struct client *client;
+    struct arena *arena;
+    struct group_topics *topics;
+    int32_t node; /* the coordinator */
+    struct group_finds *groups;
+    size_t count;
+    struct map by_name; /* of the groups; Kafka answers in any order */
 };
 
 int64_t group_partition_lag(const struct group_partition *partition)
@@ -61,7 +70,8 @@ int64_t group_state_lag(const struct group_state *state)
 
 void group_topics_fini(struct group_topics *topics)
 {
-    map_fini(&topics->by_name);
+    map_fini(&topics->ends);
+    map_fini(&topics->firsts);
     arena_reset(&topics->arena);
 }
 
@@ -88,34 +98,46 @@ static struct group_partition *group_find(struct group_finds *finds,
     return &found->partition;
 }
 
-static enum err group_ask_members(struct client *client, int32_t node,
-                                  struct str name, struct arena *arena,
-                                  struct group_state *out, struct why *why)
+/* Takes the broker's code as the error of the group, unless it has one.
+ * what: the start of the message. */
+static void group_take_error(struct group_query *query, int16_t code,
+                             const char *what, struct why *why)
+{
+    enum err err = client_error(code);
+
+    if (err && !query->err) {
+        query->err = why_set(why, err, "%s \"%.*s\": %s", what,
+                             STR_ARG(query->name), err_text(err));
+    }
+}
+
+static enum err group_ask_members(struct group_batch *batch, struct why *why)
 {
     struct describe_groups_request request;
     struct describe_groups_response response;
-    struct exchange x = {.arena = arena};
-    enum err err =
-        client_exchange(client, node, &x, API_DESCRIBE_GROUPS, 5, why);
+    struct exchange x = {.arena = batch->arena};
+    enum err err = client_exchange(batch->client, batch->node, &x,
+                                   API_DESCRIBE_GROUPS, 5, why);
 
-    if (!err) {
-        describe_groups_request_init(&request);
-        request.groups = &name;
-        request.groups_count = 1;
-        request.include_rebalance_reason = true;
-        err = EXCHANGE_ASK(describe_groups, &x, &request, &response, why);
+    if (err) {
+        return err;
     }
-    if (!err && response.groups_count != 1) {
-        err = why_set(why, ERR_MALFORMED,
-                      "the broker does not tell of the one group it was asked "
-                      "for");
+    describe_groups_request_init(&request);
+    request.groups =
+        arena_array(batch->arena, batch->count, sizeof(*request.groups));
+    for (size_t i = 0; i < batch->count; i++) {
+        request.groups[request.groups_count++] = batch->groups[i].query->name;
     }
-    if (!err) {
-        out->group = response.groups; /* the arena's */
-        err = client_error(response.groups->error_code);
-        if (err) {
-            err = why_set(why, err, "group \"%.*s\": %s", STR_ARG(name),
-                          err_text(err));
+    request.include_rebalance_reason = true;
+    err = EXCHANGE_ASK(describe_groups, &x, &request, &response, why);
+    for (int32_t i = 0; !err && i < response.groups_count; i++) {
+        struct group_finds *finds =
+            map_find(&batch->by_name, response.groups[i].group_id);
+
+        if (finds != NULL) {
+            finds->query->state.group = &response.groups[i]; /* the arena's */
+            group_take_error(finds->query, response.groups[i].error_code,
+                             "group", why);
         }
     }
     return err;
@@ -147,33 +169,93 @@ static void group_take_assignment(
     }
 }
 
-static enum err group_ask_offsets(struct client *client, int32_t node,
-                                  struct str name, struct group_finds *finds,
-                                  struct why *why)
+/* Runs an OffsetFetch of a version that takes one group. */
+static enum err group_fetch_one(struct exchange *x, struct group_finds *finds,
+                                struct why *why)
 {
     struct offset_fetch_request request;
     struct offset_fetch_response response;
-    struct exchange x = {.arena = finds->arena};
-    enum err err = client_exchange(client, node, &x, API_OFFSET_FETCH, 7, why);
+    enum err err;
 
-    if (!err) {
-        offset_fetch_request_init(&request);
-        request.group_id = name;
-        request.topics_count = -1; /* all */
-        err = EXCHANGE_ASK(offset_fetch, &x, &request, &response, why);
+    offset_fetch_request_init(&request);
+    request.group_id = finds->query->name;
+    request.topics_count = -1; /* all */
+    err = EXCHANGE_ASK(offset_fetch, x, &request, &response, why);
+    if (err) {
+        return err;
     }
-    if (!err && response.error_code != 0) {
-        err = client_error(response.error_code);
-        err = why_set(why, err, "offsets of group \"%.*s\": %s", STR_ARG(name),
-                      err_text(err));
-    }
-    for (int32_t i = 0; !err && i < response.topics_count; i++) {
+    finds->has_offsets = true;
+    group_take_error(finds->query, response.error_code, "offsets of group",
+                     why);
+    for (int32_t i = 0; i < response.topics_count; i++) {
         const struct offset_fetch_response_topic *topic = &response.topics[i];
 
         for (int32_t j = 0; j < topic->partitions_count; j++) {
             group_find(finds, topic->name, topic->partitions[j].partition_index)
                 ->committed = topic->partitions[j].committed_offset;
         }
+    }
+    return ERR_NONE;
+}
+
+static void group_take_offsets(struct group_finds *finds,
+                               const struct offset_fetch_response_group *group,
+                               struct why *why)
+{
+    finds->has_offsets = true;
+    group_take_error(finds->query, group->error_code, "offsets of group", why);
+    for (int32_t i = 0; i < group->topics_count; i++) {
+        const struct offset_fetch_response_topics *topic = &group->topics[i];
+
+        for (int32_t j = 0; j < topic->partitions_count; j++) {
+            group_find(finds, topic->name, topic->partitions[j].partition_index)
+                ->committed = topic->partitions[j].committed_offset;
+        }
+    }
+}
+
+/* Runs an OffsetFetch for all groups. */
+static enum err group_fetch_all(struct exchange *x, struct group_batch *batch,
+                                struct why *why)
+{
+    struct offset_fetch_request request;
+    struct offset_fetch_response response;
+    enum err err;
+
+    offset_fetch_request_init(&request);
+    request.groups_count = (int32_t)batch->count;
+    request.groups =
+        arena_array(batch->arena, batch->count, sizeof(*request.groups));
+    for (size_t i = 0; i < batch->count; i++) {
+        offset_fetch_request_group_init(&request.groups[i]);
+        request.groups[i].group_id = batch->groups[i].query->name;
+        request.groups[i].topics_count = -1; /* all */
+    }
+    err = EXCHANGE_ASK(offset_fetch, x, &request, &response, why);
+    for (int32_t i = 0; !err && i < response.groups_count; i++) {
+        struct group_finds *finds =
+            map_find(&batch->by_name, response.groups[i].group_id);
+
+        if (finds != NULL) {
+            group_take_offsets(finds, &response.groups[i], why);
+        }
+    }
+    return err;
+}
+
+static enum err group_ask_offsets(struct group_batch *batch, struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    for (size_t i = 0; !err && i < batch->count; i++) {
+        struct exchange x = {.arena = batch->arena};
+
+        err = client_exchange(batch->client, batch->node, &x, API_OFFSET_FETCH,
+                              GROUP_FETCH_MANY_VERSION, why);
+        if (!err && x.version == GROUP_FETCH_MANY_VERSION) {
+            return group_fetch_all(&x, batch, why);
+        }
+        err = err ? err : group_fetch_one(&x, &batch->groups[i], why);
     }
     return err;
 }
@@ -190,123 +272,187 @@ static int group_compare(const void *a, const void *b)
     return x->index < y->index ? -1 : x->index > y->index;
 }
 
-static enum err group_find_topic(struct client *client,
-                                 struct group_topics *topics, struct str name,
-                                 struct group_topic **out, struct why *why)
+/* Adds the assigned partitions to the committed ones, and puts all of them
+ * into the state. A group with an error gets no partitions. */
+static void group_complete(struct group_finds *finds, struct why *why)
 {
-    struct metadata_response_topic *topic = NULL;
-    enum err err;
+    struct group_query *query = finds->query;
+    struct group_state *state = &query->state;
 
-    *out = map_find(&topics->by_name, name);
-    if (*out != NULL) {
-        return ERR_NONE;
+    if (!query->err && (state->group == NULL || !finds->has_offsets)) {
+        query->err = why_set(why, ERR_MALFORMED,
+                             "the broker's answer leaves out group \"%.*s\"",
+                             STR_ARG(query->name));
+    } else if (!query->err && finds->count == 0 &&
+               str_eq(state->group->group_state, STR_LIT("Dead"))) {
+        query->err = ERR_GROUP_ID_NOT_FOUND;
     }
-    err = client_topic_for(client, name, false, CLIENT_NO_LEADERS,
-                           &topics->arena, &topic, why);
-    if (err && err != ERR_UNKNOWN_TOPIC_OR_PARTITION) {
-        return err;
+    if (query->err) {
+        return;
     }
-    *out = ARENA_NEW(&topics->arena, struct group_topic);
-    (*out)->topic = err ? NULL : topic;
-    (void)map_put(&topics->by_name, name, *out);
-    return ERR_NONE;
-}
-
-/* Fills *offsets, unless that is done. place: PLACE_FIRST or PLACE_END. */
-static enum err group_ask_place(struct client *client, struct arena *arena,
-                                const struct metadata_response_topic *topic,
-                                int64_t place, int64_t **offsets,
-                                struct why *why)
-{
-    int64_t *found;
-    enum err err;
-
-    if (*offsets != NULL) {
-        return ERR_NONE;
+    if (str_eq(state->group->protocol_type, STR_LIT("consumer"))) {
+        for (int32_t i = 0; i < state->group->members_count; i++) {
+            group_take_assignment(finds, &state->group->members[i]);
+        }
     }
-    found = arena_array(arena, (size_t)topic->partitions_count, sizeof(*found));
-    err = place_find_known(client, topic, place, found, arena, why);
-    *offsets = err ? NULL : found;
-    return err;
-}
-
-static enum err group_ask_range(struct client *client,
-                                struct group_topics *topics,
-                                struct group_partition *part, struct why *why)
-{
-    struct group_topic *of;
-    enum err err = group_find_topic(client, topics, part->topic, &of, why);
-
-    /* The index is also the partition's place: see client_topic(). */
-    if (err || of->topic == NULL || part->index < 0 ||
-        part->index >= of->topic->partitions_count) {
-        part->is_gone = true;
-        return err;
-    }
-    err = group_ask_place(client, &topics->arena, of->topic, PLACE_END,
-                          &of->ends, why);
-    part->end = err ? -1 : of->ends[part->index];
-    if (part->end >= 0 && part->committed < 0) {
-        err = group_ask_place(client, &topics->arena, of->topic, PLACE_FIRST,
-                              &of->firsts, why);
-        part->first = err ? -1 : of->firsts[part->index];
-    }
-    return err;
-}
-
-/* Sorts the partitions and asks for their ends. */
-static enum err group_complete(struct client *client,
-                               const struct group_finds *finds,
-                               struct group_state *out, struct why *why)
-{
-    enum err err = ERR_NONE;
-    size_t end = finds->count;
-
-    out->partitions_count = finds->count;
-    out->partitions =
-        arena_array(finds->arena, finds->count, sizeof(*out->partitions));
+    state->partitions =
+        arena_array(finds->arena, finds->count, sizeof(*state->partitions));
     for (const struct group_found *found = finds->newest; found != NULL;
          found = found->next) {
-        out->partitions[--end] = found->partition;
+        state->partitions[state->partitions_count++] = found->partition;
     }
     if (finds->count > 0) {
-        qsort(out->partitions, finds->count, sizeof(*out->partitions),
+        qsort(state->partitions, finds->count, sizeof(*state->partitions),
               group_compare);
     }
-    for (size_t i = 0; !err && i < finds->count; i++) {
-        err = group_ask_range(client, finds->topics, &out->partitions[i], why);
-    }
-    return err;
 }
 
-static enum err group_ask_once(struct client *client, struct str group,
-                               struct group_topics *topics, struct arena *arena,
-                               struct group_state *out, struct why *why)
+/* The names of the topics in the batch that `known` does not have, each once.
+ * is_uncommitted: only those with a partition that has no commit. */
+static size_t group_new_topics(const struct group_batch *batch,
+                               const struct map *known, bool is_uncommitted,
+                               struct str **out)
 {
-    struct group_finds finds = {.arena = arena, .topics = topics};
-    int32_t node;
-    enum err err = client_coordinator(client, group, &node, why);
+    struct map seen = {0};
+    struct str name;
+    size_t count = 0;
+    void *value;
 
-    if (!err) {
-        err = group_ask_members(client, node, group, arena, out, why);
+    for (size_t g = 0; g < batch->count; g++) {
+        struct group_state *state = &batch->groups[g].query->state;
+
+        for (size_t i = 0; i < state->partitions_count; i++) {
+            struct group_partition *part = &state->partitions[i];
+
+            if ((!is_uncommitted || part->committed < 0) &&
+                map_find(known, part->topic) == NULL) {
+                (void)map_put(&seen, part->topic, &part->topic);
+            }
+        }
     }
-    if (!err) {
-        err = group_ask_offsets(client, node, group, &finds, why);
+    *out = arena_array(batch->arena, map_count(&seen), sizeof(**out));
+    for (size_t at = 0; map_next(&seen, &at, &name, &value);) {
+        (*out)[count++] = *(struct str *)value;
     }
-    if (!err && finds.count == 0 &&
-        str_eq(out->group->group_state, STR_LIT("Dead"))) {
-        err = ERR_GROUP_ID_NOT_FOUND;
-    }
-    if (!err && str_eq(out->group->protocol_type, STR_LIT("consumer"))) {
-        for (int32_t i = 0; i < out->group->members_count; i++) {
-            group_take_assignment(&finds, &out->group->members[i]);
+    map_fini(&seen);
+    return count;
+}
+
+/* Adds the topics that the batch needs to `known`, with their offsets at this
+ * place: PLACE_FIRST or PLACE_END. */
+static enum err group_ask_place(struct group_batch *batch, int64_t place,
+                                struct map *known, struct why *why)
+{
+    static struct place_topic gone;
+    struct arena *kept = &batch->topics->arena;
+    struct str *names;
+    size_t count = group_new_topics(batch, known, place == PLACE_FIRST, &names);
+    struct metadata_response_topic **topics =
+        arena_array(batch->arena, count, sizeof(topics[0]));
+    struct place_topic *places = arena_array(kept, count, sizeof(*places));
+    size_t found = 0;
+    enum err err = count == 0 ? ERR_NONE
+                              : client_topic_many(batch->client, names, count,
+                                                  kept, topics, why);
+
+    for (size_t i = 0; !err && i < count; i++) {
+        if (topics[i] != NULL) {
+            places[found++] = (struct place_topic){
+                topics[i],
+                arena_array(kept, (size_t)topics[i]->partitions_count,
+                            sizeof(int64_t))};
         }
     }
     if (!err) {
-        err = group_complete(client, &finds, out, why);
+        err = place_find_known_many(batch->client, places, found, place,
+                                    batch->arena, why);
     }
-    map_fini(&finds.places);
+    for (size_t i = 0; !err && i < count; i++) {
+        (void)map_put(known, names[i], topics[i] == NULL ? &gone : places++);
+    }
     return err;
+}
+
+/* The partition's offset in `known`; NULL: the partition does not exist. */
+static const int64_t *group_offset(const struct map *known,
+                                   const struct group_partition *part)
+{
+    const struct place_topic *of = map_find(known, part->topic);
+
+    /* The index is also the partition's place: see client_topic(). */
+    return of->topic == NULL || part->index < 0 ||
+                   part->index >= of->topic->partitions_count
+               ? NULL
+               : &of->offsets[part->index];
+}
+
+static void group_take_ranges(const struct group_topics *topics,
+                              struct group_state *state)
+{
+    for (size_t i = 0; i < state->partitions_count; i++) {
+        struct group_partition *part = &state->partitions[i];
+        const int64_t *end = group_offset(&topics->ends, part);
+        const int64_t *first =
+            part->committed < 0 ? group_offset(&topics->firsts, part) : NULL;
+
+        part->is_gone = end == NULL;
+        part->end = end == NULL ? -1 : *end;
+        part->first = first == NULL || part->end < 0 ? -1 : *first;
+    }
+}
+
+/* The result is the error that concerns all groups. */
+static enum err group_ask_batch(struct group_batch *batch, struct why *why)
+{
+    struct group_topics *topics = batch->topics;
+    enum err err = client_coordinator(
+        batch->client, batch->groups[0].query->name, &batch->node, why);
+
+    err = err ? err : group_ask_members(batch, why);
+    err = err ? err : group_ask_offsets(batch, why);
+    for (size_t i = 0; !err && i < batch->count; i++) {
+        group_complete(&batch->groups[i], why);
+    }
+    err = err ? err : group_ask_place(batch, PLACE_END, &topics->ends, why);
+    err = err ? err : group_ask_place(batch, PLACE_FIRST, &topics->firsts, why);
+    for (size_t i = 0; !err && i < batch->count; i++) {
+        group_take_ranges(topics, &batch->groups[i].query->state);
+    }
+    return err;
+}
+
+/* why: tells of the last error. */
+static void group_ask_once(struct client *client, struct group_query *queries,
+                           size_t count, struct group_topics *topics,
+                           struct arena *arena, struct why *why)
+{
+    struct group_batch batch = {
+        .client = client,
+        .arena = arena,
+        .topics = topics,
+        .groups = arena_array(arena, count, sizeof(*batch.groups)),
+        .count = count};
+    enum err err;
+
+    for (size_t i = 0; i < count; i++) {
+        queries[i] = (struct group_query){.name = queries[i].name};
+        batch.groups[i] =
+            (struct group_finds){.arena = arena, .query = &queries[i]};
+        (void)map_put(&batch.by_name, queries[i].name, &batch.groups[i]);
+    }
+    err = count == 0 ? ERR_NONE : group_ask_batch(&batch, why);
+    for (size_t i = 0; i < count; i++) {
+        queries[i].err = err ? err : queries[i].err;
+        map_fini(&batch.groups[i].places);
+    }
+    map_fini(&batch.by_name);
+}
+
+void group_state_ask_many(struct client *client, struct group_query *queries,
+                          size_t count, struct group_topics *topics,
+                          struct arena *arena)
+{
+    group_ask_once(client, queries, count, topics, arena, NULL);
 }
 
 enum err group_state_ask(struct client *client, struct str group,
@@ -315,6 +461,7 @@ enum err group_state_ask(struct client *client, struct str group,
 {
     static const struct client_topics none = {.count = 0};
     int64_t deadline_ms = client_now_ms() + CLIENT_FAILOVER_MS;
+    struct group_query query = {.name = group};
     struct metadata_response brokers;
     enum err err = client_metadata(client, &none, arena, &brokers, why);
 
@@ -322,7 +469,8 @@ enum err group_state_ask(struct client *client, struct str group,
         return err;
     }
     do {
-        err = group_ask_once(client, group, topics, arena, out, why);
-    } while (client_retry(client, err, deadline_ms));
-    return err;
+        group_ask_once(client, &query, 1, topics, arena, why);
+    } while (client_retry(client, query.err, deadline_ms));
+    *out = query.state;
+    return query.err;
 }

@@ -26,6 +26,13 @@ struct group_state {
     size_t partitions_count;
 };
 
+/* A group of group_state_ask_many(). */
+struct group_query {
+    struct str name;
+    enum err err; /* if there is one, the state is not valid */
+    struct group_state state;
+};
+
 /* The end minus the committed offset. Without a commit, all stored records
  * count. -1: the end is not known. */
 int64_t group_partition_lag(const struct group_partition *partition);
@@ -33,11 +40,12 @@ int64_t group_partition_lag(const struct group_partition *partition);
 /* The lag of all partitions. -1: there is none, or one has no known end. */
 int64_t group_state_lag(const struct group_state *state);
 
-/* The offsets of topics, so that many groups need one question for each topic.
+/* The offsets of topics, so that each topic is asked for only once.
  * Zero is valid. */
 struct group_topics {
-    struct arena arena; /* private, both */
-    struct map by_name;
+    struct arena arena; /* private, all */
+    struct map ends;    /* name -> struct place_topic */
+    struct map firsts;
 };
 
 /* Frees all that it holds. */
@@ -50,5 +58,11 @@ MUST_USE enum err group_state_ask(struct client *client, struct str group,
                                   struct group_topics *topics,
                                   struct arena *arena, struct group_state *out,
                                   struct why *why);
+
+/* The same for groups that share a coordinator, in a few requests and without
+ * retries. An error that concerns all groups becomes the error of each. */
+void group_state_ask_many(struct client *client, struct group_query *queries,
+                          size_t count, struct group_topics *topics,
+                          struct arena *arena);
 
 #endif

@@ -10,6 +10,7 @@
  * `consume --json` prints times as milliseconds since 1970. As text they look
  * like offsets; a number of 13 digits is a time unless a log is so long. */
 #include "base/date.h"
+#include "base/map.h"
 #include "base/units.h"
 #include "client/client_topic.h"
 #include "client/place.h"
@@ -82,42 +83,40 @@ static int32_t place_request(const struct metadata_response_topic *topic,
     return count;
 }
 
-/* One answer; its partitions may come in any order. */
-static enum err place_answer(const struct metadata_response_topic *topic,
-                             const struct list_offsets_response *response,
-                             int64_t *out, struct why *why)
+/* Takes the offsets of a topic; its partitions may come in any order. */
+static enum err place_answer(const struct place_topic *into,
+                             const struct list_offsets_response_topic *answer,
+                             struct why *why)
 {
+    const struct metadata_response_topic *topic = into->topic;
     enum err failed = ERR_NONE;
 
-    for (int32_t t = 0; t < response->topics_count; t++) {
-        for (int32_t p = 0; p < response->topics[t].partitions_count; p++) {
-            const struct list_offsets_response_partition *part =
-                &response->topics[t].partitions[p];
-            enum err err = client_error(part->error_code);
+    for (int32_t p = 0; p < answer->partitions_count; p++) {
+        const struct list_offsets_response_partition *part =
+            &answer->partitions[p];
+        enum err err = client_error(part->error_code);
 
-            if (err) {
-                failed = why_set(why, err, "partition \"%.*s-%" PRId32 "\": %s",
-                                 STR_ARG(topic->name), part->partition_index,
-                                 err_text(err));
-                continue;
-            }
-            for (int32_t i = 0; i < topic->partitions_count; i++) {
-                if (topic->partitions[i].partition_index ==
-                    part->partition_index) {
-                    out[i] = part->offset;
-                }
+        if (err) {
+            failed = why_set(why, err, "partition \"%.*s-%" PRId32 "\": %s",
+                             STR_ARG(topic->name), part->partition_index,
+                             err_text(err));
+            continue;
+        }
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            if (topic->partitions[i].partition_index == part->partition_index) {
+                into->offsets[i] = part->offset;
             }
         }
     }
     return failed;
 }
 
-/* One search for a time in all partitions of a topic. Borrows everything. */
+/* One search for a time in all partitions of topics. Borrows everything. */
 struct place_search {
     struct client *client;
-    const struct metadata_response_topic *topic;
+    struct place_topic *topics; /* an offset of -1 is not known yet */
+    size_t count;
     int64_t timestamp_ms; /* or one of PLACE_ */
-    int64_t *out;         /* an offset a partition; -1: none known yet */
     struct arena *arena;
 };
 
@@ -125,47 +124,98 @@ struct place_search {
 static enum err place_ask(const struct place_search *search, int32_t node,
                           struct why *why)
 {
-    const struct metadata_response_topic *topic = search->topic;
     struct arena *arena = search->arena;
     struct list_offsets_response response;
     struct list_offsets_request request;
-    struct list_offsets_request_topic asked;
     struct exchange x = {.arena = arena};
+    struct map by_name = {0};
+    enum err failed = ERR_NONE;
     enum err err =
         client_exchange(search->client, node, &x, API_LIST_OFFSETS, 7, why);
 
     if (err) {
         return err;
     }
-    list_offsets_request_topic_init(&asked);
-    asked.name = topic->name;
-    asked.partitions = arena_array(arena, (size_t)topic->partitions_count,
-                                   sizeof(*asked.partitions));
-    asked.partitions_count =
-        place_request(topic, node, search->timestamp_ms, asked.partitions);
     list_offsets_request_init(&request);
     request.replica_id = -1;
-    request.topics = &asked;
-    request.topics_count = 1;
+    request.topics = arena_array(arena, search->count, sizeof(*request.topics));
+    for (size_t i = 0; i < search->count; i++) {
+        const struct metadata_response_topic *topic = search->topics[i].topic;
+        struct list_offsets_request_topic *asked =
+            &request.topics[request.topics_count];
+
+        list_offsets_request_topic_init(asked);
+        asked->name = topic->name;
+        asked->partitions = arena_array(arena, (size_t)topic->partitions_count,
+                                        sizeof(*asked->partitions));
+        asked->partitions_count =
+            place_request(topic, node, search->timestamp_ms, asked->partitions);
+        request.topics_count += asked->partitions_count > 0;
+        (void)map_put(&by_name, topic->name, &search->topics[i]);
+    }
     err = EXCHANGE_ASK(list_offsets, &x, &request, &response, why);
-    return err ? err : place_answer(topic, &response, search->out, why);
+    for (int32_t i = 0; !err && i < response.topics_count; i++) {
+        const struct place_topic *into =
+            map_find(&by_name, response.topics[i].name);
+        enum err refused =
+            into ? place_answer(into, &response.topics[i], why) : ERR_NONE;
+
+        failed = refused ? refused : failed;
+    }
+    map_fini(&by_name);
+    return err ? err : failed;
 }
 
-/* Updates the leaders in the topic, where the metadata names new ones. */
+/* Asks each leader once, and gives the last error. */
+static enum err place_ask_leaders(const struct place_search *search,
+                                  struct why *why)
+{
+    struct map asked = {0};
+    enum err failed = ERR_NONE;
+
+    for (size_t t = 0; t < search->count; t++) {
+        const struct metadata_response_topic *topic = search->topics[t].topic;
+
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            int32_t node = topic->partitions[i].leader_id;
+            struct str key = str_sub((const char *)&node, sizeof(node));
+
+            if (node >= 0 && map_put(&asked, key, &asked) == NULL) {
+                enum err err = place_ask(search, node, why);
+
+                failed = err ? err : failed;
+            }
+        }
+    }
+    map_fini(&asked);
+    return failed;
+}
+
+/* Updates the leaders in the topics, where the metadata names new ones. */
 static void place_follow_leaders(const struct place_search *search)
 {
-    const struct metadata_response_topic *topic = search->topic;
-    struct metadata_response_topic *now;
     struct arena arena = {0};
-    enum err err = client_topic_for(search->client, topic->name, false,
-                                    CLIENT_NO_LEADERS, &arena, &now, NULL);
+    struct str *names = arena_array(&arena, search->count, sizeof(*names));
+    struct metadata_response_topic **now =
+        arena_array(&arena, search->count, sizeof(now[0]));
+    enum err err;
 
-    for (int32_t i = 0; !err && i < topic->partitions_count; i++) {
-        int32_t index = topic->partitions[i].partition_index;
+    for (size_t t = 0; t < search->count; t++) {
+        names[t] = search->topics[t].topic->name;
+    }
+    err = client_topic_many(search->client, names, search->count, &arena, now,
+                            NULL);
+    for (size_t t = 0; !err && t < search->count; t++) {
+        const struct metadata_response_topic *topic = search->topics[t].topic;
 
-        if (index >= 0 && index < now->partitions_count &&
-            now->partitions[index].leader_id >= 0) {
-            topic->partitions[i].leader_id = now->partitions[index].leader_id;
+        for (int32_t i = 0; now[t] && i < topic->partitions_count; i++) {
+            int32_t index = topic->partitions[i].partition_index;
+
+            if (index >= 0 && index < now[t]->partitions_count &&
+                now[t]->partitions[index].leader_id >= 0) {
+                topic->partitions[i].leader_id =
+                    now[t]->partitions[index].leader_id;
+            }
         }
     }
     arena_reset(&arena);
@@ -175,28 +225,34 @@ static void place_follow_leaders(const struct place_search *search)
 static enum err place_ask_all(const struct place_search *search,
                               int patience_ms, struct why *why)
 {
-    const struct metadata_response_topic *topic = search->topic;
     int64_t deadline_ms = client_now_ms() + patience_ms;
 
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
-        search->out[i] = -1;
+    for (size_t t = 0; t < search->count; t++) {
+        const struct place_topic *it = &search->topics[t];
+
+        for (int32_t i = 0; i < it->topic->partitions_count; i++) {
+            it->offsets[i] = -1;
+        }
     }
     for (;;) {
-        enum err failed = ERR_NONE;
+        enum err err = place_ask_leaders(search, why);
 
-        for (int32_t i = 0; i < topic->partitions_count; i++) {
-            if (client_is_first_of_leader(topic, i)) {
-                enum err err =
-                    place_ask(search, topic->partitions[i].leader_id, why);
-
-                failed = err ? err : failed;
-            }
-        }
-        if (!client_retry(search->client, failed, deadline_ms)) {
-            return failed;
+        if (!client_retry(search->client, err, deadline_ms)) {
+            return err;
         }
         place_follow_leaders(search);
     }
+}
+
+enum err place_find_known_many(struct client *client,
+                               struct place_topic *topics, size_t count,
+                               int64_t timestamp_ms, struct arena *arena,
+                               struct why *why)
+{
+    struct place_search search = {client, topics, count, timestamp_ms, arena};
+    enum err err = place_ask_all(&search, PLACE_KNOWN_MS, why);
+
+    return client_is_failover(client, err) ? ERR_NONE : err;
 }
 
 enum err place_find_known(struct client *client,
@@ -204,10 +260,8 @@ enum err place_find_known(struct client *client,
                           int64_t timestamp_ms, int64_t *out,
                           struct arena *arena, struct why *why)
 {
-    struct place_search search = {client, topic, timestamp_ms, out, arena};
-    enum err err = place_ask_all(&search, PLACE_KNOWN_MS, why);
-
-    return client_is_failover(client, err) ? ERR_NONE : err;
+    return place_find_known_many(client, &(struct place_topic){topic, out}, 1,
+                                 timestamp_ms, arena, why);
 }
 
 enum err place_find(struct client *client,
@@ -215,7 +269,8 @@ enum err place_find(struct client *client,
                     int64_t timestamp_ms, int64_t *out, struct arena *arena,
                     struct why *why)
 {
-    struct place_search search = {client, topic, timestamp_ms, out, arena};
+    struct place_topic one = {topic, out};
+    struct place_search search = {client, &one, 1, timestamp_ms, arena};
     bool late = false;
     enum err err = place_ask_all(&search, CLIENT_FAILOVER_MS, why);
 

@@ -23,6 +23,18 @@ MUST_USE enum err place_find_known(struct client *client,
                                    int64_t timestamp_ms, int64_t *out,
                                    struct arena *arena, struct why *why);
 
+/* A topic, and the place for the offset of each of its partitions. */
+struct place_topic {
+    const struct metadata_response_topic *topic;
+    int64_t *offsets;
+};
+
+/* The same for different topics, with one request to each leader. */
+MUST_USE enum err place_find_known_many(struct client *client,
+                                        struct place_topic *topics,
+                                        size_t count, int64_t timestamp_ms,
+                                        struct arena *arena, struct why *why);
+
 /* Smaller numbers are always offsets: this is in 2001. */
 #define PLACE_TIME_MIN INT64_C(1000000000000)
 

@@ -163,3 +163,55 @@ def test_one_query_tells_whether_lag_grows_and_when_it_ends(start_broker):
     broker.restart()
     assert select(broker, no_speed) == [(2,)]
     wait_rows(broker.dir(), "select 1 from lag where produced_per_second = 0")
+
+
+def test_the_growth_of_a_new_group_counts_partitions_it_has_not_read(
+        start_broker):
+    """The group reads 1 record of partition 0 a round, and partition 1, for
+    which it has no consumed rate yet, gets 100."""
+    broker = start_broker(**QUICK)
+    question = QUESTIONS["Is lag growing, and when will it be gone?"]
+    with Connection(broker.bootstrap) as raw:
+        create(raw, "t", 2)
+        append(raw, "t", batch([b""] * 2000))
+        new = enter(raw, "new", assignment({"t": [0, 1]}))
+        (first,) = rows(broker.dir(), question)
+        assert (first["records"], first["gone_at"]) == (2000, None)
+        for turn in range(1000):
+            append(raw, "t", batch([b""] * 100), partition=1)
+            assert commit(raw, "new", "t", turn, **new) == 0
+            time.sleep(0.1)
+            (found,) = rows(broker.dir(), question)
+            if (found["growth_per_second"] or 0) > 0:
+                break
+        else:
+            pytest.fail("the lag never grew")
+    assert found["gone_at"] is None
+
+
+def test_group_list_asks_for_many_groups_at_once(start_broker):
+    """More groups than one request takes, on 40 topics."""
+    broker = start_broker(**LISTENER)
+    groups, topics = 1100, 40
+
+    def requests():
+        return sum(count for key, count in Pages(broker).metrics().items()
+                   if key[0] == "tidemark_requests_total")
+
+    with Connection(broker.bootstrap) as raw:
+        for n in range(topics):
+            create(raw, f"t{n}", 2)
+            append(raw, f"t{n}", batch([b"x"] * (10 + n)), partition=1)
+        for first in range(0, groups, 100):
+            for n in range(first, first + 100):
+                raw.send("OffsetCommit", 7, GroupId=f"g{n:04}", Topics=[{
+                    "Name": f"t{n % topics}", "Partitions": [
+                        {"PartitionIndex": 1, "CommittedOffset": n % 7}]}])
+            for _ in range(100):
+                raw.receive_frame()
+    before = requests()
+    listed = map(json.loads,
+                 Cli(broker.bootstrap).lines("group", "list", "--json"))
+    assert [(g["group"], g["members"], g["lag"]) for g in listed] == [
+        (f"g{n:04}", 0, 10 + n % topics - n % 7) for n in range(groups)]
+    assert 0 < requests() - before < 30
