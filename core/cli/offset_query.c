@@ -2,6 +2,7 @@
  */
 #include "cli/offset_list.h"
 
+#include "cli/print.h"
 #include "cli/sql_ask.h"
 #include "cli/sql_bounds.h"
 #include <inttypes.h>
@@ -103,7 +104,7 @@ enum err offset_list_query(struct offset_list *list, char *folder,
 {
     struct query own = {.list = list};
     struct sql_source source = sql_ask_source(folder);
-    struct sql_sink sink = {query_columns, query_row, &own};
+    struct sql_sink sink = {query_columns, query_row, &own, print_warning};
     struct sql_mistake mistake = {.at = SIZE_MAX};
     struct sql *sql = NULL;
     enum err err;

@@ -114,6 +114,13 @@ void print_field(FILE *out, struct str text)
     }
 }
 
+void print_warning(const char *text)
+{
+    fputs("warning: ", stderr);
+    print_field(stderr, str_of(text));
+    fputc('\n', stderr);
+}
+
 void print_json_text(FILE *out, struct str text)
 {
     jsonwrite_text(out, text);

@@ -37,6 +37,9 @@ void print_text(FILE *out, struct str text);
 /* Prints a name or a value within a line, which it cannot break. */
 void print_field(FILE *out, struct str text);
 
+/* Prints "warning: " and the text as one line on stderr. */
+void print_warning(const char *text);
+
 /* JSON: a text in quotes; null for null. Bytes that are no UTF-8 become
  * U+FFFD. */
 void print_json_text(FILE *out, struct str text);

@@ -81,7 +81,7 @@ static bool local_row(void *arg, const struct sql_value *values, size_t count)
 static enum err local_ask(struct local *local, struct sql *sql,
                           const char *query, struct sql_mistake *mistake)
 {
-    struct sql_sink sink = {local_columns, local_row, local};
+    struct sql_sink sink = {local_columns, local_row, local, NULL};
 
     return sql_run(sql, str_of(query), &sink, mistake);
 }
@@ -144,7 +144,7 @@ static bool lost_row(void *arg, const struct sql_value *values, size_t count)
 static enum err groups_ask(struct local *local, struct sql *sql,
                            struct str cluster, struct sql_mistake *mistake)
 {
-    struct sql_sink sink = {local_columns, groups_row, local};
+    struct sql_sink sink = {local_columns, groups_row, local, NULL};
     enum err err = local_ask(local, sql, local_cluster, mistake);
 
     if (!err && !str_eq(local->text, cluster)) {

@@ -52,6 +52,11 @@ void rewrite_fail(struct rewrite *r, size_t at, const char *message)
     }
 }
 
+void rewrite_warn(struct rewrite *r, const char *message)
+{
+    r->warning = r->warning == NULL ? message : r->warning;
+}
+
 bool rewrite_enter(struct rewrite *r)
 {
     if (r->depth == REWRITE_DEPTH_MAX) {
@@ -142,6 +147,7 @@ enum err rewrite_query(sqlite3_stmt *query, struct arena *arena,
         column = select_read(&r, r.count);
     }
     out->text = r.is_changed ? rewrite_join(&r) : STR_NULL;
+    out->warning = r.warning == NULL ? "" : r.warning;
     out->is_time = arena_array(arena, count, sizeof(out->is_time[0]));
     for (size_t i = 0; i < count && column != NULL; i++) {
         out->is_time[i] =

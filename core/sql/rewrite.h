@@ -9,6 +9,7 @@
  *   committed_at < time_number('2020-01-01', 1, 1)
  *
  * It only inserts text. A query that compares times with numbers is unchanged.
+ * A comparison that may be right as it is gets a warning, never an error.
  */
 #ifndef SQL_REWRITE_H
 #define SQL_REWRITE_H
@@ -23,6 +24,7 @@ struct rewritten {
     /* For each column of the result: it is computed from time columns and is a
      * time itself, as max(committed_at) is. */
     bool *is_time;
+    const char *warning; /* the first doubt about the query; empty: none */
 };
 
 /* query: prepared, so its syntax and names are valid. out: in the arena.

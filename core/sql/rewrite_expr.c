@@ -2,6 +2,8 @@
  * operators. */
 #include "sql/rewrite_private.h"
 
+#include <stdlib.h>
+
 enum expr_level {
     LEVEL_NONE,
     LEVEL_OR,
@@ -45,6 +47,15 @@ static struct term *expr_of(struct rewrite *r, size_t first,
                             enum type_kind kind)
 {
     return expr_new(r, first, (struct type){.kind = kind});
+}
+
+/* The result of an operator, a function or CASE. */
+static struct term *expr_computed(struct rewrite *r, size_t first,
+                                  struct type type)
+{
+    type.is_computed = true;
+    type.is_quoted = false;
+    return expr_new(r, first, type);
 }
 
 /* Reads "(" to ")": a query, a row, or one expression. */
@@ -155,11 +166,12 @@ static struct term *expr_primary(struct rewrite *r)
     if (token_is(token, "+ - ~")) {
         struct type type = expr_above(r, LEVEL_SIGN)->type;
 
-        return token_is(token, "+") ? expr_new(r, first, type)
-                                    : expr_of(r, first, TYPE_NUMBER);
+        return expr_computed(
+            r, first,
+            token_is(token, "+") ? type : (struct type){.kind = TYPE_NUMBER});
     }
     if (token_is(token, "case")) {
-        return expr_new(r, first, expr_case(r));
+        return expr_computed(r, first, expr_case(r));
     }
     if (token_is(token, "null true false")) {
         return expr_of(r, first, TYPE_NULL);
@@ -170,16 +182,22 @@ static struct term *expr_primary(struct rewrite *r)
     if (token.kind == TOKEN_STRING && !rewrite_is(r, r->at, ".")) {
         return expr_new(r, first, type_of_string(token_value(token, r->arena)));
     }
+    if (token.kind == TOKEN_NUMBER) {
+        double value = strtod(token_value(token, r->arena).ptr, NULL);
+
+        return expr_new(r, first,
+                        (struct type){.kind = TYPE_NUMBER, .value = value});
+    }
     if (token.kind != TOKEN_WORD && token.kind != TOKEN_QUOTED &&
         token.kind != TOKEN_STRING) {
-        return expr_of(r, first,
-                       token.kind == TOKEN_NUMBER ? TYPE_NUMBER : TYPE_UNKNOWN);
+        return expr_of(r, first, TYPE_UNKNOWN);
     }
     if (!rewrite_is(r, r->at, "(")) {
         return expr_column(r, first);
     }
-    return expr_new(
-        r, first, token_is(token, "cast") ? expr_cast(r) : expr_call(r, token));
+    return token_is(token, "cast")
+               ? expr_new(r, first, expr_cast(r))
+               : expr_computed(r, first, expr_call(r, token));
 }
 
 static bool expr_has_collation(const struct rewrite *r, const struct term *term)
@@ -276,7 +294,7 @@ static struct term *expr_operator(struct rewrite *r, struct term *left,
     } else {
         (void)expr_above(r, level);
     }
-    return expr_new(r, left->first, type);
+    return expr_computed(r, left->first, type);
 }
 
 static enum expr_level expr_next_level(const struct rewrite *r)

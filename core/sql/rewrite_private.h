@@ -2,8 +2,9 @@
  *
  * rewrite.c holds the tokens and the insertions. rewrite_select.c reads queries
  * and resolves names, rewrite_expr.c reads expressions, and rewrite_times.c
- * decides what to convert. SQLite has accepted the query before, so the readers
- * check no syntax and skip the keywords that do not matter here. */
+ * decides what to convert, and rewrite_doubts.c when to warn. SQLite has
+ * accepted the query before, so the readers check no syntax and skip the
+ * keywords that do not matter here. */
 #ifndef SQL_REWRITE_PRIVATE_H
 #define SQL_REWRITE_PRIVATE_H
 
@@ -34,7 +35,11 @@ struct type {
     bool is_made;  /* by one of SQLite's date functions */
     bool is_mixed; /* may also be another text: ifnull(expire_at, 'never') */
     bool is_year;  /* of TYPE_MISTAKEN: '2026', the start of a time as text */
-    bool is_column; /* the value of a time column, unchanged */
+    bool is_column;   /* the value of a time column, unchanged */
+    bool is_shifted;  /* of TYPE_TIME: may be a duration, as at - x may */
+    bool is_quoted;   /* a string constant that is not empty */
+    bool is_computed; /* has no affinity, so SQLite converts no text for it */
+    double value;     /* of a constant number, also in quotes; 0: unknown */
 };
 
 /* An expression, or a column of a table or query. Lists are linked by next. */
@@ -68,6 +73,7 @@ struct rewrite {
     bool is_changed;
     enum err err; /* the first error */
     struct sql_mistake *mistake;
+    const char *warning; /* the first one, or NULL */
     const char *text;
 };
 
@@ -86,6 +92,8 @@ void rewrite_wrap(struct rewrite *r, const struct term *term,
                   const char *before, const char *after);
 /* Fails the query at this token, unless it has failed before. */
 void rewrite_fail(struct rewrite *r, size_t at, const char *message);
+/* Warns about the query, unless it has a warning. message: borrowed. */
+void rewrite_warn(struct rewrite *r, const char *message);
 /* Counts a level of recursion; the caller ends it with r->depth--. False: the
  * query is too deep and has failed. */
 MUST_USE bool rewrite_enter(struct rewrite *r);
@@ -108,6 +116,13 @@ struct term *expr_read(struct rewrite *r);
 /* Reads all expressions up to the token `end`, and skips the keywords and
  * commas between them. Gives the list. */
 struct term *expr_read_all(struct rewrite *r, size_t end);
+
+/* ---- rewrite_doubts.c ---- */
+
+/* Arranges a warning if comparing the two probably does not do what was meant.
+ * The result of the comparison stays the same. */
+void doubt_compare(struct rewrite *r, struct term *a, struct term *b,
+                   bool is_ordered);
 
 /* ---- rewrite_times.c ---- */
 

@@ -70,23 +70,27 @@ struct type type_of_column(const char *table, const char *name,
 
 struct type type_of_string(struct str value)
 {
+    struct type type = {.is_quoted = value.len > 0};
     struct date date;
     int64_t number;
     char *end;
+    double real = strtod(value.ptr, &end);
 
     if (date_parse(value.ptr, &date)) {
-        return (struct type){
-            .kind = TYPE_DATE,
-            .width = value.len == TYPE_DATE_WIDTH ? TYPE_DATE_WIDTH : 0};
+        type.kind = TYPE_DATE;
+        type.width = value.len == TYPE_DATE_WIDTH ? TYPE_DATE_WIDTH : 0;
+    } else if (str_to_i64(value, &number) &&
+               ((number >= 1900 && number < 2200) ||
+                (number >= 19000101 && number < 22000101))) {
+        /* '2026' and '20260131' are meant as dates, not as early 1970. */
+        type.kind = TYPE_MISTAKEN;
+        type.is_year = number < 2200;
+    } else if (*end == '\0') {
+        type.value = real;
+    } else {
+        type.kind = TYPE_TEXT;
     }
-    /* '2026' and '20260131' are meant as dates, not as early 1970. */
-    if (str_to_i64(value, &number) &&
-        ((number >= 1900 && number < 2200) ||
-         (number >= 19000101 && number < 22000101))) {
-        return (struct type){.kind = TYPE_MISTAKEN, .is_year = number < 2200};
-    }
-    (void)strtod(value.ptr, &end);
-    return type_of(*end == '\0' ? TYPE_UNKNOWN : TYPE_TEXT);
+    return type;
 }
 
 struct type type_either(struct type a, struct type b)
@@ -114,6 +118,10 @@ struct type type_either(struct type a, struct type b)
     a.is_unix &= b.is_unix;
     a.is_made |= b.is_made;
     a.is_column &= b.is_column;
+    a.is_shifted |= b.is_shifted;
+    a.is_quoted &= b.is_quoted;
+    a.is_computed &= b.is_computed;
+    a.value = a.value == b.value ? a.value : 0;
     return a;
 }
 
@@ -125,12 +133,29 @@ struct conversion {
     const char *after;
 };
 
-/* Whether text that is not a time is an error. Where it only fails to be equal,
- * as in a join, "no match" is the right answer. */
-static bool type_is_strict(struct type from, struct type to, bool is_ordered)
+/* What happens to text that is not a time. Where it only fails to be equal, as
+ * in a join, "no match" is the right answer. Where the other side may be text
+ * too, the query may be right. */
+static enum time_other type_on_other(struct type from, struct type to,
+                                     bool is_ordered)
 {
-    return !(type_is_time(from) && from.is_mixed) &&
-           (is_ordered || (from.kind == TYPE_TEXT && !to.is_mixed));
+    if ((type_is_time(from) && from.is_mixed) ||
+        !(is_ordered || (from.kind == TYPE_TEXT && !to.is_mixed))) {
+        return TIME_OTHER_STAYS;
+    }
+    return to.kind == TYPE_STAMP || to.is_mixed ? TIME_OTHER_WARNS
+                                                : TIME_OTHER_FAILS;
+}
+
+/* Fails the query, or only warns if `time` may also be another text. */
+static void type_refuse(struct rewrite *r, size_t at, struct type time,
+                        const char *message)
+{
+    if (time.is_mixed) {
+        rewrite_warn(r, message);
+    } else {
+        rewrite_fail(r, at, message);
+    }
 }
 
 /* to: of TYPE_TIME. */
@@ -145,7 +170,8 @@ static struct conversion type_to_number(struct rewrite *r, size_t at,
     if (from.kind == TYPE_MISTAKEN ||
         ((from.kind == TYPE_JULIAN || from.kind == TYPE_NUMERAL) &&
          type_is_ms_or_seconds(to))) {
-        rewrite_fail(r, at, type_use_a_date);
+        type_refuse(r, at, to, type_use_a_date);
+        return (struct conversion){0};
     }
     if (from.kind == TYPE_TIME && (from.is_made || is_scaled)) {
         /* unixepoch() counts seconds, and strftime('%s') gives them as text. */
@@ -158,7 +184,7 @@ static struct conversion type_to_number(struct rewrite *r, size_t at,
     }
     return (struct conversion){
         "time_number(", arena_printf(r->arena, ", %.17g, %d)", to.unit_ms,
-                                     type_is_strict(from, to, is_ordered))
+                                     (int)type_on_other(from, to, is_ordered))
                             .ptr};
 }
 
@@ -170,7 +196,8 @@ static struct conversion type_to_stamp(struct rewrite *r, size_t at,
     /* A year in quotes is the start of a time as text, and compares well. */
     if ((from.kind == TYPE_MISTAKEN && !from.is_year) ||
         from.kind == TYPE_JULIAN) {
-        rewrite_fail(r, at, type_use_a_date);
+        type_refuse(r, at, to, type_use_a_date);
+        return (struct conversion){0};
     }
     if (from.kind == TYPE_TIME) {
         return (struct conversion){
@@ -182,7 +209,9 @@ static struct conversion type_to_stamp(struct rewrite *r, size_t at,
         return (struct conversion){0};
     }
     return (struct conversion){
-        "time_text(", type_is_strict(from, to, is_ordered) ? ", 1)" : ", 0)"};
+        "time_text(", arena_printf(r->arena, ", %d)",
+                                   (int)type_on_other(from, to, is_ordered))
+                          .ptr};
 }
 
 /* How to convert a value that is compared with a value of the type `to`. Fails
@@ -260,10 +289,10 @@ void type_require_alike(struct rewrite *r, size_t at, struct type a,
     if (a.kind != b.kind && a.kind != TYPE_UNKNOWN && b.kind != TYPE_UNKNOWN &&
         (type_convert(r, at, a, to, false).before != NULL ||
          type_convert(r, at, b, to, false).before != NULL)) {
-        rewrite_fail(r, at,
-                     "this compares a time with a value of another form; "
-                     "compare these two columns with = in an ON or WHERE "
-                     "clause, which converts them");
+        type_refuse(r, at, to,
+                    "this compares a time with a value of another form; "
+                    "compare these two columns with = in an ON or WHERE "
+                    "clause, which converts them");
     }
 }
 
@@ -294,6 +323,9 @@ static void type_compare_rows(struct rewrite *r, struct term *rows,
         for (struct term *at = rows; at && at->items; at = at->next) {
             to = type_target(to, at->items->type);
             has_query |= at->is_query;
+            if (at != rows && !has_query) {
+                doubt_compare(r, rows->items, at->items, is_ordered);
+            }
         }
         for (struct term *at = rows; at && at->items; at = at->next) {
             /* The columns of a query cannot be converted, and texts only
@@ -331,8 +363,10 @@ static void type_meet_number(struct rewrite *r, const struct term *term,
 
 void type_compare(struct rewrite *r, struct term *operands, bool is_ordered)
 {
+    size_t mixed_count = 0;
     bool has_number = false;
     bool are_alike = true;
+    bool are_words = true; /* all operands that are not times */
     struct type to;
 
     if (operands == NULL) {
@@ -346,8 +380,14 @@ void type_compare(struct rewrite *r, struct term *operands, bool is_ordered)
         return;
     }
     to = operands->type;
-    for (const struct term *at = operands; at != NULL; at = at->next) {
+    for (struct term *at = operands; at != NULL; at = at->next) {
+        if (at != operands) {
+            doubt_compare(r, operands, at, is_ordered);
+        }
         to = type_target(to, at->type);
+        are_words &= at->type.is_mixed || at->type.kind == TYPE_TEXT ||
+                     at->type.kind == TYPE_MISTAKEN;
+        mixed_count += at->type.is_mixed;
         has_number |= at->type.kind == TYPE_NUMBER;
         are_alike &= at->type.width == operands->type.width;
     }
@@ -358,7 +398,8 @@ void type_compare(struct rewrite *r, struct term *operands, bool is_ordered)
     for (const struct term *at = operands; at != NULL; at = at->next) {
         if (has_number && type_rank(to) == 0) {
             type_meet_number(r, at, is_ordered);
-        } else {
+        } else if (!(at->type.is_mixed && mixed_count == 1 && are_words)) {
+            /* Names among times stay as they are, to compare with a word. */
             type_apply(r, at, to, is_ordered);
         }
     }
@@ -397,10 +438,10 @@ void type_match(struct rewrite *r, const struct term *left,
          sqlite3_strglob("*[0-9%_*?]-[0-9][0-9]*", text) == 0 ||
          sqlite3_strglob("*[0-9%_*?][:T]*", text) == 0 ||
          sqlite3_strglob("*20[0-9][0-9][-%*]*", text) == 0)) {
-        rewrite_fail(r, pattern->first,
-                     "a time is a number, which a pattern of a date never "
-                     "matches; write date(at) = '2026-01-31', or "
-                     "datetime(at) like '2026-01%'");
+        type_refuse(r, pattern->first, left->type,
+                    "a time is a number, which a pattern of a date never "
+                    "matches; write date(at) = '2026-01-31', or "
+                    "datetime(at) like '2026-01%'");
     }
 }
 
@@ -473,6 +514,7 @@ static struct type type_of_sum(struct rewrite *r, struct term *left,
     if (a.kind == TYPE_TIME || b.kind == TYPE_TIME) {
         to = a.kind == TYPE_TIME ? a : b;
         to.is_column = to.is_mixed = false;
+        to.is_shifted |= other->type.value == 0 || other->type.value >= 1e11;
         return to;
     }
     if (a.kind == TYPE_JULIAN && b.kind != TYPE_JULIAN) {
@@ -481,8 +523,20 @@ static struct type type_of_sum(struct rewrite *r, struct term *left,
     return type_of(type_rank(to) > 0 ? TYPE_DERIVED : TYPE_NUMBER);
 }
 
-struct type type_of_operator(struct rewrite *r, struct term *left,
-                             struct token sign, struct term *right)
+/* The result of an operator for two constants; 0 if either is unknown. */
+static double type_fold(double a, struct token sign, double b)
+{
+    if (a == 0 || b == 0 || !token_is(sign, "+ - * /")) {
+        return 0;
+    }
+    if (token_is(sign, "+ -")) {
+        return token_is(sign, "+") ? a + b : a - b;
+    }
+    return token_is(sign, "*") ? a * b : a / b;
+}
+
+static struct type type_of_result(struct rewrite *r, struct term *left,
+                                  struct token sign, struct term *right)
 {
     struct type to = type_target(left->type, right->type);
     double factor = type_constant(r, right);
@@ -503,14 +557,28 @@ struct type type_of_operator(struct rewrite *r, struct term *left,
                                              : left->type.unit_ms / factor;
 
         if (unit_ms > 1e-15 && unit_ms < 1e15) {
-            return type_time(unit_ms);
+            to = type_time(unit_ms);
+            to.is_shifted = left->type.is_shifted;
+            return to;
         }
     }
     return type_of(type_rank(to) > 0 ? TYPE_DERIVED : TYPE_NUMBER);
 }
 
+struct type type_of_operator(struct rewrite *r, struct term *left,
+                             struct token sign, struct term *right)
+{
+    struct type type = type_of_result(r, left, sign, right);
+
+    type.value = type.kind == TYPE_NUMBER
+                     ? type_fold(left->type.value, sign, right->type.value)
+                     : 0;
+    return type;
+}
+
 struct type type_of_cast(struct type from, struct token to)
 {
+    from.is_computed = false;
     if (token_is(to, "text varchar nvarchar char nchar character clob blob")) {
         return from.kind == TYPE_TIME || from.kind == TYPE_DERIVED
                    ? type_of(TYPE_DIGITS)

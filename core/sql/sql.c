@@ -39,7 +39,8 @@ struct sql {
     struct group_live *groups;
     struct permit permit;
     struct records_place read;
-    int64_t now_ms; /* when the query began */
+    int64_t now_ms;     /* when the query began */
+    struct why warning; /* the first one of the query; empty: none */
 };
 
 /* now(): ms since 1970. */
@@ -133,7 +134,7 @@ static enum err sql_define(struct sql *sql, struct why *why)
                  SQLITE_UTF8 | SQLITE_INNOCUOUS, sql, functions[i].call, NULL,
                  NULL) == SQLITE_OK);
     }
-    time_functions_register(sql->db);
+    time_functions_register(sql->db, &sql->warning);
     sql->partitions = partition_live_open(sql->db, sql->source);
     sql->groups = group_live_open(sql->db, sql->source);
     records.source = sql->source;
@@ -293,6 +294,7 @@ static enum err sql_rewrite(struct sql *sql, struct sql_query *query,
     }
     err = rewrite_query(query->statement, &query->arena, &query->rewritten,
                         mistake);
+    (void)why_set(&sql->warning, ERR_INVALID, "%s", query->rewritten.warning);
     if (err || str_is_null(query->rewritten.text)) {
         return err;
     }
@@ -330,6 +332,9 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
             err ? err : live_fill(query.statement, sql->source, &mistake->why);
         sql->permit.is_ours = false;
         is_good = err || sql_step(&query, sink);
+        if (is_good && !err && sql->warning.text[0] != '\0' && sink->warn) {
+            sink->warn(sql->warning.text);
+        }
     }
     if (!is_good) {
         err = mistake_explain(sql->db, text, *at, sql->permit.denied, mistake);

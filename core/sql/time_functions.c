@@ -3,6 +3,7 @@
 
 #include "base/date.h"
 #include "base/must.h"
+#include "base/why.h"
 
 #include <math.h>
 #include <sqlite3.h>
@@ -28,25 +29,32 @@ static const char *time_string(sqlite3_value *value)
 
 /* The result for a value that is neither a time nor a number. */
 static void time_other(sqlite3_context *context, sqlite3_value *value,
-                       sqlite3_value *is_strict)
+                       sqlite3_value *on_other)
 {
+    struct why *warning = sqlite3_user_data(context);
     const char *text = time_string(value);
-    char *message;
+    int how = sqlite3_value_int(on_other);
+    char what[400] = "a blob";
+    struct why why;
 
-    if (sqlite3_value_type(value) == SQLITE_NULL ||
-        sqlite3_value_int(is_strict) == 0) {
-        sqlite3_result_value(context, value);
+    sqlite3_result_value(context, value);
+    if (sqlite3_value_type(value) == SQLITE_NULL || how == TIME_OTHER_STAYS ||
+        (how == TIME_OTHER_WARNS && warning->text[0] != '\0')) {
         return;
     }
-    message = text == NULL
-                  ? sqlite3_mprintf("a blob is not a time; " TIME_REMEDY)
-                  : sqlite3_mprintf("%!.40Q is not a time; " TIME_REMEDY, text);
-    if (message == NULL) {
-        sqlite3_result_error_nomem(context);
-    } else {
-        sqlite3_result_error(context, message, -1);
+    if (text != NULL) {
+        sqlite3_snprintf(sizeof(what), what, "%!.40Q", text);
     }
-    sqlite3_free(message);
+    if (how == TIME_OTHER_WARNS) {
+        (void)why_set(warning, ERR_INVALID,
+                      "%s is not a time, so it is compared as text; for a "
+                      "time, " TIME_REMEDY,
+                      what);
+    } else {
+        (void)why_set(&why, ERR_INVALID, "%s is not a time; " TIME_REMEDY,
+                      what);
+        sqlite3_result_error(context, why.text, -1);
+    }
 }
 
 /* A copy of the value as a number, for sqlite3_value_free(); NULL: it is not a
@@ -119,17 +127,22 @@ static void time_result_text(sqlite3_context *context, double ms)
     sqlite3_result_text(context, text, -1, SQLITE_TRANSIENT);
 }
 
-/* Gives the text if it is the start of a time, with "T" before the hour. */
+/* Gives the text if it is the start of a time, with "T" before the hour. A last
+ * character that sorts after all digits makes it an upper bound: '2026-01~'. */
 static bool time_result_prefix(sqlite3_context *context, const char *text)
 {
-    char prefix[] = "0000-00-00T00:00:00.000";
+    char prefix[] = "0000-00-00T00:00:00.000Z";
     size_t bytes = text == NULL ? SIZE_MAX : strlen(text);
 
     if (bytes >= sizeof(prefix)) {
         return false;
     }
     for (size_t i = 0; i < bytes; i++) {
-        if (prefix[i] == '0' && text[i] >= '0' && text[i] <= '9') {
+        bool is_bound =
+            i + 1 == bytes && (text[i] == '~' || (i >= 4 && text[i] >= 'Z'));
+
+        if (is_bound ||
+            (prefix[i] == '0' && text[i] >= '0' && text[i] <= '9')) {
             prefix[i] = text[i];
         } else if (text[i] != prefix[i] &&
                    (prefix[i] != 'T' || text[i] != ' ')) {
@@ -172,14 +185,40 @@ static void time_seconds(sqlite3_context *context, int count,
     }
 }
 
-void time_functions_register(sqlite3 *db)
+static void time_warn_if_number(sqlite3_context *context, int count,
+                                sqlite3_value **values)
 {
+    struct why *warning = sqlite3_user_data(context);
+    int type = sqlite3_value_type(values[0]);
+
+    (void)count;
+    if ((type == SQLITE_INTEGER || type == SQLITE_FLOAT) &&
+        warning->text[0] == '\0') {
+        (void)why_set(warning, ERR_INVALID,
+                      "a computed number is compared with text, and is less "
+                      "than any text; write numbers without quotes, as in "
+                      "sum(lag) > 100");
+    }
+    sqlite3_result_value(context, values[0]);
+}
+
+void time_functions_register(sqlite3 *db, struct why *warning)
+{
+    static const struct {
+        const char *name;
+        int arguments;
+        void (*call)(sqlite3_context *, int, sqlite3_value **);
+    } functions[] = {
+        {"time_number", 3, time_number},
+        {"time_seconds", 1, time_seconds},
+        {"time_text", 2, time_text},
+        {"warn_if_number", 1, time_warn_if_number},
+    };
     int flags = SQLITE_UTF8 | SQLITE_INNOCUOUS | SQLITE_DETERMINISTIC;
 
-    must(sqlite3_create_function(db, "time_number", 3, flags, NULL, time_number,
-                                 NULL, NULL) == SQLITE_OK);
-    must(sqlite3_create_function(db, "time_seconds", 1, flags, NULL,
-                                 time_seconds, NULL, NULL) == SQLITE_OK);
-    must(sqlite3_create_function(db, "time_text", 2, flags, NULL, time_text,
-                                 NULL, NULL) == SQLITE_OK);
+    for (size_t i = 0; i < ARRAY_COUNT(functions); i++) {
+        must(sqlite3_create_function(
+                 db, functions[i].name, functions[i].arguments, flags, warning,
+                 functions[i].call, NULL, NULL) == SQLITE_OK);
+    }
 }

@@ -12,6 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 
 static sqlite3 *database(void)
 {
+    static struct why warning;
     static sqlite3 *db;
 
     if (db == NULL) {
@@ -22,7 +23,7 @@ static sqlite3 *database(void)
                           NULL, NULL, NULL) == SQLITE_OK);
         must(sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL) ==
              SQLITE_OK);
-        time_functions_register(db);
+        time_functions_register(db, &warning);
     }
     return db;
 }

@@ -152,7 +152,7 @@ static bool world_row(void *arg, const struct sql_value *values, size_t count)
 
 static enum err ask(struct world *w, const char *query)
 {
-    struct sql_sink sink = {world_columns, world_row, w};
+    struct sql_sink sink = {world_columns, world_row, w, NULL};
     enum err err;
 
     w->asked[0] = '\0';
@@ -518,7 +518,6 @@ static void a_time_refuses_what_is_not_a_time(void **state)
         "substr(committed_at, 1, 10) = '1970-01-01'",
         "(committed_at, 1) in (values ('1970-01-01', 1))",
         "exists (select 1 from lag join readable_offsets using (committed_at))",
-        "exists (select 1 from readable_topics where created_at < 'today')",
     };
     struct world *w = *state;
     char query[200];
