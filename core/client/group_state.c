@@ -279,15 +279,18 @@ static void group_complete(struct group_finds *finds, struct why *why)
     struct group_query *query = finds->query;
     struct group_state *state = &query->state;
 
-    if (!query->err && (state->group == NULL || !finds->has_offsets)) {
+    if (query->err) {
+        return;
+    }
+    if (state->group == NULL || !finds->has_offsets) {
         query->err = why_set(why, ERR_MALFORMED,
                              "the broker's answer leaves out group \"%.*s\"",
                              STR_ARG(query->name));
-    } else if (!query->err && finds->count == 0 &&
-               str_eq(state->group->group_state, STR_LIT("Dead"))) {
-        query->err = ERR_GROUP_ID_NOT_FOUND;
+        return;
     }
-    if (query->err) {
+    if (finds->count == 0 &&
+        str_eq(state->group->group_state, STR_LIT("Dead"))) {
+        query->err = ERR_GROUP_ID_NOT_FOUND;
         return;
     }
     if (str_eq(state->group->protocol_type, STR_LIT("consumer"))) {
