@@ -72,15 +72,15 @@ struct step step_of_item(const struct plan_item *item, struct arena *arena)
     struct step step = {.topic = arena_str(arena, item->topic),
                         .topic_id = item->topic_id};
 
-    if (item->wanted != NULL) {
-        step.declared_partitions = item->wanted->partitions;
-    }
     if (item->kind == PLAN_CREATE) {
         step_of_create(item, arena, &step);
     } else if (plan_item_is_partitioner(item)) {
         step_of_partitioner(item, arena, &step);
     } else {
         step_of_lineup(item, arena, &step);
+    }
+    if (item->wanted != NULL) { /* assignors have no topic */
+        step.declared_partitions = item->wanted->partitions;
     }
     return step;
 }

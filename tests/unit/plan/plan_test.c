@@ -9,6 +9,7 @@
 #include "cluster/plugin_attach_core.h"
 #include "lib/fixture.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -143,13 +144,14 @@ static void expect(struct world *w, const char *expected)
 /* Steps name their file by its full path, which differs in each run. */
 static void remove_folder(char *text)
 {
-    char *here = getcwd(NULL, 0);
-    size_t bytes = strlen(here) + 1;
+    char here[PATH_MAX] = "";
+    size_t bytes;
 
+    assert_non_null(getcwd(here, sizeof(here)));
+    bytes = strlen(here) + 1;
     while ((text = strstr(text, here)) != NULL) {
         memmove(text, text + bytes, strlen(text + bytes) + 1);
     }
-    free(here);
 }
 
 /* The steps of the last plan. */
