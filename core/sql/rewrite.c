@@ -140,6 +140,10 @@ enum err rewrite_query(sqlite3_stmt *query, struct arena *arena,
     size_t count = (size_t)sqlite3_column_count(query);
     const struct term *column = NULL;
 
+    if (sqlite3_bind_parameter_count(query) > 0) {
+        r.warning = "a parameter such as ? or :name has no value here, so it "
+                    "is NULL: write the value into the query";
+    }
     rewrite_split(&r);
     while (rewrite_take(&r, "explain query plan")) {
     }

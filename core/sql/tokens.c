@@ -87,6 +87,34 @@ static size_t token_number_bytes(struct str text)
     return i;
 }
 
+/* ?1, :name, @name, #name, $name, and Tcl's $a::b(c); 0: it is none. */
+static size_t token_parameter_bytes(struct str text)
+{
+    bool is_named = text.ptr[0] != '?';
+    size_t i = 1;
+
+    if (text.ptr[0] == '\0' || strchr("?:@#$", text.ptr[0]) == NULL) {
+        return 0;
+    }
+    while (i < text.len) {
+        struct str rest = str_sub(text.ptr + i, text.len - i);
+        const char *close;
+
+        if (token_is_digit(*rest.ptr) ||
+            (is_named && token_is_letter(*rest.ptr))) {
+            i++;
+        } else if (is_named && token_begins(rest, "::")) {
+            i += 2;
+        } else if (is_named && i > 1 && *rest.ptr == '(') {
+            close = memchr(rest.ptr, ')', rest.len);
+            return close == NULL ? text.len : (size_t)(close + 1 - text.ptr);
+        } else {
+            break;
+        }
+    }
+    return i;
+}
+
 static size_t token_sign_bytes(struct str text)
 {
     static const char *const signs[] = {
@@ -126,6 +154,9 @@ struct token token_take(struct str *text)
     }
     if (token_is_digit(first) || (first == '.' && token_is_digit(second))) {
         return token_cut(text, TOKEN_NUMBER, token_number_bytes(*text));
+    }
+    if ((bytes = token_parameter_bytes(*text)) > 0) {
+        return token_cut(text, TOKEN_WORD, bytes);
     }
     while (bytes < text->len && (token_is_letter(text->ptr[bytes]) ||
                                  token_is_digit(text->ptr[bytes]))) {

@@ -6,7 +6,7 @@
 
 enum token_kind {
     TOKEN_END,
-    TOKEN_WORD,   /* a keyword, or a name without quotes */
+    TOKEN_WORD,   /* a keyword, a name without quotes, or a parameter */
     TOKEN_QUOTED, /* "name", `name` or [name] */
     TOKEN_STRING,
     TOKEN_NUMBER,
