@@ -42,12 +42,11 @@ static enum err log_cut_done(struct log *log, struct view_mark mark,
     atomic_store_explicit(&log->view.flushed, log->flush.flushed.offset,
                           memory_order_release);
     watch_advance(&log->flushed_watch, log->flush.flushed.offset);
+    point_lock_files(&log->flush.point);
     err = log_replay(log, &read_bytes, why);
     (void)log_cut_epochs(log, 0, mark.offset);
-    if (!err) {
-        /* Whatever a job in flight holds of them is void. */
-        err = log_save_epochs(log, why);
-    }
+    err = err ? err : log_save_epochs(log, why);
+    point_unlock_files(&log->flush.point);
     if (!err) {
         err = disk_sync_folder(log->env->disk, log->folder, why);
     }
@@ -226,8 +225,7 @@ static enum err log_restart_drop(struct log *log, struct view_mark mark,
     enum err err = log_segments_cut(log, 0, why);
 
     err = err ? err : log_mark_start(log, -1, why);
-    err =
-        err ? err : small_files_save_start(disk, log->folder, mark.offset, why);
+    err = err ? err : log_save_start(log, mark.offset, why);
     err = err ? err : flush_restart(&log->flush, lowest, why);
     if (err) {
         return err;
@@ -266,7 +264,9 @@ enum err log_restart_at(struct log *log, int64_t offset, struct why *why)
     atomic_store_explicit(&log->view.start, offset, memory_order_release);
     view_set_visible(&log->view, mark);
     (void)log_cut_epochs(log, 0, 0);
+    point_lock_files(&log->flush.point);
     err = log_save_epochs(log, why);
+    point_unlock_files(&log->flush.point);
     err = err ? err : log_mark_start(log, offset, why);
     if (!err) {
         err = log_cut_done(log, mark, why);
@@ -456,7 +456,7 @@ enum err log_store_start(struct log *log, int64_t offset, struct why *why)
     }
     atomic_store(&log->listed.asked_start,
                  MAX(offset, atomic_load(&log->listed.asked_start)));
-    err = small_files_save_start(log->env->disk, log->folder, offset, why);
+    err = log_save_start(log, offset, why);
     err = err ? err : log_mark_start(log, offset, why);
     return err ? err : disk_sync_folder(log->env->disk, log->folder, why);
 }

@@ -135,8 +135,11 @@ bool log_lacks_producers(const struct log *log)
 static enum err log_import_store(struct log *log)
 {
     struct point_file *file = log_state_file(log, NULL, log->end_offset, true);
-    enum err err = point_file_save(log->env->disk, file, NULL);
+    enum err err;
 
+    point_lock_files(&log->flush.point);
+    err = point_file_save(log->env->disk, file, NULL);
+    point_unlock_files(&log->flush.point);
     point_files_free(file);
     return err ? err : disk_sync_folder(log->env->disk, log->folder, NULL);
 }

@@ -91,7 +91,7 @@ struct log_listed {
     int64_t clean_end;            /* of the last compaction; -1: none */
     bool is_stale;
     _Atomic int64_t asked_start; /* of the last log_store_start() */
-    pthread_mutex_t start_lock;  /* guards start */
+    pthread_mutex_t start_lock;  /* guards start, and log_save_start() */
     int64_t start;               /* in the name of the mark; -1: no mark */
 };
 
@@ -203,6 +203,7 @@ void log_replace_segments(struct log *log, uint32_t at, uint32_t count,
  * by the caller, what is assigned goes with the next flush. */
 bool log_assign_epoch(struct log *log, int32_t epoch, int64_t offset);
 bool log_cut_epochs(struct log *log, int64_t start, int64_t end);
+/* In an open log, call it under point_lock_files(). */
 MUST_USE enum err log_save_epochs(struct log *log, struct why *why);
 /* An epoch is on the disk before a batch of it counts as flushed, and need not
  * be before: the next sync saves what has changed. With each write, for a sync
@@ -278,6 +279,9 @@ MUST_USE enum err log_segments_store(struct log *log, int64_t end, bool syncs,
 /* Before a truncation: drops the entries from base on. Blocks. */
 MUST_USE enum err log_segments_cut(struct log *log, int64_t base,
                                    struct why *why);
+/* Any thread; blocks. Saves the start in its file, one caller at a time. */
+MUST_USE enum err log_save_start(struct log *log, int64_t offset,
+                                 struct why *why);
 /* Any thread. Raises the start that the folder records, before the segments
  * below it go. -1 removes the record. Not synced. */
 MUST_USE enum err log_mark_start(struct log *log, int64_t offset,

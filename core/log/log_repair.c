@@ -487,6 +487,7 @@ static enum err log_repair_learn_epochs(struct log_repair_job *job,
     struct str rest = piece->batches;
     struct batch_header h;
     bool changed = false;
+    enum err err;
 
     must(pthread_mutex_lock(&log->epochs_lock) == 0);
     while (log->config.compact && !batch_header_parse(rest.ptr, rest.len, &h) &&
@@ -497,7 +498,13 @@ static enum err log_repair_learn_epochs(struct log_repair_job *job,
     }
     must(pthread_mutex_unlock(&log->epochs_lock) == 0);
     log->epochs_changed |= changed;
-    return log->epochs_changed ? log_save_epochs(log, &job->why) : ERR_NONE;
+    if (!log->epochs_changed) {
+        return ERR_NONE;
+    }
+    point_lock_files(&log->flush.point);
+    err = log_save_epochs(log, &job->why);
+    point_unlock_files(&log->flush.point);
+    return err;
 }
 
 static void log_repair_merge(struct log_repair_job *job,

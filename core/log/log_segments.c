@@ -188,6 +188,16 @@ void log_segments_update(struct log *log)
 
 /* ---- the start ---- */
 
+enum err log_save_start(struct log *log, int64_t offset, struct why *why)
+{
+    enum err err;
+
+    log_segments_lock(&log->listed.start_lock);
+    err = small_files_save_start(log->env->disk, log->folder, offset, why);
+    log_segments_unlock(&log->listed.start_lock);
+    return err;
+}
+
 enum err log_mark_start(struct log *log, int64_t offset, struct why *why)
 {
     struct disk *disk = log->env->disk;

@@ -229,6 +229,16 @@ enum err point_note(struct point *point, uint32_t cuts,
     return file_err_passes(err) ? ERR_NONE : err;
 }
 
+void point_lock_files(struct point *point)
+{
+    point_lock(&point->storing);
+}
+
+void point_unlock_files(struct point *point)
+{
+    point_unlock(&point->storing);
+}
+
 bool point_is_replaced(struct point *point)
 {
     char path[NAMES_PATH_BYTES];

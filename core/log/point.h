@@ -17,7 +17,7 @@
  * Invariants:
  * 1. What is stored is never above noted (point_write(), point_note()).
  * 2. Neither goes back but by a truncation, nor is above the flushed end.
- * 3. The owner's loop takes neither lock but to cut.
+ * 3. The owner's loop takes a lock only where it waits for the disk anyway.
  * 4. The point that was synced last is never written over: the number moves on
  *    when the next one's sync has ended. */
 #ifndef LOG_POINT_H
@@ -110,6 +110,11 @@ MUST_USE enum err point_lower(struct point *point,
                               const struct small_files_point *it,
                               int64_t flushed_end, bool in_flight,
                               bool *lowered, struct why *why);
+
+/* Owner; blocks. Keeps jobs from saving files while the owner saves epochs or
+ * producers itself. Two saves of one path would share a temporary file. */
+void point_lock_files(struct point *point);
+void point_unlock_files(struct point *point);
 
 /* Any thread. Whether the open file was deleted or replaced. */
 bool point_is_replaced(struct point *point);

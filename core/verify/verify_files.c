@@ -326,10 +326,7 @@ static bool files_start_is_wrong(const struct files *f)
 
 static enum err files_rewrite_start(struct files *f, struct why *why)
 {
-    const struct log *log = f->job->log;
-
-    return small_files_save_start(log->env->disk, log->folder,
-                                  log_start_offset(log), why);
+    return log_save_start(f->job->log, log_start_offset(f->job->log), why);
 }
 
 static bool files_clean_is_wrong(const struct files *f)
