@@ -403,7 +403,8 @@ static bool args_reader_gone(void)
 int args_output(int code)
 {
     bool failed = ferror(stdout) != 0;
-    int error = fflush(stdout) == 0 ? streams_output_error() : errno;
+    int earlier = failed ? streams_output_error() : 0;
+    int error = fflush(stdout) == 0 ? earlier : errno;
 
     if ((!failed && error == 0) || error == EPIPE || args_reader_gone()) {
         return code;
