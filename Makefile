@@ -41,6 +41,9 @@ LDFLAGS := -pie -pthread -Wl,--gc-sections -Wl,--as-needed -Wl,-z,relro,-z,now \
 # Unpacked, the relocations of a static OpenSSL cost each process half a megabyte.
 # Packing them needs glibc 2.36, and older linkers support it only on x86.
 LDFLAGS += $(if $(ALL_STATIC),$(if $(filter x86_64-%,$(shell $(CC) -dumpmachine)),-z pack-relative-relocs))
+# gold links the hundreds of unit tests in a third of the time.
+# It does not know the flag that packs relocations.
+QUICK_LINKER := $(if $(ALL_STATIC),,$(if $(shell command -v ld.gold),-fuse-ld=gold))
 LIBC := -lc -lm -ldl -lrt -lpthread
 libs = $(filter-out $(LIBC),$(filter -L% -l%,$(shell pkg-config --libs $(1))))
 # Replaces each -lNAME of the flags $(1) by its archive, if the system has one.
@@ -134,7 +137,7 @@ $(OBJ)/gen/%.o: build/gen/%.c
 $(OBJ)/tests/%.o: tests/%.c
 	$(call compile,-Wno-unused-parameter -Itests)
 $(OUT)/unit/%: $(OBJ)/tests/unit/%.o $(OBJ)/tests/lib/only.o
-	$(call link,-lcmocka)
+	$(call link,-lcmocka $(QUICK_LINKER))
 $(OUT)/%_shim.so: tests/%_shim.c
 	$(call say,ld $@) $(CC) $(filter-out -fsanitize%,$(CFLAGS:-fPIE=-fPIC)) -shared -o $@ $< -ldl
 $(PROGRAMS): $(OUT)/%: $(OBJ)/tests/%.o
