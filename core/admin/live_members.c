@@ -7,7 +7,7 @@
 
 #include <math.h>
 
-/* What a member was assigned holds while its group is stable. */
+/* A member's assignment holds while its group is stable. */
 static void live_members_assignment(struct admin_call *call,
                                     const struct member_walk_step *step)
 {

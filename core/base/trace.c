@@ -1,6 +1,6 @@
 /* trace.c - one line, one write().
  *
- * What clients send may stand in a line, so the text is escaped
+ * A line may contain clients' text, so the text is escaped
  * (base/escape.h). A line that is too long is cut. */
 #include "base/trace.h"
 

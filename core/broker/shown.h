@@ -20,7 +20,7 @@ const struct admin_setting *shown_for_admin(const struct settings *settings,
                                             const struct api_setting *shown,
                                             size_t count, struct arena *arena);
 
-/* What the broker chose at its start. All borrowed. */
+/* The values that the broker chose at its start. All borrowed. */
 struct shown_running {
     const char *log_folder; /* absolute */
     const uint16_t *ports;  /* of each listener; 0: not bound */

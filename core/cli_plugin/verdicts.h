@@ -18,7 +18,7 @@ struct verdicts {
 };
 
 void verdicts_add(struct verdicts *verdicts, const struct decision *decision);
-/* What a config needs for a serializer that changes keys. */
+/* The config setting for a serializer that changes keys. */
 #define VERDICTS_KEY_NOTE "needs allow_key_change = true in config.lua"
 
 /* Prints a table. error: the first failure, if there is one. */

@@ -52,7 +52,7 @@ struct export
      */
     size_t reserved_count;
     struct str reserved; /* one of them */
-    /* What the brokers set for all topics; known only by Kafka's protocol. */
+    /* The brokers' defaults for topics; only Kafka's protocol gives them. */
     struct export_configs defaults;
     int64_t plugin_memory_bytes; /* the broker's limit, if it was set; else 0 */
     struct export_secret *secrets; /* set by export_find_secrets() */

@@ -5,7 +5,7 @@
 /* Of one stage of a topic, or of one pattern of groups. */
 enum { STATE_PLUGIN_CHANGES_MAX = 50 };
 
-/* What the changes of one command share. */
+/* The state that the changes of one command share. */
 struct history {
     struct state_step *step;
     struct str topic;

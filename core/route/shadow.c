@@ -1,7 +1,7 @@
 /* shadow.c - see shadow.h. */
 #include "route/shadow.h"
 
-/* What the live partitioner did with a record: a partition, PLUGIN_DEAD_LETTER
+/* The live partitioner's choice for a record: a partition, PLUGIN_DEAD_LETTER
  * or PLUGIN_REJECTED. The homes of a refused batch were never settled. */
 static int32_t shadow_live_home(const struct partitioner_ask *live,
                                 enum partitioner_verdict verdict, int32_t index)

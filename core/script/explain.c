@@ -572,7 +572,7 @@ static const char *explain_name(struct explain *e, const char *name,
         .ptr;
 }
 
-/* What replaces a name of standard Lua, or of another language; NULL: no idea.
+/* The replacement for a name of Lua or of another language; NULL: none.
  */
 static const char *explain_replacement(struct str name)
 {

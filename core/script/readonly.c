@@ -20,7 +20,7 @@ static int readonly_assign(lua_State *lua)
                       lua_tostring(lua, lua_upvalueindex(1)));
 }
 
-/* What to write in place of a name that people know from elsewhere; or NULL. */
+/* The replacement for a name that people know from elsewhere, or NULL. */
 static const char *readonly_remedy(const char *table, const char *name)
 {
     static const char random[] = "use tm.random, with needs = { \"random\" }";

@@ -26,7 +26,7 @@ enum type_kind {
     TYPE_MISTAKEN, /* meant as a date, but not one: date() - 1 */
 };
 
-/* What is known about the values of an expression. */
+/* The known facts about the values of an expression. */
 struct type {
     enum type_kind kind;
     double unit_ms; /* of TYPE_TIME: 1; 1000 for at / 1000 */
