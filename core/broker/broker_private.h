@@ -3,7 +3,7 @@
 #define BROKER_BROKER_PRIVATE_H
 
 #include "admin/admin.h"
-#include "admin/http.h"
+#include "monitor/http.h"
 #include "api/dispatch.h"
 #include "attach/plugin_errors.h"
 #include "attach/plugin_manager.h"

@@ -142,7 +142,7 @@ def test_the_monitoring_config_and_metrics_are_real(tmp_path, start_broker):
     status, health = Pages(reader.broker).get("/health")
     assert f"{status} and `{health.strip()}`" in page("core/docs/monitoring.md")
     # The broker leaves out metrics that have no series yet.
-    known = page("core/admin/metrics_table.c")
+    known = page("core/monitor/metrics_table.c")
     assert [name for path in MANUAL for name in re.findall(
         r"\btidemark_[a-z_]+\b", path.read_text())
         if f'"{name}"' not in known] == []

@@ -3,7 +3,7 @@
  * Names follow the conventions of Prometheus: base units (bytes, seconds) at
  * the end, "_total" behind what only grows. Monitoring is built on them, so
  * names and labels stay. Counters begin at zero with each run of the broker. */
-#include "admin/metrics_private.h"
+#include "monitor/metrics_private.h"
 
 static const struct metric broker[BROKER_VALUES] = {
     [BROKER_TOPICS] = {"tidemark_topics", "gauge", "Topics.", NULL},

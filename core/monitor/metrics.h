@@ -1,8 +1,8 @@
 /* metrics.h - the page /metrics: what Prometheus and others read of a broker.
  *
  * All names, with their meaning, are in metrics_table.c. */
-#ifndef ADMIN_METRICS_H
-#define ADMIN_METRICS_H
+#ifndef MONITOR_METRICS_H
+#define MONITOR_METRICS_H
 
 #include "admin/admin.h"
 #include "net/http_server.h"

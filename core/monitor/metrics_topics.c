@@ -3,7 +3,7 @@
  * Partitions are added up and have no series of their own: a store of metrics
  * would have to keep a hundred thousand of them. `tidemark topic describe` and
  * `tidemark group describe` tell of each. */
-#include "admin/metrics_private.h"
+#include "monitor/metrics_private.h"
 
 #include "base/must.h"
 

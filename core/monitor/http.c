@@ -1,7 +1,7 @@
 /* http.c - the pages of the HTTP listeners, and the page /health. */
-#include "admin/http.h"
+#include "monitor/http.h"
 
-#include "admin/metrics.h"
+#include "monitor/metrics.h"
 #include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "base/must.h"

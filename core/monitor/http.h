@@ -2,8 +2,8 @@
  *
  * GET /health: whether this broker serves its clients. GET /metrics: counters
  * and gauges for Prometheus. Everything here belongs to the control loop. */
-#ifndef ADMIN_HTTP_H
-#define ADMIN_HTTP_H
+#ifndef MONITOR_HTTP_H
+#define MONITOR_HTTP_H
 
 #include "admin/admin.h"
 #include "net/http_server.h"

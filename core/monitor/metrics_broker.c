@@ -1,5 +1,5 @@
 /* metrics_broker.c - the process, its disk, its connections and requests. */
-#include "admin/metrics_private.h"
+#include "monitor/metrics_private.h"
 
 #include "admin/problems.h"
 #include "base/must.h"

@@ -6,7 +6,7 @@
  *
  * Nothing is counted for this page while nobody asks for it, but for what the
  * loops count anyway; and no turn takes longer than some milliseconds. */
-#include "admin/metrics_private.h"
+#include "monitor/metrics_private.h"
 
 #include "base/mem.h"
 

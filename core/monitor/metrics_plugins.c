@@ -1,5 +1,5 @@
 /* metrics_plugins.c - what plugins did, and what they count themselves. */
-#include "admin/metrics_private.h"
+#include "monitor/metrics_private.h"
 
 #include "attach/plugin_manager.h"
 #include "base/jsontree.h"

@@ -1,7 +1,7 @@
 /* metrics_write.c - rows, their labels, and the lines that they become.
  *
  * Source: Prometheus, "Exposition formats", text format 0.0.4. */
-#include "admin/metrics_private.h"
+#include "monitor/metrics_private.h"
 
 #include "base/mem.h"
 #include "base/must.h"

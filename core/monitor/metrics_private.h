@@ -3,11 +3,11 @@
  * Series that have the same labels are a row: it has a value for each metric
  * of its set. Sets are gathered first, some of them over many turns, and then
  * written metric by metric, as the format wants it. */
-#ifndef ADMIN_METRICS_PRIVATE_H
-#define ADMIN_METRICS_PRIVATE_H
+#ifndef MONITOR_METRICS_PRIVATE_H
+#define MONITOR_METRICS_PRIVATE_H
 
 #include "admin/live.h"
-#include "admin/metrics.h"
+#include "monitor/metrics.h"
 #include "coord/lag.h"
 
 /* What a set's rows are for. */
