@@ -105,14 +105,20 @@ def follow_through_changes(bootstrap, client, options):
 
         one, two = start(), start()
         wait(lambda: has([FIRST, SECOND], one, two), 90)
+        # kcat commits a record that arrives with SIGTERM, but drops it.
+        wait(lambda: {p for m in (one, two)
+                      for p, _, _ in m.records} == set(ALL), 90)
         assert two.leave() == 0, group
         wait(lambda: has([ALL], one), 90)
         three = start()
         wait(lambda: has([FIRST, SECOND], one, three), 90)
         one.kill()
         wait(lambda: has([ALL], three), 90)
-        wait(lambda: {p for m in (one, two, three)
-                      for p, _, _ in m.records} == set(ALL), 90)
+        last = group.encode()
+        for p in ALL:
+            calls.append(raw, "t", records.batch([last]), partition=p)
+        wait(lambda: {p for p, _, value in three.records
+                      if value == last} == set(ALL), 90)
         for _, had in one.assigned + two.assigned + three.assigned:
             assert sorted(had) in ([], FIRST, SECOND, ALL), group
 

@@ -33,14 +33,28 @@ def database(broker, mode="ro", **options):
         f"file:{broker.dir()}/meta.db?mode={mode}", uri=True, **options))
 
 
+def rows_now(broker, query, *values):
+    """None if the first start has not created the table or column yet."""
+    with database(broker) as db:
+        try:
+            return db.execute(query, values).fetchall()
+        except sqlite3.OperationalError as error:
+            if not str(error).startswith("no such "):
+                raise
+            return None
+
+
 def select(broker, query, *values):
+    """The rows after all changes that the broker has answered."""
+    with contextlib.suppress(OSError):  # the broker is stopped
+        ask(f"{broker.dir()}/admin.sock", {"verb": "sync"})
     with database(broker) as db:
         return db.execute(query, values).fetchall()
 
 
 def wait_rows(broker, query, expected):
     deadline = time.monotonic() + 30
-    while (rows := select(broker, query)) != expected:
+    while (rows := rows_now(broker, query)) != expected:
         assert time.monotonic() < deadline, rows
         time.sleep(0.01)
 
@@ -49,7 +63,7 @@ def shown_after_ms(broker, query, values, expected):
     """For how long from now the query was seen to give something else. A
     delay of this process does not count."""
     begun = asked = missed = time.monotonic()
-    while (rows := select(broker, query, *values)) != expected:
+    while (rows := rows_now(broker, query, *values)) != expected:
         missed, asked = asked, time.monotonic()
         assert asked - begun < 30, (rows, expected)
     return (missed - begun) * 1000
