@@ -1,0 +1,45 @@
+/* principal_core.c - see principal_core.h. */
+#include "security/principal_core.h"
+
+#include <arpa/inet.h>
+
+/* IPv6 has two colons or more, and brackets if a port follows. */
+static struct str principal_without_port(struct str text)
+{
+    const char *first = memchr(text.ptr, ':', text.len);
+    const char *bracket = memchr(text.ptr, ']', text.len);
+    const char *end = text.ptr + text.len;
+
+    if (text.ptr[0] == '[' && bracket != NULL) {
+        return str_sub(text.ptr + 1, (size_t)(bracket - text.ptr) - 1);
+    }
+    if (first != NULL && !memchr(first + 1, ':', (size_t)(end - first) - 1)) {
+        return str_sub(text.ptr, (size_t)(first - text.ptr));
+    }
+    return text;
+}
+
+struct principal_address principal_parse_address(struct str text)
+{
+    struct principal_address address = {0};
+    char host[INET6_ADDRSTRLEN];
+
+    if (text.len == 0 ||
+        !str_copy(principal_without_port(text), host, sizeof(host))) {
+        return address;
+    }
+    if (inet_pton(AF_INET, host, &address.bytes[12]) == 1) {
+        address.bytes[10] = 0xff;
+        address.bytes[11] = 0xff;
+        address.is_known = true;
+    } else {
+        address.is_known = inet_pton(AF_INET6, host, address.bytes) == 1;
+    }
+    return address;
+}
+
+struct principal principal_anonymous(struct str peer)
+{
+    return (struct principal){.name = STR_LIT(PRINCIPAL_ANONYMOUS),
+                              .address = principal_parse_address(peer)};
+}
