@@ -66,6 +66,9 @@ struct api_listener {
     const char *name;
     const char *advertise_host; /* NULL: where the client connected to */
     uint16_t advertise_port;
+    uint32_t mechanisms; /* MECHANISM_BIT() of those offered; 0: no SASL */
+    bool has_tls;
+    bool has_login; /* by SASL or with a client certificate */
 };
 
 /* For lines that clients can cause. */

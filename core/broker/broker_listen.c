@@ -68,10 +68,13 @@ static void broker_listen_kafka(struct server *server, size_t index)
     told = advertises && listener->advertise_port != 0
                ? listener->advertise_port
                : port;
-    server->api_listeners[index] =
-        (struct api_listener){.name = listener->name,
-                              .advertise_host = listener->advertise_host,
-                              .advertise_port = told};
+    server->api_listeners[index] = (struct api_listener){
+        .name = listener->name,
+        .advertise_host = listener->advertise_host,
+        .advertise_port = told,
+        .mechanisms = listener->mechanisms,
+        .has_tls = listener->tls != NULL,
+        .has_login = settings_listener_has_login(listener)};
     server->registered[server->registered_count++] = (struct broker_listener){
         .name = str_of(listener->name),
         .host =

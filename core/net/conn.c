@@ -380,6 +380,7 @@ void conn_start(struct net_loop *net_loop, int fd, uint32_t listener,
     list_init(&conn->half_node);
     list_init(&conn->starved_node);
     list_init(&conn->dirty_node);
+    list_init(&conn->newcomer_node);
     conn_name(conn);
     conn->active_ms = conn_now(conn);
     conn->opened_ms = conn_now(conn);
@@ -420,6 +421,21 @@ const struct sockaddr_storage *conn_local(const struct conn *conn)
 bool conn_is_local(const struct conn *conn)
 {
     return conn->is_local;
+}
+
+bool conn_is_tls(const struct conn *conn)
+{
+    return conn->tls != NULL;
+}
+
+struct str conn_certificate_principal(const struct conn *conn)
+{
+    return str_of(conn->certificate_principal);
+}
+
+void conn_admit(struct conn *conn)
+{
+    list_remove(&conn->newcomer_node);
 }
 
 void conn_set_mark(struct conn *conn, uint32_t mark)

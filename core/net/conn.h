@@ -16,6 +16,10 @@
  *     runs starts no other.
  *  4. A client that does not read its answers is not read from, and after
  *     limits.idle_ms closed.
+ *  5. A connection is a newcomer until its TLS handshake is complete and, on a
+ *     listener with SASL, until conn_admit(). A newcomer has frames of at most
+ *     60 KiB, runs one at a time, and is closed after limits.half_frame_ms, or
+ *     earlier when there are too many newcomers.
  *
  * A connection belongs to one loop; all of this runs there. */
 #ifndef NET_CONN_H
@@ -112,6 +116,13 @@ const char *conn_peer(const struct conn *conn);
 const struct sockaddr_storage *conn_local(const struct conn *conn);
 /* Whether the client is on this machine: it comes from a loopback address. */
 bool conn_is_local(const struct conn *conn);
+bool conn_is_tls(const struct conn *conn);
+/* The user that the client's verified certificate names, without "User:". Null:
+ * the listener asks for no certificate. Lives as long as the connection. */
+struct str conn_certificate_principal(const struct conn *conn);
+/* The client has logged in: lifts the limits of rule 5. A later call does
+ * nothing. */
+void conn_admit(struct conn *conn);
 /* The index of the listener that it came through. */
 uint32_t conn_listener(const struct conn *conn);
 /* A number of the handler's own for as long as the connection; 0 at first. */

@@ -103,6 +103,9 @@ struct conn {
     struct list half_node;
     struct list starved_node;
     struct list dirty_node;
+    struct list newcomer_node;
+    struct tls *tls;             /* owned; NULL: it is not encrypted */
+    char *certificate_principal; /* owned; NULL: none */
     bool closing;       /* conn_close() was called */
     bool handle_closed; /* libuv has let go of poll */
     bool parsing;       /* inside conn_in_parse(): not to be freed */

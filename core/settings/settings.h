@@ -10,8 +10,10 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "base/mechanism.h"
 #include "meta/attachment_spec_core.h"
 #include "meta/topic_config_core.h"
+#include "net/tls_config.h"
 #include "plugin/plugin_files.h"
 #include "rpc/mesh_config.h"
 #include <stdio.h>
@@ -36,7 +38,29 @@ struct settings_listener {
                       call it by advertise_host */
     bool loopback; /* bind_host is 127.0.0.0/8 or ::1 */
     bool optional; /* the default [::1]: skipped where there is no IPv6 */
+    bool allow_insecure;          /* written in the listener, or for all */
+    const struct tls_config *tls; /* NULL: connections are not encrypted */
+    uint32_t mechanisms; /* MECHANISM_BIT() of those offered; 0: no SASL */
 };
+
+/* Whether its clients prove who they are, by SASL or with a certificate. */
+static inline bool
+settings_listener_has_login(const struct settings_listener *listener)
+{
+    return listener->mechanisms != 0 ||
+           (listener->tls != NULL && listener->tls->client_ca != NULL);
+}
+
+/* Kafka's security.protocol: "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL".
+ */
+static inline const char *
+settings_listener_protocol(const struct settings_listener *listener)
+{
+    if (listener->tls == NULL) {
+        return listener->mechanisms == 0 ? "PLAINTEXT" : "SASL_PLAINTEXT";
+    }
+    return listener->mechanisms == 0 ? "SSL" : "SASL_SSL";
+}
 
 /* A topic config, checked, the value as Kafka would write it: "604800000". */
 struct settings_config {
@@ -239,6 +263,7 @@ struct settings_input {
     /* A broker starts with the settings. For it, no peers mean one node. Other
      * readers may have a file of topics that is meant for any cluster. */
     bool is_for_broker;
+    bool is_secure; /* --secure: Kafka listeners get TLS and SASL by default */
 };
 
 /* Evaluates and checks. On success *out is the caller's, with settings_free().
