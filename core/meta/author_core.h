@@ -5,16 +5,8 @@
 #ifndef META_AUTHOR_CORE_H
 #define META_AUTHOR_CORE_H
 
+#include "base/author.h"
 #include "meta/rows_core.h"
-
-/* Texts may be null: not known. */
-struct author {
-    struct str principal; /* "User:alice" */
-    struct str client_id;
-    struct str address; /* "10.0.0.7:51234" */
-    struct str file;    /* "config.lua" */
-    int32_t line;       /* of the file, from 1; 0: not known */
-};
 
 /* Each command has a struct of its own for the same fields: copies one to
  * another, either way. */
