@@ -5,7 +5,7 @@
 #define AUTH_SEAL_KEY_H
 
 #include "base/str.h"
-#include "run/disk.h"
+#include "run/file.h"
 
 #define SEAL_KEY_FILE "seal.key"
 
