@@ -8,6 +8,7 @@
 
 #include <stdarg.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 const struct jsontree *admin_member(const struct admin_call *call,
                                     const char *name)
@@ -147,7 +148,8 @@ static const struct admin_verb *admin_find(const struct admin_options *options,
     return NULL;
 }
 
-struct admin_call *admin_begin(const struct admin *admin,
+struct admin_call *admin_begin(struct admin *admin,
+                               const struct admin_caller *caller,
                                const struct admin_channel *channel, void *conn,
                                struct str line)
 {
@@ -156,6 +158,10 @@ struct admin_call *admin_begin(const struct admin *admin,
     struct why why = {{0}};
 
     call->options = &admin->options;
+    call->admin = admin;
+    call->principal = &caller->principal;
+    call->peer = caller->peer;
+    call->is_job = caller->is_job;
     call->channel = channel;
     call->conn = conn;
     call->out = open_memstream(&call->text, &call->bytes);
@@ -196,11 +202,23 @@ static void admin_handle(void *arg, struct line_conn *conn, struct str line)
 {
     static const struct admin_channel channel = {
         admin_socket_write, admin_socket_resume, admin_socket_done};
-    struct admin_call *call = admin_begin(arg, &channel, conn, line);
+    const struct admin_caller *job = line_conn_context(conn);
+    struct admin_call *call = admin_begin(
+        arg, job != NULL ? job : &admin_socket_caller, &channel, conn, line);
 
     if (call != NULL) {
         relay_start(call, line);
     }
+}
+
+void admin_adopt(const struct admin_call *call, int fd)
+{
+    if (call->admin->done != NULL) {
+        close(fd);
+        return;
+    }
+    line_server_adopt(call->admin->server, fd,
+                      caller_copy(call->principal, call->peer, true));
 }
 
 enum err admin_open(const struct admin_options *options, struct admin **out,

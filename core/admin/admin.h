@@ -13,6 +13,7 @@
 #include "attach/plugin_errors.h"
 #include "cluster/topic_create.h"
 #include "replica/replicas.h"
+#include "security/principal_core.h"
 #include <stdio.h>
 
 #define ADMIN_SOCKET "admin.sock"
@@ -82,6 +83,10 @@ void admin_close(struct admin *admin, void (*done)(void *arg), void *arg);
 struct admin_call {
     const struct admin_options *options;
     const struct jsontree *request; /* the object */
+    /* Who asks; never NULL. Borrowed until the call ends. */
+    const struct principal *principal;
+    struct str peer; /* its address: "10.0.0.7:5123", or "admin.sock" */
+    bool is_job;     /* a job asks for that principal: see admin_adopt() */
     struct arena arena;
     void *own;         /* the verb's */
     FILE *out;         /* for the rows; admin_end_row() after each */
@@ -90,6 +95,7 @@ struct admin_call {
     bool names_broker; /* in a cluster, admin_end_row() adds "broker":ID */
 
     const struct admin_verb *verb; /* private from here on */
+    struct admin *admin;
     const struct admin_channel *channel;
     void *conn;
     char *text;
@@ -109,6 +115,20 @@ enum admin_scope {
                       */
 };
 
+/* What a caller needs for a verb. admin.sock is a superuser. The ACLs decide
+ * in every mode, also in "audit" and "off". */
+enum admin_right {
+    ADMIN_UNDECLARED, /* a mistake: only superusers pass, and a test fails */
+    ADMIN_LOGIN,      /* the verb reveals no name and changes nothing */
+    ADMIN_PER_ITEM,   /* the verb calls admin_require() or admin_allows() */
+    ADMIN_DESCRIBE_CLUSTER,
+    ADMIN_ALTER_CLUSTER, /* the usual right */
+    ADMIN_SUPERUSER,     /* stored bytes, and the sealing key */
+    /* Added to a right with |. A job may ask without that right, because the
+     * job filters the rows itself. Only for verbs that change nothing. */
+    ADMIN_OR_JOB = 0x100,
+};
+
 struct admin_verb {
     const char *name;  /* "plugin.list" */
     const char *about; /* a sentence, with the members that it reads */
@@ -116,6 +136,7 @@ struct admin_verb {
      * waits is bounded in time; no turn is longer than some milliseconds. */
     void (*run)(struct admin_call *call);
     enum admin_scope scope;
+    enum admin_right right;
 };
 
 /* Verbs of one file, up to one without a name. */
@@ -134,6 +155,15 @@ const struct jsontree *admin_member(const struct admin_call *call,
 struct str admin_text(const struct admin_call *call, const char *name);
 /* A strict reader of the request. */
 struct members admin_members(struct admin_call *call, struct why *why);
+/* The author of the changes that the call makes. On admin.sock the members
+ * "user" and "host" name it; others cannot claim a name. In the call's arena.
+ */
+struct author admin_author(struct admin_call *call);
+/* Serves fd, one end of a socket pair, as admin.sock for a job of this caller:
+ * its calls have the same principal, and is_job. It takes no place of
+ * admin.sock, and closes fd when the other end is closed or the broker stops.
+ */
+void admin_adopt(const struct admin_call *call, int fd);
 /* Ends the row that was written to call->out. False: nobody reads on. */
 bool admin_end_row(struct admin_call *call);
 /* Sends the rows so far, where the answer takes long. False: nobody reads on.

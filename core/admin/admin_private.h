@@ -17,6 +17,19 @@ struct admin {
     void *done_arg;
 };
 
+/* The fields of struct admin_call with these names. */
+struct admin_caller {
+    struct principal principal;
+    struct str peer;
+    bool is_job;
+};
+
+extern const struct admin_caller admin_socket_caller;
+
+/* A deep copy in one block, from mem_. */
+struct admin_caller *caller_copy(const struct principal *principal,
+                                 struct str peer, bool is_job);
+
 /* Where an answer goes. The functions behave like line_conn_write(),
  * line_conn_continue() and line_conn_done(). */
 struct admin_channel {
@@ -25,8 +38,10 @@ struct admin_channel {
     void (*done)(void *conn);
 };
 
-/* Reads a request and finds its verb. NULL: it was refused and is answered. */
-struct admin_call *admin_begin(const struct admin *admin,
+/* Reads a request, finds its verb and checks its right. caller: borrowed until
+ * the call ends. NULL: it was refused and is answered. */
+struct admin_call *admin_begin(struct admin *admin,
+                               const struct admin_caller *caller,
                                const struct admin_channel *channel, void *conn,
                                struct str line);
 /* Frees a call whose last line has been written. */

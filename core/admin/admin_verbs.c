@@ -21,8 +21,8 @@ static void admin_help(struct admin_call *call)
 }
 
 static const struct admin_verb admin_help_verbs[] = {
-    {"help", "Lists the verbs.", admin_help, ADMIN_HERE},
-    {NULL, NULL, NULL, ADMIN_HERE},
+    {"help", "Lists the verbs.", admin_help, ADMIN_HERE, ADMIN_LOGIN},
+    {0},
 };
 
 const struct admin_verb *const admin_verbs[] = {

@@ -1,10 +1,18 @@
-/* ask.h - the other end of admin.sock: for the command line. Blocks. */
+/* ask.h - sends verbs to a broker, for the command line. Blocks.
+ *
+ * A place says where the broker is. It is either a data folder, whose
+ * admin.sock is used, or ASK_REMOTE followed by "HOST:PORT,...": then request
+ * 10000 carries the verbs, with the login of the profile. folder_find() of
+ * cli/folder.h chooses the place from the flags. */
 #ifndef ADMIN_ASK_H
 #define ADMIN_ASK_H
 
 #include "base/jsontree.h"
 
 #include <stdio.h>
+#include <string.h>
+
+#define ASK_REMOTE "kafka://"
 
 enum {
     ASK_TIMEOUT_MS = 10000, /* without a byte of the answer */
@@ -14,7 +22,13 @@ enum {
     ASK_PARTITIONS_MAX = 1000, /* in one request that lists partitions */
 };
 
-/* Sends a request to the broker that runs with this data folder. Calls row for
+/* Whether the place is on the network, so that its files cannot be read. */
+static inline bool ask_is_remote(const char *place)
+{
+    return strncmp(place, ASK_REMOTE, strlen(ASK_REMOTE)) == 0;
+}
+
+/* Sends a request to the broker at this place. Calls row for
  * each row of the answer, as a tree and as it came; both are valid until it
  * returns.
  * If a row begins with "attached":N, N raw bytes follow its line, and row gets
@@ -23,7 +37,7 @@ enum {
  * Errors: ERR_CLOSED (no broker runs there, or it went away), ERR_DENIED,
  *         ERR_TIMEOUT, ERR_INVALID (the broker refuses; why has its words).
  */
-MUST_USE enum err ask(const char *folder, struct str request,
+MUST_USE enum err ask(const char *place, struct str request,
                       void (*row)(void *arg, const struct jsontree *row,
                                   struct str text),
                       void *arg, struct why *why);
@@ -35,6 +49,6 @@ void ask_write_author(FILE *request);
 /* Waits until meta.db has every change that any broker has answered.
  * Errors: those of ask(); ERR_NOT_CONTROLLER (the broker reaches no majority,
  * so meta.db has only the changes that it knows). */
-MUST_USE enum err ask_sync(const char *folder, struct why *why);
+MUST_USE enum err ask_sync(const char *place, struct why *why);
 
 #endif

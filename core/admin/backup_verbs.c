@@ -306,10 +306,10 @@ const struct admin_verb admin_backup_verbs[] = {
     {"backup.partitions",
      "Tells where the logs of \"partitions\" that this broker leads begin and "
      "end.",
-     backup_partitions, ADMIN_HERE},
+     backup_partitions, ADMIN_HERE, ADMIN_SUPERUSER},
     {"backup.read",
      "Reads committed batches of a partition, \"from\" one offset \"to\" "
      "another; their bytes follow the row.",
-     backup_read, ADMIN_HERE},
-    {NULL, NULL, NULL, ADMIN_HERE},
+     backup_read, ADMIN_HERE, ADMIN_SUPERUSER},
+    {0},
 };

@@ -276,30 +276,30 @@ static void cluster_elect(struct admin_call *call)
 const struct admin_verb admin_cluster_verbs[] = {
     {"cluster.quorum",
      "Names this broker and the controller, then each member of the quorum.",
-     cluster_quorum, ADMIN_HERE},
+     cluster_quorum, ADMIN_HERE, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},
     {"cluster.levels",
      "Lists the feature level that each broker supports, and why it holds back "
      "the next level.",
-     cluster_levels, ADMIN_HERE},
+     cluster_levels, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"cluster.reload", "Starts to read the config again, as SIGHUP does.",
-     cluster_reload, ADMIN_HERE},
+     cluster_reload, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"cluster.leave",
      "Lets broker \"id\" leave (\"leave\":true) or stay (false).",
-     cluster_leave, ADMIN_HERE},
+     cluster_leave, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"cluster.move",
      "Moves \"partitions\": [{\"topic_id\",\"partition\",\"from\":[IDS],"
      "\"to\":[IDS]}] at \"rate\" bytes a second; an empty \"to\" cancels. "
      "Lists the refused entries.",
-     cluster_move, ADMIN_HERE},
+     cluster_move, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"cluster.elect",
      "Elects for \"partitions\": [{\"topic_id\",\"partition\",\"leader\"}]; "
      "\"unclean\":true may lose records, and \"forced\":true also replaces a "
      "leader. Lists the refused entries.",
-     cluster_elect, ADMIN_HERE},
+     cluster_elect, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"cluster.accept_loss",
      "On the leader of \"topic\" and \"partition\": gives up the lost offsets "
      "from \"first_offset\" to \"last_offset\"; with \"force\":true also if a "
      "replica is down.",
-     cluster_accept_loss, ADMIN_HERE},
-    {NULL, NULL, NULL, ADMIN_HERE},
+     cluster_accept_loss, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
+    {0},
 };

@@ -179,7 +179,7 @@ static void change_correct(struct admin_call *call, enum correction_kind kind)
 {
     const struct admin_options *options = call->options;
     struct correct *correct = ARENA_NEW(&call->arena, struct correct);
-    struct str user = admin_text(call, "user");
+    struct author by = admin_author(call);
     struct change change = {.topics =
                                 &controller_state(options->controller)->topics};
     struct members members = admin_members(call, &correct->why);
@@ -195,12 +195,10 @@ static void change_correct(struct admin_call *call, enum correction_kind kind)
     correct->command = change.command;
     correct->command.kind = str_of(correction_kind_name(kind));
     correct->command.source = STR_LIT("cli");
-    correct->command.by = (struct command_correct_groups_author){
-        .principal = str_is_null(user) ? STR_NULL
-                                       : arena_printf(&call->arena, "User:%.*s",
-                                                      STR_ARG(user)),
-        .client_id = STR_LIT("tidemark"),
-        .address = STR_LIT(ADMIN_SOCKET)};
+    correct->command.by =
+        (struct command_correct_groups_author){.principal = by.principal,
+                                               .client_id = STR_LIT("tidemark"),
+                                               .address = call->peer};
     correct_groups(correct);
 }
 
@@ -226,16 +224,16 @@ const struct admin_verb admin_group_verbs[] = {
      "\"time\": also finds the first record from then on; \"undo\": true, only "
      "partitions of the last reset, undo or deletion, and what was there "
      "before.",
-     admin_group_offsets, ADMIN_CONTROLLER},
+     admin_group_offsets, ADMIN_CONTROLLER, ADMIN_PER_ITEM},
     {"group.reset",
      "Sets offsets of groups, all or none; \"groups\": "
      "[{\"group\":\"g\",\"topics\":[{\"topic\":\"t\",\"offsets\":"
      "[[PARTITION,COMMITTED,NEW]]}]}]; refused unless COMMITTED is right.",
-     change_reset, ADMIN_CONTROLLER},
+     change_reset, ADMIN_CONTROLLER, ADMIN_PER_ITEM},
     {"group.undo", "The same, to restore offsets of \"group.offsets\".",
-     change_undo, ADMIN_CONTROLLER},
+     change_undo, ADMIN_CONTROLLER, ADMIN_PER_ITEM},
     {"group.delete",
      "Deletes groups; \"groups\" as above, with all their offsets.",
-     change_delete, ADMIN_CONTROLLER},
-    {NULL, NULL, NULL, ADMIN_HERE},
+     change_delete, ADMIN_CONTROLLER, ADMIN_PER_ITEM},
+    {0},
 };

@@ -82,7 +82,8 @@ static void relayed_request(void *arg, struct mesh_request *request)
     request->context = peer;
     request->gone = relayed_gone;
     peer->admin->users++;
-    call = admin_begin(peer->admin, &channel, peer, request->body);
+    call = admin_begin(peer->admin, &admin_socket_caller, &channel, peer,
+                       request->body);
     if (call != NULL) {
         call->is_relayed = call->names_broker = true;
         call->verb->run(call);

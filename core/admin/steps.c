@@ -137,8 +137,8 @@ static void steps_start(struct admin_call *call)
         .arena = &call->arena,
         .progress = steps_tell,
         .done = steps_finish};
-    if (steps_read(call->request, &call->arena, &queue->steps, &queue->count,
-                   &why) != ERR_NONE) {
+    if (steps_read(call->request, admin_author(call), &call->arena,
+                   &queue->steps, &queue->count, &why) != ERR_NONE) {
         admin_fail(call, "%s", why.text);
         return;
     }
@@ -205,14 +205,14 @@ const struct admin_verb admin_steps_verbs[] = {
     {"config.note",
      "Makes each broker note the present edits of its config, so that a SIGHUP "
      "does not carry them out over a later change.",
-     steps_note_config, ADMIN_REACHABLE},
+     steps_note_config, ADMIN_REACHABLE, ADMIN_ALTER_CLUSTER},
     {"apply",
      "Does the steps of a plan: steps, an array. Answers with a row for each: "
      "its error, or null.",
-     steps_start, ADMIN_HERE},
+     steps_start, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"plugin.load",
      "Tests whether this broker can load a plugin: topic, partitions, stage, "
      "options, files.",
-     steps_load, ADMIN_HERE},
-    {NULL, NULL, NULL, ADMIN_HERE},
+     steps_load, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
+    {0},
 };

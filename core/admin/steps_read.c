@@ -264,30 +264,14 @@ static enum err read_step(struct members *members, struct step *step)
     return members->err;
 }
 
-/* An older command line sends neither user nor host. */
-static struct author read_author(const struct jsontree *request,
-                                 struct arena *arena)
-{
-    struct str user = jsontree_member(request, "user")->text;
-    struct str host = jsontree_member(request, "host")->text;
-
-    if (user.len == 0) {
-        return (struct author){0};
-    }
-    return (struct author){.principal =
-                               arena_printf(arena, "User:%.*s", STR_ARG(user)),
-                           .client_id = STR_LIT("tidemark"),
-                           .address = host};
-}
-
-enum err steps_read(const struct jsontree *request, struct arena *arena,
-                    struct step **out, size_t *count, struct why *why)
+enum err steps_read(const struct jsontree *request, struct author by,
+                    struct arena *arena, struct step **out, size_t *count,
+                    struct why *why)
 {
     struct members all = {
         .object = request, .arena = arena, .path = "request", .why = why};
     const struct jsontree *steps =
         members_kind(&all, "steps", JSONTREE_ARRAY, "an array of steps");
-    struct author by = read_author(request, arena);
     enum err err = all.err;
 
     *count = 0;

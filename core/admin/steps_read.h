@@ -15,11 +15,11 @@
 #include "base/jsontree.h"
 #include "plan/step.h"
 
-/* Reads request.steps, with request.user and request.host as their author.
+/* Reads request.steps, and gives each the author `by`.
  * Texts are borrowed from the request, the rest is in the arena. One step that
  * is wrong refuses all: the two programs do not understand each other.
  * Errors: ERR_INVALID; why names the step and the member. */
-MUST_USE enum err steps_read(const struct jsontree *request,
+MUST_USE enum err steps_read(const struct jsontree *request, struct author by,
                              struct arena *arena, struct step **out,
                              size_t *count, struct why *why);
 /* Reads the request plugin.load into the inputs of out, in the same way. */

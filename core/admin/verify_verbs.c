@@ -306,16 +306,16 @@ static void verify_mark(struct admin_call *call)
 
 const struct admin_verb admin_verify_verbs[] = {
     {"verify.copies", "The offsets and the damage of \"copies\".",
-     verify_copies, ADMIN_HERE},
+     verify_copies, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"verify.read",
      "Verifies ranges of \"copies\", up to \"bytes\", and describes their "
      "batches.",
-     verify_read, ADMIN_HERE},
+     verify_read, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"verify.wait", "The answer of the verify.read that gave this \"ticket\".",
-     verify_wait, ADMIN_HERE},
+     verify_wait, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"verify.mark",
      "Lists the offsets \"from\" and below \"to\" of a copy as damaged, or as "
      "a \"conflict\".",
-     verify_mark, ADMIN_HERE},
-    {NULL, NULL, NULL, ADMIN_HERE},
+     verify_mark, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
+    {0},
 };

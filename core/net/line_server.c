@@ -35,8 +35,8 @@ struct line_server {
     char *folder;
     char *name;
     struct list conns;
-    uint32_t conns_count;
-    bool is_closed; /* the listener is */
+    uint32_t accepted_count; /* of conns */
+    bool is_closed;          /* the listener is */
     void (*done)(void *arg);
     void *done_arg;
 };
@@ -45,6 +45,7 @@ struct line_conn {
     uv_pipe_t pipe;
     struct line_server *server;
     struct list node;
+    void *context; /* NULL: it was accepted */
     struct env_timer timer;
     char *bytes; /* that came; from mem_ */
     size_t capacity;
@@ -74,7 +75,7 @@ struct line_write {
 
 static void line_server_free_maybe(struct line_server *server)
 {
-    if (server->is_closed && server->conns_count == 0) {
+    if (server->is_closed && list_is_empty(&server->conns)) {
         void (*done)(void *) = server->done;
         void *arg = server->done_arg;
 
@@ -92,7 +93,8 @@ static void line_conn_free_maybe(struct line_conn *conn)
 
     if (conn->is_closed && !conn->is_busy && conn->writes == 0) {
         list_remove(&conn->node);
-        server->conns_count--;
+        server->accepted_count -= conn->context == NULL;
+        mem_free(conn->context);
         mem_free(conn->bytes);
         mem_free(conn);
         line_server_free_maybe(server);
@@ -220,7 +222,9 @@ static void line_conn_next(struct line_conn *conn)
         line_conn_close(conn);
         return;
     }
-    env_timer_set(server->env, &conn->timer, LINE_SERVER_IDLE_MS);
+    if (conn->context == NULL) {
+        env_timer_set(server->env, &conn->timer, LINE_SERVER_IDLE_MS);
+    }
     if (conn->writes == 0) {
         must(uv_read_start((uv_stream_t *)&conn->pipe, line_conn_alloc,
                            line_conn_read) == 0);
@@ -320,6 +324,24 @@ bool line_conn_write(struct line_conn *conn, struct str text)
 
 /* --- connections --- */
 
+static struct line_conn *line_conn_new(struct line_server *server,
+                                       void *context)
+{
+    struct line_conn *conn = MEM_NEW(struct line_conn);
+
+    conn->server = server;
+    conn->context = context;
+    conn->timer.fire = line_conn_idles;
+    conn->next.run = line_conn_answered;
+    conn->turn.fire = line_conn_turn;
+    conn->pipe.data = conn;
+    list_init(&conn->node);
+    list_push(&server->conns, &conn->node);
+    server->accepted_count += context == NULL;
+    must(uv_pipe_init(server->listener.loop, &conn->pipe, 0) == 0);
+    return conn;
+}
+
 static void line_server_connected(uv_stream_t *stream, int status)
 {
     struct line_server *server = stream->data;
@@ -328,22 +350,31 @@ static void line_server_connected(uv_stream_t *stream, int status)
     if (status != 0) {
         return;
     }
-    conn = MEM_NEW(struct line_conn);
-    conn->server = server;
-    conn->timer.fire = line_conn_idles;
-    conn->next.run = line_conn_answered;
-    conn->turn.fire = line_conn_turn;
-    conn->pipe.data = conn;
-    list_init(&conn->node);
-    list_push(&server->conns, &conn->node);
-    server->conns_count++;
-    must(uv_pipe_init(stream->loop, &conn->pipe, 0) == 0);
+    conn = line_conn_new(server, NULL);
     if (uv_accept(stream, (uv_stream_t *)&conn->pipe) != 0 ||
-        server->conns_count > LINE_SERVER_CONNECTIONS_MAX) {
+        server->accepted_count > LINE_SERVER_CONNECTIONS_MAX) {
         line_conn_close(conn);
         return;
     }
     line_conn_next(conn);
+}
+
+void line_server_adopt(struct line_server *server, int fd, void *context)
+{
+    struct line_conn *conn = line_conn_new(server, context);
+
+    must(context != NULL && server->done == NULL);
+    if (uv_pipe_open(&conn->pipe, fd) != 0) {
+        close(fd);
+        line_conn_close(conn);
+        return;
+    }
+    line_conn_next(conn);
+}
+
+void *line_conn_context(const struct line_conn *conn)
+{
+    return conn->context;
 }
 
 /* Removes a socket that was left there. Errors: ERR_EXISTS: it is not one. */

@@ -47,6 +47,13 @@ MUST_USE enum err line_server_open(struct loop *loop, const char *folder,
 void line_server_close(struct line_server *server, void (*done)(void *arg),
                        void *arg);
 
+/* Serves a connected socket like an accepted one, and closes it in the end. It
+ * does not count against LINE_SERVER_CONNECTIONS_MAX and may be silent for any
+ * time. context: from mem_; it is freed with the connection. */
+void line_server_adopt(struct line_server *server, int fd, void *context);
+/* NULL for an accepted connection. */
+void *line_conn_context(const struct line_conn *conn);
+
 /* Sends text; copied. False: the connection is gone, or takes no more, and the
  * rest of the answer need not be made. */
 bool line_conn_write(struct line_conn *conn, struct str text);

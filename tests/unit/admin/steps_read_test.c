@@ -21,7 +21,7 @@ static enum err read_all(const char *steps, struct step **out, size_t *count,
     struct jsontree *tree;
 
     assert_int_equal(jsontree_parse(text, &arena, &tree, why), ERR_NONE);
-    return steps_read(tree, &arena, out, count, why);
+    return steps_read(tree, (struct author){0}, &arena, out, count, why);
 }
 
 static struct step read_one(const char *step)
