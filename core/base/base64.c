@@ -1,21 +1,41 @@
 /* base64.c - see base64.h. */
 #include "base/base64.h"
 
-void base64_write(FILE *out, struct str bytes)
+/* Four digits for the bytes from position at on. */
+static void base64_group(struct str bytes, size_t at, char out[4])
 {
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
                                  "abcdefghijklmnopqrstuvwxyz0123456789+/";
+    size_t left = MIN(bytes.len - at, (size_t)3);
+    uint32_t word = (uint32_t)(uint8_t)bytes.ptr[at] << 16;
+
+    word |= left > 1 ? (uint32_t)(uint8_t)bytes.ptr[at + 1] << 8 : 0;
+    word |= left > 2 ? (uint32_t)(uint8_t)bytes.ptr[at + 2] : 0;
+    for (size_t j = 0; j < 4; j++) {
+        out[j] = (char)(j <= left ? digits[word >> (18 - 6 * j) & 63] : '=');
+    }
+}
+
+void base64_write(FILE *out, struct str bytes)
+{
+    for (size_t i = 0; i < bytes.len; i += 3) {
+        char group[4];
+
+        base64_group(bytes, i, group);
+        fwrite(group, 1, sizeof(group), out);
+    }
+}
+
+struct str base64_text(struct str bytes, struct arena *arena)
+{
+    size_t count = (bytes.len + 2) / 3 * 4;
+    char *text = arena_raw(arena, count + 1);
 
     for (size_t i = 0; i < bytes.len; i += 3) {
-        size_t left = MIN(bytes.len - i, (size_t)3);
-        uint32_t word = (uint32_t)(uint8_t)bytes.ptr[i] << 16;
-
-        word |= left > 1 ? (uint32_t)(uint8_t)bytes.ptr[i + 1] << 8 : 0;
-        word |= left > 2 ? (uint32_t)(uint8_t)bytes.ptr[i + 2] : 0;
-        for (size_t j = 0; j < 4; j++) {
-            fputc(j <= left ? digits[word >> (18 - 6 * j) & 63] : '=', out);
-        }
+        base64_group(bytes, i, text + i / 3 * 4);
     }
+    text[count] = '\0';
+    return str_sub(text, count);
 }
 
 static int base64_digit(char c)
