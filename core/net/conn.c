@@ -77,6 +77,9 @@ void conn_maybe_free(struct conn *conn)
     if (conn->state != NULL) {
         conn->free_state(conn->state);
     }
+    if (conn->session != NULL) {
+        conn->free_session(conn->session);
+    }
     if (conn->is_counted) {
         conn->gone_mail.deliver = conn_uncount;
         mail_send(loops_at(conn_options(conn)->loops, 0), &conn->gone_mail);

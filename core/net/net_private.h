@@ -95,6 +95,8 @@ struct conn {
     uint64_t id;
     void *state; /* the handler's */
     void (*free_state)(void *state);
+    void *session; /* the handler's */
+    void (*free_session)(void *session);
     struct str client_id; /* owned, as these; null: not told */
     struct str software;
     struct str software_version;

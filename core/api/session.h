@@ -1,0 +1,18 @@
+/* session.h - the login of a connection: its principal, and which requests it
+ * may send before it has one. All on the connection's loop. */
+#ifndef API_SESSION_H
+#define API_SESSION_H
+
+#include "api/api.h"
+#include "security/principal_core.h"
+
+/* The caller of a request: never NULL, and User:ANONYMOUS without a login.
+ * Borrowed as long as the request. Its name never changes on a connection once
+ * requests other than those of the login are served. */
+const struct principal *api_principal(const struct api_request *r);
+
+/* For a connection that needs no login, because it came through admin.sock or
+ * the mesh. Call it before the first request. principal: copied. */
+void session_adopt(struct conn *conn, const struct principal *principal);
+
+#endif

@@ -1,0 +1,18 @@
+/* conn_login.c - see conn_login.h. */
+#include "net/conn_login.h"
+
+#include "base/must.h"
+#include "net/net_private.h"
+
+void conn_set_session(struct conn *conn, void *session,
+                      void (*free_session)(void *session))
+{
+    must(conn->session == NULL);
+    conn->session = session;
+    conn->free_session = free_session;
+}
+
+void *conn_session(const struct conn *conn)
+{
+    return conn->session;
+}
