@@ -5,7 +5,7 @@
 #include "broker/broker.h"
 #include "broker/serve.h"
 #include "cli/cli.h"
-#include "cli/help.h"
+#include "help/help.h"
 #include "cli_ops/ops_commands.h"
 #include "cli_plugin/dlq_verb.h"
 #include "cli_plugin/plugin_verb.h"

@@ -10,7 +10,7 @@
 #include "cli/cli_private.h"
 #include "cli/folder.h"
 #include "cli/group_show.h"
-#include "cli/help.h"
+#include "help/help.h"
 #include "cli/print.h"
 #include <ctype.h>
 #include <inttypes.h>

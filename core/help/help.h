@@ -6,8 +6,8 @@
  *
  * `make install` puts them where man and the shells look. No command is listed
  * anywhere else: one that is new in its table is in all of them. */
-#ifndef CLI_HELP_H
-#define CLI_HELP_H
+#ifndef HELP_HELP_H
+#define HELP_HELP_H
 
 #include "base/args.h"
 

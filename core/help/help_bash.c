@@ -4,7 +4,7 @@
  * command its options ("--server=HOST:PORT") and its operand ("TOPIC"). What
  * is offered follows from the word for a value: FILE, FOLDER, TOPIC, GROUP, or
  * words with "|" between them. */
-#include "cli/help.h"
+#include "help/help.h"
 
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 /* help.c - see help.h. */
-#include "cli/help.h"
+#include "help/help.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
  *
  * The texts of the tables are plain: paragraphs, and lines that begin with two
  * blanks, which stay as they are. */
-#include "cli/help.h"
+#include "help/help.h"
 
 #include <stdio.h>
 #include <stdlib.h>

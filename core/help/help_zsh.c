@@ -1,7 +1,7 @@
 /* help_zsh.c - completion for zsh, with what each command and option does.
  *
  * As help_bash.c, but zsh's own _arguments reads the options. */
-#include "cli/help.h"
+#include "help/help.h"
 
 #include <stdio.h>
 
