@@ -3,7 +3,9 @@
  * A verb reads its options (misuse: 2), connects, works, and ends with
  * cli_failed() (1) or ARGS_DONE (0). */
 #include "cli/cli_private.h"
+#include "cli/folder.h"
 #include "cli/print.h"
+#include "cli/profile.h"
 #include "client/client_topic.h"
 #include <signal.h>
 #include <stdio.h>
@@ -27,8 +29,23 @@ void cli_catch_signals(void)
 bool cli_connect(const struct args *args, struct client **out, int *code)
 {
     const char *server = args_value(args, "server");
+    const char *folder = args_value(args, "data");
+    const struct profile *profile;
     struct why why = {{0}};
+    int chosen = profile_choose(args, &profile);
 
+    if (chosen != ARGS_DONE) {
+        *code = chosen;
+        return false;
+    }
+    if (folder != NULL || profile != NULL) {
+        if (folder != NULL ? folder_connect(folder, out, &why)
+                           : profile_connect(profile, out, &why)) {
+            *code = cli_failed(&why);
+            return false;
+        }
+        return true;
+    }
     if (client_open(server == NULL ? "127.0.0.1:9092" : server, out, &why)) {
         *code = args_misused(args->command, "--server: %s", why.text);
         return false;

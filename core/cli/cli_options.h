@@ -4,10 +4,22 @@
 
 #define OPTIONS(list) .options = (list), .option_count = ARRAY_COUNT(list)
 
-#define CLI_SERVER                                                             \
+#define CLI_PROFILE                                                            \
     {                                                                          \
-        "server", "HOST:PORT",                                                 \
-            "a broker, or several with commas\n(default: 127.0.0.1:9092)"      \
+        "profile", "PROFILE",                                                  \
+            "a saved cluster and login (default: TIDEMARK_PROFILE,\nelse "     \
+            "that of `tidemark profile use`)"                                  \
+    }
+
+/* Of commands that use Kafka's protocol: cli_connect() reads them. */
+#define CLI_SERVER                                                             \
+    {"server", "HOST:PORT",                                                    \
+     "a broker, or several with commas\n(default: 127.0.0.1:9092)"},           \
+        CLI_PROFILE,                                                           \
+    {                                                                          \
+        "data", "FOLDER",                                                      \
+            "the data folder of a broker on this machine, which\nthen asks "   \
+            "for no login"                                                     \
     }
 #define CLI_JSON                                                               \
     {                                                                          \
@@ -18,6 +30,7 @@
 #define CLI_LOCAL                                                              \
     {"server", "HOST:PORT",                                                    \
      "a broker on this machine, or several with commas"},                      \
+        CLI_PROFILE,                                                           \
     {                                                                          \
         "data", "FOLDER",                                                      \
             "the data folder of the broker (default: that of\nthe config)"     \

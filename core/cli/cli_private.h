@@ -9,8 +9,8 @@
 /* From here on, signals set client_stop instead of ending the process. */
 void cli_catch_signals(void);
 
-/* Opens the client that --server names; on failure gives the exit code through
- * *code and false. */
+/* Opens the client that --data, a profile or --server names; on failure gives
+ * the exit code through *code and false. */
 MUST_USE bool cli_connect(const struct args *args, struct client **out,
                           int *code);
 /* "tidemark: why" on stderr; gives ARGS_FAILED. */

@@ -141,6 +141,7 @@ static const struct args_option cli_apply_options[] = {
 static const struct args_option cli_export_options[] = {
     {"server", "HOST:PORT",
      "a broker of Tidemark or Apache Kafka, or several\nwith commas"},
+    CLI_PROFILE,
     {"data", "FOLDER",
      "the data folder of a broker on this machine\n(default: that of the "
      "config)"},

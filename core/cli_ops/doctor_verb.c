@@ -107,10 +107,11 @@ int doctor_verb(const struct args *args)
     struct client *client = NULL;
     struct str cluster;
     char *folder;
-    int code;
+    struct why why = {{0}};
 
-    if (!cli_connect(args, &client, &code)) {
-        return code;
+    if (args_has(args, "server") &&
+        client_open(args_value(args, "server"), &client, &why)) {
+        return args_misused(args->command, "--server: %s", why.text);
     }
     client_close(client); /* it has checked --server */
     cli_catch_signals();

@@ -13,9 +13,6 @@
 static const struct args_option doctor_options[] = {
     CLI_JSON,
     CLI_SERVER,
-    {"data", "FOLDER",
-     "the data folder of the broker (default: that of\n"
-     "the config)"},
     {"config", "FILE", "its config file; by default that of `tidemark serve`"},
 };
 

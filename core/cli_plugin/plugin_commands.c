@@ -84,9 +84,7 @@ static const struct args_option plugin_replay_options[] = {
     PLUGIN_CONFIG,
     PLUGIN_OPTION,
     PLUGIN_JSON,
-    {"server", "HOST:PORT", "a broker (default: 127.0.0.1:9092)"},
-    {"data", "FOLDER",
-     "in place of --server: the data folder of a broker\non this machine"},
+    CLI_SERVER,
 };
 
 /* Of the verbs that ask a broker on this machine. */

@@ -7,7 +7,6 @@
  * 3. Moves are counted for each pair of partitions. */
 #include "base/map.h"
 #include "cli/cli_private.h"
-#include "cli/folder.h"
 #include "cli/print.h"
 #include "cli_plugin/kit_assignor.h"
 #include "cli_plugin/kit_chain.h"
@@ -282,22 +281,6 @@ static int replay_group(struct replay_job *job)
     return kit_assignor_replay(job->chain.kits, job->args, job->client);
 }
 
-/* Like cli_connect(), but --data comes first, as in other commands. */
-static bool replay_connect(struct replay_job *job, int *code)
-{
-    const char *folder = args_value(job->args, "data");
-    struct why why = {{0}};
-
-    if (folder == NULL) {
-        return cli_connect(job->args, &job->client, code);
-    }
-    if (folder_connect(folder, &job->client, &why)) {
-        *code = cli_failed(&why);
-        return false;
-    }
-    return true;
-}
-
 int plugin_verb_replay(const struct args *args)
 {
     struct replay_job job = {
@@ -321,7 +304,7 @@ int plugin_verb_replay(const struct args *args)
     if (!args_number(args, "last", 1, INT64_MAX, 10000, &last)) {
         return ARGS_MISUSED;
     }
-    if (replay_connect(&job, &code)) {
+    if (cli_connect(args, &job.client, &code)) {
         cli_catch_signals();
         code = is_of_group ? replay_group(&job) : replay_topic(&job, last);
         client_close(job.client);

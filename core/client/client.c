@@ -28,6 +28,7 @@ struct client {
     const volatile bool *stop; /* borrowed; NULL: never */
     struct client_node *any;   /* CLIENT_ANY begins here */
     struct str id;             /* null: the default */
+    const struct credentials *credentials; /* borrowed; NULL: none */
     bool has_choice; /* --server or the metadata has named several brokers */
 };
 
@@ -134,6 +135,12 @@ void client_set_id(struct client *client, struct str id)
     client->id = id;
 }
 
+void client_set_credentials(struct client *client,
+                            const struct credentials *credentials)
+{
+    client->credentials = credentials;
+}
+
 void client_set_stop(struct client *client, const volatile bool *stop)
 {
     client->stop = stop;
@@ -196,6 +203,7 @@ static enum err client_dial(const struct client *client,
                             struct why *why)
 {
     *out = &node->connection;
+    node->connection.credentials = client->credentials;
     node->connection.silence_ms = client->has_choice ? CLIENT_SILENCE_MS : 0;
     return exchange_connect(&node->connection, why);
 }

@@ -29,6 +29,9 @@ void client_close(struct client *client);
 /* Once this is true (Ctrl-C), waiting ends with ERR_CANCELLED. The flag is the
  * caller's and outlives the client; NULL: nothing stops it. */
 void client_set_stop(struct client *client, const volatile bool *stop);
+/* Makes all later connections use TLS and log in. credentials: borrowed. */
+void client_set_credentials(struct client *client,
+                            const struct credentials *credentials);
 /* Replaces the client id "tidemark-cli". id: borrowed. */
 void client_set_id(struct client *client, struct str id);
 

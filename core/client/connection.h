@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/str.h"
+#include "client/credentials.h"
 
 enum { CONNECTION_APIS_MAX = 128, CONNECTION_DIAL_MS = 10000 };
 
@@ -21,6 +22,7 @@ struct connection {
     char *address;             /* "host:port", for messages; from mem_ */
     const volatile bool *stop; /* borrowed; NULL: never stops */
     struct str client_id;      /* borrowed; null: "tidemark-cli" */
+    const struct credentials *credentials; /* borrowed; NULL: none */
     int silence_ms; /* the longest wait for a byte; 0: only deadlines count */
     int fd;         /* -1: closed */
     int error;      /* errno of the last connect() that failed */

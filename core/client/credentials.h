@@ -1,0 +1,36 @@
+/* credentials.h - how the client secures its connections and proves who it is.
+ *
+ * client_set_credentials() gives them to all connections of a client. A single
+ * connection gets them through its field `credentials`. exchange_connect() then
+ * does the TLS handshake and the login. */
+#ifndef CLIENT_CREDENTIALS_H
+#define CLIENT_CREDENTIALS_H
+
+#include "base/arena.h"
+#include "base/err.h"
+
+/* Zero means no TLS and no login. All texts are borrowed, and may be NULL. */
+struct credentials {
+    const char *profile; /* their name, for messages */
+    bool uses_tls;
+    const char *ca_file;   /* NULL: the CAs of the system */
+    const char *cert_file; /* a client certificate, with key_file */
+    const char *key_file;
+    const char *user; /* SCRAM or PLAIN, with password */
+    const char *password;
+    const char *mechanism;  /* NULL: the best one that the broker offers */
+    const char *token_file; /* OAUTHBEARER; read again for each login */
+};
+
+/* Whether they log in with SASL. credentials: NULL is accepted. */
+bool credentials_use_sasl(const struct credentials *credentials);
+
+/* Reads a password or a token from a file or a pipe; "-" is standard input.
+ * Byte-order marks, UTF-16 and the blanks around it are removed.
+ * out: in the arena, with a NUL.
+ * Errors: ERR_INVALID (unreadable, empty, too long or not one line of text).
+ *         why never contains the secret. */
+MUST_USE enum err credentials_read_secret(const char *path, struct arena *arena,
+                                          const char **out, struct why *why);
+
+#endif
