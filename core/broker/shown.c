@@ -183,7 +183,8 @@ size_t shown_settings(const struct settings *settings,
                     sizeof(*shown.items));
     for (size_t i = 0; i < settings_scalar_count; i++) {
         if (settings_scalars[i].type != SETTING_CONFIG &&
-            settings_scalars[i].type != SETTING_TABLE) {
+            settings_scalars[i].type != SETTING_TABLE &&
+            !settings_is_metadata(&settings_scalars[i])) {
             shown_add_setting(&shown, &settings_scalars[i]);
         }
     }

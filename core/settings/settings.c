@@ -55,6 +55,7 @@ static void settings_keep_broker(struct settings_work *work, struct value *root)
         is_hidden |= settings_hides_broker(key, &root->table.items[i]);
         if (!str_eq(key, STR_LIT("topics")) &&
             !str_eq(key, STR_LIT("groups")) &&
+            !str_eq(key, STR_LIT("security")) &&
             !str_eq(key, STR_LIT("plugins"))) {
             root->table.keys[count] = key;
             root->table.items[count++] = root->table.items[i];

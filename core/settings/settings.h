@@ -18,6 +18,8 @@
 #include "rpc/mesh_config.h"
 #include <stdio.h>
 
+struct auth_wanted;
+
 enum settings_auto_create {
     AUTO_CREATE_LOOPBACK, /* for clients on this machine only */
     AUTO_CREATE_ON,
@@ -159,6 +161,27 @@ struct settings_folders {
     size_t count;
 };
 
+/* OAUTHBEARER. Each text is "" unless given. */
+struct settings_oauth {
+    const char *issuer; /* "": there is no `oauth` */
+    const char *audience;
+    const char *jwks; /* a URL, or a path that the process can open */
+    bool jwks_is_url;
+    const char *user_claim;  /* "sub" unless given */
+    const char *roles_claim; /* "": tokens give no roles */
+    const char *ca; /* a path that the process can open; "": the system's CAs */
+};
+
+struct settings_security {
+    int64_t reauth_ms; /* 0: a login lasts as long as its connection */
+    int64_t audit_retention_ms;
+    struct settings_oauth oauth;
+    /* The mode, superusers, users, ACLs and quotas that the file declares. The
+     * metadata has those that are in force. Never NULL. */
+    struct auth_wanted *wanted;
+    int32_t mode_word; /* private */
+};
+
 struct settings {
     const char *config_path; /* NULL: no file was read */
 
@@ -221,6 +244,8 @@ struct settings {
         uint32_t offset_metadata_bytes;
     } coordinator;
 
+    struct settings_security security;
+
     enum settings_auto_create auto_create;
     enum settings_log_level log_level;
     bool strict; /* the file is complete, and some warnings are errors */
@@ -254,8 +279,8 @@ struct settings_input {
     /* Reads the files of plugins without running them. Such settings can be
      * compared, but their plugins must not be attached. */
     bool skips_plugin_checks;
-    /* For commands that only look for the broker: ignores topics, groups and
-     * plugins, and missing variables that neither `node` nor the peers need. */
+    /* For commands that only look for the broker: ignores topics, groups,
+     * plugins, security, and missing variables that neither `node` nor the peers need. */
     bool only_finds_broker;
     /* Only a broker and `config check` read secrets, so other commands work
      * without access to them. */

@@ -382,6 +382,7 @@ void settings_check(struct settings_work *work)
     settings_check_folders(work);
     settings_check_sources(work);
     settings_check_listeners(work);
+    settings_check_security(work);
     settings_check_cluster(work);
     settings_check_replication(work);
     settings_check_topics(work);

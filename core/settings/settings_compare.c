@@ -124,6 +124,7 @@ void settings_compare(const struct settings *before,
     for (size_t i = 0; i < settings_scalar_count; i++) {
         if (settings_scalars[i].type < SETTING_CONFIG &&
             !settings_is_of_file(&settings_scalars[i]) &&
+            !settings_is_metadata(&settings_scalars[i]) &&
             !compare_is_adopted(&settings_scalars[i], before, after) &&
             !compare_scalar(&settings_scalars[i], before, after)) {
             each(arg, settings_scalars[i].path);

@@ -217,11 +217,23 @@ static const char *list_value(struct list *list, const char *value)
     return list_word(list, value);
 }
 
+/* "a.b" as a = { b = value }. */
+static const char *list_assign(struct list *list, const char *path,
+                               const char *value)
+{
+    const char *dot = strchr(path, '.');
+
+    return dot == NULL
+               ? arena_printf(&list->arena, "%s = %s", path, value).ptr
+               : arena_printf(&list->arena, "%.*s = { %s }", (int)(dot - path),
+                              path, list_assign(list, dot + 1, value))
+                     .ptr;
+}
+
 static void list_add_setting(struct list *list, const struct setting *setting,
                              const char *prefix)
 {
     struct list_row *row = list_add(list);
-    const char *dot = strchr(setting->path, '.');
     bool is_lua =
         setting->type == SETTING_PEERS || setting->type == SETTING_SECRET ||
         setting->type == SETTING_PLUGINS || setting->type == SETTING_TABLE;
@@ -231,13 +243,7 @@ static void list_add_setting(struct list *list, const struct setting *setting,
     row->name = arena_printf(&list->arena, "%s%s", prefix, setting->path).ptr;
     row->about = setting->about;
     row->kafka = setting->kafka == NULL ? "" : setting->kafka;
-    row->example =
-        dot == NULL
-            ? arena_printf(&list->arena, "%s = %s", setting->path, value).ptr
-            : arena_printf(&list->arena, "%.*s = { %s = %s }",
-                           (int)(dot - setting->path), setting->path, dot + 1,
-                           value)
-                  .ptr;
+    row->example = list_assign(list, setting->path, value);
     if (setting->type == SETTING_CONFIG) {
         const struct topic_config *config =
             topic_config_find(str_of(setting->config));

@@ -76,7 +76,7 @@ struct setting_config_given {
 };
 
 enum {
-    SETTINGS_SCALARS_MAX = 48,
+    SETTINGS_SCALARS_MAX = 72,
     SETTINGS_LISTENERS_MAX = 16,
     LISTENER_NAME = 0, /* the places of their fields in the table */
     LISTENER_BIND,
@@ -227,10 +227,20 @@ void settings_check_cluster(struct settings_work *work);
 void settings_check_copies(struct settings_work *work,
                            const struct setting_given *given, int16_t copies);
 
-/* settings_secret.c: the secret without blanks around it; null after a
+/* settings_secret.c: the path of a file that a setting names. A relative path
+ * starts at the folder of the config file. In the arena of the complaints. */
+const char *settings_path_of(struct settings_work *work,
+                             const struct setting_given *given,
+                             const char *name);
+/* The secret without blanks around it; null after a
  * complaint. */
 struct str settings_secret_read(struct settings_work *work,
                                 const struct setting_given *given);
+
+/* settings_security.c: the table `security`; after the listeners. */
+void settings_check_security(struct settings_work *work);
+/* Whether the setting is stored in the metadata, and not kept by a broker. */
+bool settings_is_metadata(const struct setting *setting);
 
 /* settings_guard.c: checks the form of cluster.id. */
 void settings_check_guard(struct settings_work *work);

@@ -25,10 +25,9 @@ static struct str secret_from_env(struct settings_work *work,
     return str_of(text);
 }
 
-/* A relative path starts at the folder of the config file that names it. */
-static const char *secret_path(struct settings_work *work,
-                               const struct setting_given *given,
-                               const char *name)
+const char *settings_path_of(struct settings_work *work,
+                             const struct setting_given *given,
+                             const char *name)
 {
     struct arena *arena = work->complaints.arena;
     const char *file = work->input->config_path;
@@ -52,7 +51,7 @@ static struct str secret_anchor_file(struct settings_work *work,
     const struct setting_given given = {.source = SETTING_FROM_FILE};
     struct arena *arena = work->complaints.arena;
     const char *path =
-        secret_path(work, &given, reference.ptr + strlen("file:"));
+        settings_path_of(work, &given, reference.ptr + strlen("file:"));
     const char *slash = strrchr(path, '/');
     const char *name = slash == NULL ? path : slash + 1;
     char *folder = realpath(
@@ -82,7 +81,7 @@ static struct str secret_from_file(struct settings_work *work,
                                    const char *name)
 {
     struct arena *arena = work->complaints.arena;
-    const char *path = secret_path(work, given, name);
+    const char *path = settings_path_of(work, given, name);
     struct str text;
     struct why why;
     char *bytes;

@@ -44,6 +44,8 @@ enum {
 static const char *const settings_auto_create_words[] = {"loopback", "true",
                                                          "false", NULL};
 static const char *const settings_log_level_words[] = {"info", "debug", NULL};
+static const char *const settings_security_mode_words[] = {"off", "audit",
+                                                           "enforce", NULL};
 static const char *const settings_state_words[] = {"present", "absent", NULL};
 static const char *const settings_mode_words[] = {"live", "shadow", "guard",
                                                   NULL};
@@ -252,6 +254,58 @@ const struct setting settings_scalars[] = {
             coordinator.offset_metadata_bytes, "4KiB", 0, MIB,
             "offset.metadata.max.bytes", "16KiB",
             "Largest text that a client may store with a committed offset."),
+
+    WORD("security.mode", struct settings, security.mode_word, "off",
+         settings_security_mode_words, NULL, "audit",
+         "\"enforce\": a client may do only what an ACL allows; \"audit\": the "
+         "broker allows and records what it would deny. The default is "
+         "\"enforce\" if a listener has a login. Only a written mode lowers "
+         "the stored one."),
+    {.path = "security.superusers",
+     .type = SETTING_TABLE,
+     .initial = "",
+     .example = "{ \"User:boss\" }",
+     .about = "Principals that may do everything; with --set, with commas "
+              "between them."},
+    {.path = "security.users",
+     .type = SETTING_TABLE,
+     .initial = "",
+     .example = "{ shop = { password = secret(\"file:shop.pw\") } }",
+     .about = "Users by name, with the [keys below](#users)."},
+    {.path = "security.acls",
+     .type = SETTING_TABLE,
+     .initial = "",
+     .example = "{ { principal = \"User:shop\", topic = \"orders*\", allow = { "
+                "\"write\" } } }",
+     .about = "List of rights, with the [keys below](#acls)."},
+    {.path = "security.quotas",
+     .type = SETTING_TABLE,
+     .initial = "",
+     .example = "{ { user = \"*\", produce = \"10MiB\" } }",
+     .about = "List of limits for clients, with the [keys below](#quotas)."},
+    SETTING("security.reauth", DURATION, security.reauth_ms, "0", 0,
+            365 * (int64_t)DAY, "connections.max.reauth.ms", "1h",
+            "A client must log in again after this time (KIP-368); 0: never."),
+    SETTING("security.audit_retention", DURATION, security.audit_retention_ms,
+            "30d", SECOND, 36500 * (int64_t)DAY, NULL, "90d",
+            "How long a broker keeps its rows of the table audit."),
+    SETTING("security.oauth.issuer", TEXT, security.oauth.issuer, "", 1, 2000,
+            NULL, "https://id.example",
+            "The claim iss that a token must have. With it, listeners with TLS "
+            "and sasl = true also offer OAUTHBEARER."),
+    SETTING("security.oauth.audience", TEXT, security.oauth.audience, "", 1,
+            2000, NULL, "tidemark", "The claim aud that a token must have."),
+    SETTING("security.oauth.jwks", TEXT, security.oauth.jwks, "", 1, 4000, NULL,
+            "https://id.example/keys",
+            "URL or file of the keys that sign tokens."),
+    SETTING("security.oauth.user_claim", TEXT, security.oauth.user_claim, "sub",
+            1, 255, NULL, "email", "The claim that names the user."),
+    SETTING("security.oauth.roles_claim", TEXT, security.oauth.roles_claim, "",
+            1, 255, NULL, "groups", "The claim that lists the user's roles."),
+    SETTING("security.oauth.ca", TEXT, security.oauth.ca, "", 1, 4000, NULL,
+            "id-ca.crt",
+            "File with the CA of the server of the keys. By default the broker "
+            "trusts the CAs of the system."),
 };
 const size_t settings_scalar_count = ARRAY_COUNT(settings_scalars);
 static_assert(ARRAY_COUNT(settings_scalars) <= SETTINGS_SCALARS_MAX,
@@ -406,11 +460,11 @@ const struct setting settings_of_assignor[ASSIGNOR_FIELDS] = {
 const char *const settings_roots[] = {
     "node",        "listeners", "storage",     "defaults",       "limits",
     "coordinator", "topics",    "auto_create", "allow_insecure", "plugins",
-    "cluster",     "groups",    "strict",
+    "cluster",     "groups",    "strict",      "security",
 };
 const size_t settings_root_count = ARRAY_COUNT(settings_roots);
 
-/* What plugins, security, clusters and plan/apply will bring. A '*' is one
+/* What plugins, clusters and plan/apply will bring. A '*' is one
  * name; what lies below a path is meant too. */
 static const char *const settings_later[] = {
     "apply_on_start",
@@ -423,7 +477,6 @@ static const char *const settings_later[] = {
     "listeners.*.sasl",
     "listeners.*.tls",
     "plugins.on_bad_plugin",
-    "security",
     "storage.sqlite",
     "topics.*.config_mode",
     "topics.*.drift",

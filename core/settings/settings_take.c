@@ -71,7 +71,7 @@ static void take_configs(struct settings_work *work, const struct value *table,
     }
 }
 
-/* node, storage, defaults, limits, coordinator, plugins, cluster. */
+/* node, storage, defaults, limits, coordinator, plugins, cluster, security. */
 static void take_section(struct settings_work *work, const struct value *table,
                          struct str name)
 {
@@ -90,6 +90,8 @@ static void take_section(struct settings_work *work, const struct value *table,
             take_give(work, slot, &taken);
         } else if (strcmp(path, "defaults.config") == 0) {
             take_configs(work, taken.value, path, &work->configs);
+        } else if (strcmp(path, "security.oauth") == 0) {
+            take_section(work, taken.value, str_of(path));
         } else if (strcmp(path, "node.config") == 0) {
             if (take_is_map(work, taken.value, path,
                             "{ [\"num.partitions\"] = 3 }")) {
@@ -197,9 +199,9 @@ static void take_topics(struct settings_work *work, const struct value *value)
 
 void settings_take_file(struct settings_work *work, const struct value *root)
 {
-    static const char *const sections[] = {"node",   "storage",     "defaults",
-                                           "limits", "coordinator", "plugins",
-                                           "cluster"};
+    static const char *const sections[] = {"node",    "storage",     "defaults",
+                                           "limits",  "coordinator", "plugins",
+                                           "cluster", "security"};
 
     for (size_t i = 0; i < root->table.count; i++) {
         struct str key = root->table.keys[i];

@@ -24,6 +24,9 @@ static const char *take_nearest(const char *parent, struct str key)
     if (strcmp(parent, "node") == 0 || strcmp(parent, "defaults") == 0) {
         names[count++] = "config";
     }
+    if (strcmp(parent, "security") == 0) {
+        names[count++] = "oauth";
+    }
     return complaint_nearest(key, names, count);
 }
 

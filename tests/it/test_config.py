@@ -58,7 +58,7 @@ def test_all_errors_are_told_at_once_with_line_and_nearest_name(tmp_path):
         "node = { config = { ['some.thing'] = 3 } }",
         r':1: node\.config: "some\.thing" is not supported'),
     "what comes later": (
-        "security = { }", r":1: security: is not supported yet"),
+        "drift = { }", r":1: drift: is not supported yet"),
     "a size that is none": (
         "limits = { memory = '1 gigabyte' }", r':1: limits\.memory: .*"1GiB"'),
     "a duration without a unit": (

@@ -47,6 +47,10 @@ static void every_setting_is_named_when_it_changes(void **state)
             strcmp(setting->path, "cluster.id") == 0) {
             continue; /* they are about the file */
         }
+        if (settings_is_metadata(setting) ||
+            strncmp(setting->path, "security.oauth.", 15) == 0) {
+            continue; /* settings_security_test.c */
+        }
         if (setting->type == SETTING_PEERS || setting->type == SETTING_SECRET) {
             continue; /* they need each other: settings_cluster_test.c */
         }

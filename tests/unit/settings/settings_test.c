@@ -330,8 +330,8 @@ static void what_comes_later_is_not_supported_yet(void **state)
             "plugins = { on_bad_plugin = 'refuse' }\n"
             "topics = { orders = { routes = {} } }\n"
             "drift = {}\n",
-            SETS("security.users=x", "topics.a.b.views=x"),
-            "--set: security.users: is not supported yet\n"
+            SETS("storage.sqlite=x", "topics.a.b.views=x"),
+            "--set: storage.sqlite: is not supported yet\n"
             "--set: topics.a.b.views: is not supported yet\n"
             "config.lua:1: cluster.name: is not supported yet\n"
             "config.lua:2: listeners.1.tls: is not supported yet\n"
