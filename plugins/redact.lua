@@ -7,10 +7,14 @@
 -- Dead letters are not masked: they are stored as they were sent.
 --
 -- By default the topic never has the fields. With on = "fetch" they are stored,
--- and hidden from consumers. A path applies to every item of the arrays on its
--- way. A value that cannot be searched is refused; on fetch it becomes null.
+-- and hidden from all consumers but those in except = { "Role:support" }. A path
+-- applies to every item of the arrays on its way. A value that cannot be
+-- searched is refused; on fetch it becomes null.
 local rewrite = tm.json.rewrite
 local rules = {} ---@type table<string, string|boolean>
+local exempt_users = {} ---@type table<string, true>
+local exempt_roles = {} ---@type string[]
+local has_exceptions = false
 
 -- Other notations for paths. They would match nothing, and the field would leak.
 local MISTAKES = {
@@ -61,12 +65,35 @@ local function add_path(given, rule)
   end
 end
 
+---@param principal string
+local function add_exception(principal)
+  local kind, name = principal:match "^(%a+):([^*]+)$"
+  if kind == "User" then
+    exempt_users[principal] = true
+  elseif kind == "Role" then
+    table.insert(exempt_roles, name)
+  else
+    error(('except: "%s" is not a principal: write "User:NAME" or \z
+      "Role:NAME", without wildcards'):format(principal), 0)
+  end
+end
+
+---@param ctx tidemark.Ctx
+---@return boolean
+local function is_exempt(ctx)
+  for _, role in ipairs(exempt_roles) do
+    -- An older broker of the cluster has no roles, and masks for everybody.
+    if ctx.roles and ctx.roles[role] then return true end
+  end
+  return exempt_users[ctx.principal] == true
+end
+
 ---@type tidemark.Serializer
 local plugin = {
   api = 1,
   kind = "serializer",
   name = "redact",
-  version = "1.1.0",
+  version = "1.2.0",
   doc = "Masks or removes fields of JSON values",
   options = {
     mask = { type = "string[]", default = {}, doc = "Paths of fields to mask" },
@@ -75,12 +102,15 @@ local plugin = {
     with = { type = "string", default = "***", doc = "The mask" },
     on = { type = "enum", values = { "produce", "fetch" }, default = "produce",
       doc = "Before records are stored, or when they are read" },
+    except = { type = "string[]", default = {},
+      doc = "Users and roles that read the fields, such as Role:support" },
   },
   on_produce = function(record)
     local value, why = rewrite(record.value, rules)
     return value or tm.reject("cannot redact the value: " .. why)
   end,
-  on_fetch = function(record)
+  on_fetch = function(record, ctx)
+    if has_exceptions and is_exempt(ctx) then return end
     local value, why = rewrite(record.value, rules)
     if value then return value end
     local headers = record:header_list()
@@ -94,6 +124,12 @@ function plugin.init(options, env)
     error('no field would be hidden: add mask = { "email" } or \z
       remove = { "password" }', 0)
   end
+  has_exceptions = #options.except > 0
+  if has_exceptions and options.on ~= "fetch" then
+    error('except needs on = "fetch": otherwise the fields are not stored, \z
+      and nobody can read them', 0)
+  end
+  for _, principal in ipairs(options.except) do add_exception(principal) end
   local mask = tm.json.encode(options.with)
   for _, path in ipairs(options.mask) do add_path(path, mask) end
   for _, path in ipairs(options.remove) do add_path(path, false) end

@@ -78,6 +78,32 @@ t.test("a sign that may be part of a name is read in both ways", function()
   end
 end)
 
+t.test("users and roles in except read the fields", function()
+  local plugin = t.plugin { mask = { "email" }, on = "fetch",
+    except = { "Role:support", "User:boss" } }
+  local function read(ctx)
+    return plugin:fetch(t.record { value = '{"email":"a"}' }, ctx).value
+  end
+  t.eq(read { principal = "User:boss" }, '{"email":"a"}')
+  t.eq(read { principal = "User:x", roles = { eu = true, support = true } },
+    '{"email":"a"}')
+  for _, ctx in ipairs {
+    {}, { principal = "User:support" }, { principal = "Role:support" },
+    { principal = "User:x", roles = { boss = true, support = false } },
+  } do
+    t.eq(read(ctx), '{"email":"***"}')
+  end
+end)
+
+t.fails("except needs a mask on fetch", function()
+  t.plugin { mask = { "email" }, except = { "Role:support" } }
+end, 'except needs on = "fetch"')
+for _, wrong in ipairs { "support", "role:support", "User:", "User:*" } do
+  t.fails(wrong .. " is not a principal", function()
+    t.plugin { mask = { "email" }, on = "fetch", except = { wrong } }
+  end, "is not a principal")
+end
+
 t.fails("no path is refused", function() t.plugin {} end, "add mask =")
 t.fails("empty lists are refused", function()
   t.plugin { mask = {}, remove = {}, on = "fetch" }

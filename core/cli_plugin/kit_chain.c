@@ -1,6 +1,7 @@
 /* kit_chain.c - the plugins that `plugin run`, `bench` and `replay` try. */
 #include "cli_plugin/kit_chain.h"
 
+#include "security/principal_core.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "cli_plugin/option_json.h"
@@ -236,10 +237,28 @@ static void kit_chain_hand_over(const struct kit_chain *chain,
     decide->context = (struct plugin_context){
         .topic = str_is_null(chain->topic) ? STR_LIT("test") : chain->topic,
         .client_id = STR_LIT("tidemark"),
-        .principal = STR_LIT("User:ANONYMOUS"),
+        .principal = STR_LIT(PRINCIPAL_ANONYMOUS),
         .host = STR_LIT("127.0.0.1"),
         .listener = STR_LIT("PLAINTEXT"),
         .is_idempotent = true};
+}
+
+/* --principal and --role */
+static void kit_chain_set_client(const struct args *args,
+                                 struct plugin_context *context)
+{
+    size_t count;
+    const char *const *given = args_values(args, "role", &count);
+    struct str *roles = arena_array(args->arena, count, sizeof(*roles));
+
+    if (args_has(args, "principal")) {
+        context->principal = str_of(args_value(args, "principal"));
+    }
+    for (size_t i = 0; i < count; i++) {
+        roles[i] = str_of(given[i]);
+    }
+    context->roles = roles;
+    context->roles_count = (int32_t)count;
 }
 
 /* Gives decide the topic's own checks, or says that the config lacks it. */
@@ -279,6 +298,12 @@ static int kit_chain_check(const struct kit_chain *chain,
     if (args->operand_count == 0 && count > 0) {
         return args_misused(args->command,
                             "--option needs the name of its plugin");
+    }
+    if (args_has(args, "principal") &&
+        strncmp(args_value(args, "principal"), "User:", 5) != 0) {
+        return args_misused(args->command,
+                            "--principal: expected User:NAME, got \"%s\"",
+                            args_value(args, "principal"));
     }
     if (option_json(given, count, args->arena, options, &why)) {
         return args_misused(args->command, "--option: %s", why.text);
@@ -336,6 +361,7 @@ int kit_chain_open(struct kit_chain *chain, const struct args *args,
         }
     }
     kit_chain_hand_over(chain, decide);
+    kit_chain_set_client(args, &decide->context);
     return ARGS_DONE;
 }
 

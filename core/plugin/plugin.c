@@ -278,10 +278,17 @@ void plugin_set_text(lua_State *lua, const char *name, struct str text)
 void plugin_push_context(lua_State *lua, const struct plugin_context *context,
                          const struct batch_header *header)
 {
-    lua_createtable(lua, 0, 8);
+    lua_createtable(lua, 0, 9);
     plugin_set_text(lua, "topic", context->topic);
     plugin_set_text(lua, "client_id", context->client_id);
     plugin_set_text(lua, "principal", context->principal);
+    lua_createtable(lua, 0, context->roles_count);
+    for (int32_t i = 0; i < context->roles_count; i++) {
+        lua_pushlstring(lua, context->roles[i].ptr, context->roles[i].len);
+        lua_pushboolean(lua, true);
+        lua_rawset(lua, -3);
+    }
+    lua_setfield(lua, -2, "roles");
     plugin_set_text(lua, "host", context->host);
     plugin_set_text(lua, "listener", context->listener);
     lua_pushboolean(lua, context->is_idempotent);

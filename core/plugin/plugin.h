@@ -132,6 +132,8 @@ struct plugin_context {
     struct str topic;
     struct str client_id;
     struct str principal;
+    const struct str *roles; /* without "Role:" */
+    int32_t roles_count;
     struct str host;
     struct str listener;
     bool is_idempotent;

@@ -174,7 +174,7 @@ static void plugin_push_field(lua_State *lua, const struct plugin_record *it,
 bool plugin_record_lacks(const char *name, struct why *why)
 {
     static const char *const of_context[] = {"topic", "client_id", "principal",
-                                             "host", "listener"};
+                                             "roles", "host",      "listener"};
     const char *names[RECORD_NAMES_MAX];
     const char *nearest;
     size_t count = 0;

@@ -181,6 +181,33 @@ static void trial_headers(lua_State *lua, struct arena *arena,
     record->headers_count = (int32_t)count;
 }
 
+#define TRIAL_ROLES_HINT "roles are a set, such as { support = true }"
+
+/* The roles of the context at ctx: a set, as hooks get it. */
+static void trial_roles(lua_State *lua, int ctx, struct arena *arena,
+                        struct plugin_context *context)
+{
+    struct str *roles;
+    size_t count = 0;
+
+    if (lua_getfield(lua, ctx, "roles") == LUA_TNIL) {
+        return;
+    }
+    luaL_argcheck(lua, lua_istable(lua, -1), ctx, TRIAL_ROLES_HINT);
+    for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
+        luaL_argcheck(lua, lua_type(lua, -2) == LUA_TSTRING, ctx,
+                      TRIAL_ROLES_HINT);
+        count++;
+    }
+    roles = arena_array(arena, count, sizeof(*roles));
+    for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
+        if (lua_toboolean(lua, -1)) {
+            roles[context->roles_count++] = tm_check_str(lua, -2);
+        }
+    }
+    context->roles = roles;
+}
+
 struct plugin *trial_check_plugin(lua_State *lua, enum plugin_kind kind)
 {
     const struct trial_plugin *it = luaL_checkudata(lua, 1, trial_plugin_name);
@@ -210,6 +237,7 @@ struct arena *trial_read_record(lua_State *lua, int ctx,
     if (lua_istable(lua, ctx)) {
         context->client_id = trial_field(lua, ctx, "client_id");
         context->principal = trial_field(lua, ctx, "principal");
+        trial_roles(lua, ctx, arena, context);
         context->host = trial_field(lua, ctx, "host");
         context->listener = trial_field(lua, ctx, "listener");
     }

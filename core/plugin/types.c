@@ -27,6 +27,7 @@ static const struct plugin_record_field types_context[] = {
     {"topic", "string", "The topic that the client addressed."},
     {"client_id", "string?", "What the client calls itself."},
     {"principal", "string?", "Who it is: \"User:alice\"."},
+    {"roles", "table<string, true>", "Its roles: `ctx.roles.support`."},
     {"host", "string?", "Its address."},
     {"listener", "string?", "The listener that it is connected to."},
     {"idempotent", "boolean", "Whether its retries can be recognized."},

@@ -11,7 +11,7 @@ pytestmark = pytest.mark.ours
 
 REDACT = ROOT / "plugins/redact.lua"
 # Version 1.0.0 accepted any of these paths.
-LENIENT = (REDACT.read_text().replace('"1.1.0"', '"1.0.0"')
+LENIENT = (REDACT.read_text().replace('"1.2.0"', '"1.0.0"')
            .replace("ipairs(MISTAKES)", "ipairs {}"))
 
 
