@@ -20,7 +20,9 @@
 #include "wire/writer.h"
 
 struct api;
+struct api_rights;
 struct api_setting;
+struct authorize_loop;
 struct coordinator;
 struct fetch_sessions;
 struct handover;
@@ -82,7 +84,8 @@ struct api {
     struct fetch_sessions **sessions; /* one a loop */
     struct producer_ids *producer_ids;
     struct handover *handover;
-    struct api_gates *gates; /* one a loop */
+    struct api_gates *gates;           /* one a loop */
+    struct authorize_loop **authorize; /* one a loop */
 };
 
 /* What an unsecured broker allows, as Kafka's bit fields say it. */
@@ -117,7 +120,8 @@ struct api_request {
     int16_t key;
     int16_t version;
     int32_t correlation_id;
-    struct str client_id; /* may be null */
+    struct str client_id;            /* may be null */
+    const struct api_rights *rights; /* of its row in dispatch.c */
     struct reader body;
     struct writer writer;
     struct flow flow; /* of handlers that wait */

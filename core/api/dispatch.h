@@ -3,6 +3,7 @@
 #define API_DISPATCH_H
 
 #include "api/api.h"
+#include "api/authorize.h"
 
 /* The handler for net/: arg is a struct api. */
 void dispatch_request(void *arg, struct request *request);
@@ -12,6 +13,7 @@ bool dispatch_overlaps(void *arg, const uint8_t *frame, uint32_t bytes);
 struct dispatch_entry {
     int16_t key;
     void (*handle)(struct api_request *r);
+    struct api_rights rights; /* which the handler checks with authorize.h */
 };
 
 /* All of them, by key; for ApiVersions and for tests. */

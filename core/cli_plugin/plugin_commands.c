@@ -36,10 +36,10 @@
             "assignors: the group in JSON, such as\n"                          \
             "{\"members\":[\"a\",\"b\"],\"topics\":{\"orders\":6}}"            \
     }
-#define PLUGIN_CLIENT \
-    {"principal", "User:NAME", "ctx.principal (default: User:ANONYMOUS)"}, \
-    { \
-        "role", "NAME", "a role in ctx.roles; may be repeated" \
+#define PLUGIN_CLIENT                                                          \
+    {"principal", "User:NAME", "ctx.principal (default: User:ANONYMOUS)"},     \
+    {                                                                          \
+        "role", "NAME", "a role in ctx.roles; may be repeated"                 \
     }
 #define PLUGIN_INPUT                                                           \
     {"key", "TEXT", "the key of every record"},                                \
@@ -68,7 +68,7 @@ static const struct args_option plugin_test_options[] = {
 
 static const struct args_option plugin_run_options[] = {
     PLUGIN_TOPIC, PLUGIN_CONFIG, PLUGIN_PARTITIONS, PLUGIN_OPTION,
-    PLUGIN_INPUT, PLUGIN_CLIENT, PLUGIN_GROUP,  PLUGIN_JSON,
+    PLUGIN_INPUT, PLUGIN_CLIENT, PLUGIN_GROUP,      PLUGIN_JSON,
 };
 
 static const struct args_option plugin_bench_options[] = {

@@ -63,6 +63,8 @@
 ---@field client_id string?
 ---Who it is: "User:alice".
 ---@field principal string?
+---Its roles: `ctx.roles.support`.
+---@field roles table<string, true>
 ---Its address.
 ---@field host string?
 ---The listener that it is connected to.
