@@ -136,6 +136,9 @@ $(OBJ)/gen/%.o: build/gen/%.c
 	$(call compile)
 $(OBJ)/tests/%.o: tests/%.c
 	$(call compile,-Wno-unused-parameter -Itests)
+# Optimizing a unit test takes much longer than running it.
+$(OBJ)/tests/unit/%.o: tests/unit/%.c
+	$(call compile,-Wno-unused-parameter -Itests -O0 -U_FORTIFY_SOURCE)
 $(OUT)/unit/%: $(OBJ)/tests/unit/%.o $(OBJ)/tests/lib/only.o
 	$(call link,-lcmocka $(QUICK_LINKER))
 $(OUT)/%_shim.so: tests/%_shim.c
