@@ -1,5 +1,5 @@
 /* alter_throttles.h - changes the replication throttles of a broker: the only
- * broker configs that clients may set (meta/throttle_core.h). */
+ * broker configs that clients may set (wire/throttle_core.h). */
 #ifndef API_ALTER_THROTTLES_H
 #define API_ALTER_THROTTLES_H
 

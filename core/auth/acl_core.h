@@ -119,6 +119,10 @@ bool acl_network_has(const struct acl_network *network,
 
 /* Whether the ACL can be stored. Errors: ERR_INVALID_REQUEST. */
 MUST_USE enum err acl_check(const struct acl *acl, struct why *why);
+/* Whether a name can be stored. what: "the role". Errors: ERR_INVALID_REQUEST.
+ */
+MUST_USE enum err acl_check_text(const char *what, struct str text,
+                                 struct why *why);
 /* Whether the text is TYPE:NAME. Errors: ERR_INVALID_REQUEST. */
 MUST_USE enum err acl_check_principal(struct str principal, struct why *why);
 /* Orders by the seven fields, in their order; texts by str_cmp(). */

@@ -35,8 +35,8 @@ enum auth_change_kind {
 
 enum { AUTH_RATE_KEEP = -1 };
 
-/* What a change needs to find: the mode, or the item with its key. For
- * passwords and roles, that item is the user. */
+/* Whether the mode, the item, the role or the password of the change may be
+ * there. To set a password or add a role, AUTH_MUST_EXIST asks for the user. */
 enum auth_condition {
     AUTH_ALWAYS,
     AUTH_IF_ABSENT,   /* else the change is skipped */
@@ -63,7 +63,8 @@ struct auth_change {
     } password;
     struct str certificate;
     /* StoredKey and ServerKey of a password, or the CA's key. The caller of
-     * security_change_start() gives it in the clear; a command has it sealed. */
+     * security_change_start() gives it in the clear; a command has it sealed.
+     */
     struct str secret;
 };
 
@@ -75,12 +76,9 @@ MUST_USE enum err auth_change_check(const struct auth_change *change,
 struct str auth_change_text(const struct auth_change *change,
                             struct arena *arena);
 
-/* A writable copy, for the functions below; its version is `version`. It must
- * not change once another thread can see it. Gives a reference. */
-struct auth *auth_draft(const struct auth *from, int64_t version);
-
 /* An item that a change has added, replaced or removed. Both pointers are
- * references: shelf_item_unref(). Both are NULL if no list has changed. */
+ * references: shelf_item_unref(). They are NULL for the mode, the CA and
+ * AUTH_FORGET_SEALED. */
 struct auth_effect {
     bool has_changed;
     enum auth_list list;
@@ -88,7 +86,7 @@ struct auth_effect {
     const void *after;  /* NULL: removed */
 };
 
-/* Applies any change but AUTH_FORGET_SEALED, for which see auth_put().
+/* Applies a change whose secret is sealed. out: may be NULL.
  * Errors: those of auth_change_check() and of the condition; ERR_BUSY;
  * ERR_POLICY_VIOLATION (a list is full). The draft is unchanged then. */
 MUST_USE enum err auth_apply(struct auth *draft,

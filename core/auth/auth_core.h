@@ -106,6 +106,23 @@ const struct auth *auth_ref(const struct auth *auth);
 /* auth: NULL is accepted. */
 void auth_unref(const struct auth *auth);
 
+/* A writable copy; its version is `version`. It must not change once another
+ * thread can see it. Gives a reference. */
+struct auth *auth_draft(const struct auth *from, int64_t version);
+/* item: the struct of that list's items. Stores a deep copy in place of the
+ * item with the same key, and gives the copy, borrowed. */
+const void *auth_put(struct auth *draft, enum auth_list list, const void *item);
+/* Removes the item with the key of `item`, if there is one. */
+void auth_remove(struct auth *draft, enum auth_list list, const void *item);
+/* The stored item with the key of `item`; NULL: there is none. */
+const void *auth_find(const struct auth *auth, enum auth_list list,
+                      const void *item);
+/* Both copy their texts. */
+void auth_set_mode(struct auth *draft, enum auth_mode mode,
+                   const struct auth_origin *origin);
+void auth_set_ca(struct auth *draft, struct str certificate,
+                 struct str sealed_key);
+
 /* "off", "audit", "enforce"; "unset". */
 const char *auth_mode_name(enum auth_mode mode);
 /* Any other word gives AUTH_MODE_UNSET. */

@@ -81,6 +81,7 @@ static bool spread_is_needed(const struct controller_change *change)
 {
     return change->err == ERR_NONE && change->term == 0 &&
            (change->topic != NULL ||
+            change->command.type == COMMAND_CHANGE_SECURITY ||
             change->command.type == COMMAND_ELECT_LEADERS ||
             change->command.type == COMMAND_REASSIGN);
 }

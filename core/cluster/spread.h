@@ -1,4 +1,5 @@
-/* spread.h - delays the answer to a change of a topic until it is in effect.
+/* spread.h - delays the answer to a change of a topic, or of security, until it
+ * is in effect.
  *
  * A client that creates a topic through one broker goes straight on to the
  * leaders, and some clients never retry. So the answer waits until this node

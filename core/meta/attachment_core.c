@@ -1,6 +1,7 @@
 /* attachment_core.c - the words of the host's settings, and comparisons. */
 #include "meta/attachment_core.h"
 
+#include "base/fingerprint.h"
 #include "base/base.h"
 
 enum { WORDS_MAX = ATTACHMENT_FALLBACK + 1 };
@@ -168,4 +169,18 @@ bool attachment_matches(struct str pattern, struct str text)
                memcmp(pattern.ptr, text.ptr, bytes - 1) == 0;
     }
     return str_eq(pattern, text);
+}
+
+uint64_t attachment_fingerprint(uint64_t h, const struct attachment *a)
+{
+    fingerprint_text(&h, a->plugin);
+    fingerprint_int(&h, a->generation);
+    fingerprint_int(&h, a->mode);
+    fingerprint_int(&h, a->on_error);
+    fingerprint_int(&h, a->apply_to);
+    fingerprint_text(&h, a->options);
+    fingerprint_text(&h, a->keep);
+    fingerprint_int(&h, a->attached_at_ms);
+    fingerprint_int(&h, (int64_t)a->index);
+    return h;
 }

@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
-#include "meta/fingerprint_core.h"
+#include "base/fingerprint.h"
 
 static struct broker brokers_copy(struct arena *arena,
                                   const struct broker *from)

@@ -8,7 +8,7 @@
 
 #include "base/arena.h"
 #include "base/uuid.h"
-#include "meta/throttle_core.h"
+#include "wire/throttle_core.h"
 #include <stdatomic.h>
 
 /* An address that a broker has. */
@@ -90,7 +90,7 @@ static inline bool broker_ids_have(const int32_t *ids, int32_t count,
 bool broker_ids_eq(const int32_t *a, int32_t a_count, const int32_t *b,
                    int32_t b_count);
 
-/* Returns h with the broker mixed in; see fingerprint_core.h. */
+/* Returns h with the broker mixed in; see base/fingerprint.h. */
 uint64_t broker_fingerprint(uint64_t h, const struct broker *broker);
 
 #endif

@@ -43,7 +43,9 @@
     COMMAND(23, ENVELOPE, envelope, 6, 0, true)                                \
     COMMAND(24, SET_LINEUP, set_lineup, 7, 0, false)                           \
     COMMAND(25, MARK_DAMAGE, mark_damage, 8, 0, true)                          \
-    COMMAND(26, SET_THROTTLES, set_throttles, 8, 0, true)
+    COMMAND(26, SET_THROTTLES, set_throttles, 8, 0, true)                      \
+    COMMAND(27, CHANGE_SECURITY, change_security, 8, 0, true)                  \
+    COMMAND(28, CREATE_SEAL_KEY, create_seal_key, 8, 0, false)
 
 enum command_type {
 #define COMMAND_NUMBER(number, TYPE, ...) COMMAND_##TYPE = (number),
@@ -102,7 +104,8 @@ const char *command_name(enum command_type type);
 /* Whether the command is accepted when free disk space is below the reserve.
  * Vital commands free space (alter_topic may shorten retention), let brokers
  * start and fail over, or let the members of a group come and go, so that they
- * can read. Offsets have a rule of their own: intake_is_frugal(). */
+ * can read. A right can always be revoked. Offsets have a rule of their own:
+ * intake_is_frugal(). */
 bool command_is_vital(enum command_type type);
 
 #endif

@@ -19,8 +19,7 @@ struct str db_text(sqlite3_stmt *row, int column)
                : str_sub(text, (size_t)sqlite3_column_bytes(row, column));
 }
 
-/* Never null: an empty blob has no bytes in SQLite. */
-static struct str db_blob(sqlite3_stmt *row, int column)
+struct str db_blob(sqlite3_stmt *row, int column)
 {
     const void *bytes = sqlite3_column_blob(row, column);
 
@@ -860,6 +859,67 @@ static const struct db_table db_tables[] = {
                  "?, by_address = ?, by_file = ?, by_line = ? where number > "
                  "(select max(number) from deleted_groups) - ?",
                  ROW_DELETED_GROUPS_AUTHOR}}},
+
+    /* security */
+    {.writes = {{"insert or replace into security "
+                 "values (1, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_SECURITY_PUT}},
+     .read = "select * from security",
+     .each = db_load_security,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* superusers */
+    {.writes = {{"insert into superusers values (?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_SUPERUSER_PUT},
+                {"delete from superusers where principal = ?",
+                 ROW_SUPERUSER_DELETE}},
+     .read = "select * from superusers",
+     .each = db_load_superuser,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* users: a row is written after its roles and passwords. */
+    {.writes = {{"insert into users values (?1, (select json_group_array(role) "
+                 "from user_roles where name = ?1), (select "
+                 "json_group_array(mechanism) from user_passwords where name = "
+                 "?1), ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_USER_PUT},
+                {"delete from users where name = ?", ROW_USER_DELETE}},
+     .read = "select * from users",
+     .children = "select * from user_roles where name = ? order by role",
+     .more_children = "select * from user_passwords where name = ?",
+     .each = db_load_user,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* user_roles and user_passwords */
+    {.writes = {{"insert into user_roles values (?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_ROLE_PUT},
+                {"delete from user_roles where name = ?", ROW_ROLES_DELETE},
+                {"insert into user_passwords values "
+                 "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_PASSWORD_PUT},
+                {"delete from user_passwords where name = ?",
+                 ROW_PASSWORDS_DELETE}}},
+
+    /* acls */
+    {.writes = {{"insert into acls "
+                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_ACL_PUT},
+                {"delete from acls where resource_type = ? and pattern_type = "
+                 "? and resource = ? and principal = ? and host = ? and "
+                 "operation = ? and permission = ?",
+                 ROW_ACL_DELETE}},
+     .read = "select * from acls",
+     .each = db_load_acl,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* quotas */
+    {.writes = {{"insert into quotas values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_QUOTA_PUT},
+                {"delete from quotas where user is ? and client_id is ?",
+                 ROW_QUOTA_DELETE}},
+     .read = "select * from quotas",
+     .each = db_load_quota,
+     .since = STATE_SCHEMA_OF_FEATURES},
 
     /* digest: last, as it covers the tables above. */
     {.writes = {{"insert or replace into digest values (1, ?, ?)",

@@ -67,6 +67,8 @@ MUST_USE enum err db_identify(struct db *db, struct why *why);
 
 /* A column as text; null: it has none. Valid until the next row. */
 struct str db_text(sqlite3_stmt *row, int column);
+/* Never null: an empty blob has no bytes in SQLite. */
+struct str db_blob(sqlite3_stmt *row, int column);
 
 /* db_load.c: how a kind of row is written. Its parameters are the row's cells,
  * in their order. */
@@ -92,5 +94,12 @@ enum err db_damaged(struct db_loader *loader, const char *table,
 /* db_load_attachments.c */
 enum err db_load_partitioner(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_lineup(struct db_loader *loader, sqlite3_stmt *row);
+
+/* db_load_security.c */
+enum err db_load_security(struct db_loader *loader, sqlite3_stmt *row);
+enum err db_load_superuser(struct db_loader *loader, sqlite3_stmt *row);
+enum err db_load_user(struct db_loader *loader, sqlite3_stmt *row);
+enum err db_load_acl(struct db_loader *loader, sqlite3_stmt *row);
+enum err db_load_quota(struct db_loader *loader, sqlite3_stmt *row);
 
 #endif

@@ -2,7 +2,7 @@
 #include "meta/groups_core.h"
 
 #include "base/mem.h"
-#include "meta/fingerprint_core.h"
+#include "base/fingerprint.h"
 
 static uint64_t stored_group_fingerprint(const struct stored_group *group)
 {

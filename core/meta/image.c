@@ -15,6 +15,7 @@ struct images {
     struct image *_Atomic current;
     struct image *retired; /* since the fence that is out began */
     struct image *fenced;  /* let go when it ends */
+    struct seal_key seal;
     struct env_fence fence;
     bool fencing;
     void (*closed)(void *arg);
@@ -93,6 +94,7 @@ void image_unref(const struct image *image)
     topic_trie_unref(own->topics_by_id);
     brokers_unref((struct brokers *)(uintptr_t)own->brokers);
     plugin_sources_unref((struct plugin_sources *)(uintptr_t)own->plugins);
+    auth_unref(own->auth);
     mem_free(own);
 }
 
@@ -108,6 +110,7 @@ static void image_take_facts(struct image *image, const struct state *state)
         state->brokers == NULL ? NULL : brokers_ref(state->brokers);
     image->plugins =
         state->plugins == NULL ? NULL : plugin_sources_ref(state->plugins);
+    image->auth = auth_ref(state->auth);
     image->topics_count = (int64_t)topics_count(&state->topics);
     image->partitions_count = topics_partitions_count(&state->topics);
 }
@@ -229,7 +232,12 @@ static void images_retire(struct images *images, struct image *image)
 
 static void images_publish(struct images *images, struct image *image)
 {
-    struct image *before =
+    struct image *before;
+
+    if (image->auth->seal_id == images->seal.id) {
+        image->seal = images->seal;
+    }
+    before =
         atomic_exchange_explicit(&images->current, image, memory_order_acq_rel);
 
     images_retire(images, before);
@@ -243,7 +251,7 @@ void images_apply(struct images *images, const struct state *state,
     if (result->err != ERR_NONE ||
         (result->changes_count == 0 && !result->brokers_changed &&
          !result->coordinators_changed && !result->plugins_changed &&
-         result->type != COMMAND_INIT_CLUSTER &&
+         !result->auth_changed && result->type != COMMAND_INIT_CLUSTER &&
          result->type != COMMAND_MIGRATE)) {
         return;
     }
@@ -268,15 +276,11 @@ void images_replace(struct images *images, const struct state *state)
                    image_of(state, images_current(images)->controller_id));
 }
 
-void images_set_controller(struct images *images, int32_t broker_id)
+static struct image *image_copy(const struct image *before)
 {
-    const struct image *before = images_current(images);
-    struct image *image;
+    struct image *image = image_next(before);
 
-    if (before->controller_id == broker_id) {
-        return;
-    }
-    image = image_next(before);
+    image->auth = auth_ref(before->auth);
     image->index = before->index;
     image->feature_level = before->feature_level;
     memcpy(image->cluster_id, before->cluster_id, sizeof(image->cluster_id));
@@ -293,6 +297,24 @@ void images_set_controller(struct images *images, int32_t broker_id)
                   (struct plugin_sources *)(uintptr_t)before->plugins);
     image->topics_count = before->topics_count;
     image->partitions_count = before->partitions_count;
+    return image;
+}
+
+void images_set_seal(struct images *images, const struct seal_key *key)
+{
+    images->seal = *key;
+    images_publish(images, image_copy(images_current(images)));
+}
+
+void images_set_controller(struct images *images, int32_t broker_id)
+{
+    const struct image *before = images_current(images);
+    struct image *image;
+
+    if (before->controller_id == broker_id) {
+        return;
+    }
+    image = image_copy(before);
     image->controller_id = broker_id;
     images_publish(images, image);
 }

@@ -9,6 +9,7 @@
 #ifndef META_IMAGE_H
 #define META_IMAGE_H
 
+#include "auth/seal_key.h"
 #include "meta/state_core.h"
 #include "meta/topic_trie.h"
 #include "run/env.h"
@@ -24,7 +25,9 @@ struct image {
     int64_t partitions_count;      /* ... which no function below finds */
     struct state_coordinator coordinators[COORDINATOR_SLOTS];
     const struct plugin_sources *plugins; /* NULL: none yet */
-    struct topic_trie *topics_by_name;    /* private from here on */
+    const struct auth *auth;              /* never NULL */
+    struct seal_key seal; /* the key of auth->seal_id, or the missing key */
+    struct topic_trie *topics_by_name; /* private from here on */
     struct topic_trie *topics_by_id;
     struct image *next; /* retired, waiting for a fence */
 };
@@ -66,6 +69,8 @@ void images_apply(struct images *images, const struct state *state,
                   const struct state_result *result);
 /* Publishes an image of a wholly new state. */
 void images_replace(struct images *images, const struct state *state);
+/* From now on, images have this key while their state names it. */
+void images_set_seal(struct images *images, const struct seal_key *key);
 /* broker_id: -1 when nobody leads. */
 void images_set_controller(struct images *images, int32_t broker_id);
 /* Readers must have stopped; done runs when all images are let go. */

@@ -2,7 +2,7 @@
 #include "meta/lineup_core.h"
 
 #include "base/mem.h"
-#include "meta/fingerprint_core.h"
+#include "base/fingerprint.h"
 
 static struct lineup_codec lineup_copy_codec(const struct lineup_codec *from,
                                              struct arena *arena)
@@ -29,7 +29,7 @@ static uint64_t lineup_fingerprint(const struct lineup *lineup)
     fingerprint_int(&h, lineup->has_dead_letters);
     fingerprint_int(&h, lineup->dead_letter_retention_ms);
     for (int32_t i = 0; (a = lineup_at(lineup, i)) != NULL; i++) {
-        h = fingerprint_attachment(h, a);
+        h = attachment_fingerprint(h, a);
         fingerprint_int(&h, a->stage);
         fingerprint_text(&h, a->pattern);
         fingerprint_int(&h, a->on_fetch_error);

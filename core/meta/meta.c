@@ -3,9 +3,12 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "base/trace.h"
 
 struct meta {
     struct meta_options options;
+    struct disk *disk;
+    char *folder;
     struct state *state;
     struct state_result result; /* of the last command */
     struct db *db;
@@ -49,6 +52,36 @@ static void meta_db_failed(void *arg, const struct why *why)
     meta_fail(meta, db_is_damaged(meta->db) ? META_DAMAGED : META_OTHER, why);
 }
 
+/* Without its key the broker still starts: admin.sock is needed for the repair.
+ */
+static void meta_load_seal(struct meta *meta)
+{
+    int64_t id = meta->state->auth->seal_id;
+    struct seal_key key;
+    struct why why;
+
+    if (id == 0) {
+        return;
+    }
+    if (seal_key_read(meta->disk, meta->folder, id, &key, &why) != ERR_NONE) {
+        trace(TRACE_WARN, "security: %s. " SEAL_KEY_REMEDY, why.text);
+        return;
+    }
+    images_set_seal(meta->images, &key);
+}
+
+/* Blocks for two syncs, once in the life of a cluster. */
+enum err meta_store_seal(struct meta *meta, const struct seal_key *key,
+                         struct why *why)
+{
+    enum err err = seal_key_write(meta->disk, meta->folder, key, why);
+
+    if (err == ERR_NONE) {
+        images_set_seal(meta->images, key);
+    }
+    return err;
+}
+
 enum err meta_open(struct env *env, const struct meta_options *options,
                    struct meta **out, struct why *why)
 {
@@ -77,6 +110,9 @@ enum err meta_open(struct env *env, const struct meta_options *options,
         return err;
     }
     meta->images = images_open(env, meta->state);
+    meta->disk = env->disk;
+    meta->folder = disk_parent(options->path);
+    meta_load_seal(meta);
     *out = meta;
     return ERR_NONE;
 }
@@ -100,6 +136,12 @@ void meta_apply(struct meta *meta, uint64_t index, int32_t term,
     state_result_fini(&meta->result);
     err = state_apply(meta->state, &entry, db_rows(meta->db), &meta->result,
                       &why);
+    if (err == ERR_NONE && !str_is_null(meta->result.seal_key)) {
+        struct seal_key key = seal_key_of(meta->result.seal_key);
+
+        /* The file is synced before the tables count the command as applied. */
+        err = meta_store_seal(meta, &key, &why);
+    }
     if (err != ERR_NONE) {
         why_wrap(&why, err, "cannot apply the command at index %llu",
                  (unsigned long long)index);
@@ -201,6 +243,7 @@ static void meta_images_closed(void *arg)
 
     state_result_fini(&meta->result);
     meta_free_state(meta->state);
+    mem_free(meta->folder);
     mem_free(meta);
     closed(closed_arg);
 }

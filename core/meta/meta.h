@@ -58,6 +58,11 @@ void meta_wait_db(struct meta *meta, struct db_wait *wait);
 /* The same. */
 struct db_wal meta_db_wal(const struct meta *meta);
 
+/* Writes seal.key, and gives the key to the images. Blocks.
+ * Errors: those of seal_key_write(). */
+MUST_USE enum err meta_store_seal(struct meta *meta, const struct seal_key *key,
+                                  struct why *why);
+
 /* Copies the tables into a file: db_copy_out(). */
 void meta_copy(struct meta *meta, struct db_copy *copy);
 

@@ -4,7 +4,7 @@
 #include "meta/offsets_core.h"
 
 #include "base/mem.h"
-#include "meta/fingerprint_core.h"
+#include "base/fingerprint.h"
 #include "base/must.h"
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
 #include "meta/plugin_sources_core.h"
 
 #include "base/mem.h"
-#include "meta/fingerprint_core.h"
+#include "base/fingerprint.h"
 #include "base/must.h"
 
 static uint64_t plugin_source_fingerprint(const struct plugin_source *source)

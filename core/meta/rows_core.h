@@ -78,6 +78,19 @@
     KIND(PARTITION_DAMAGE, "partitions damage", 3)                             \
     KIND(PARTITION_CONFLICT, "partitions conflict", 6)                         \
     KIND(PARTITION_AWAIT, "partitions await", 5)                               \
+    KIND(SECURITY_PUT, "security put", 13)                                     \
+    KIND(SUPERUSER_PUT, "superusers put", 8)                                   \
+    KIND(SUPERUSER_DELETE, "superusers delete", 1)                             \
+    KIND(USER_PUT, "users put", 8)                                             \
+    KIND(USER_DELETE, "users delete", 1)                                       \
+    KIND(ROLE_PUT, "user_roles put", 9)                                        \
+    KIND(ROLES_DELETE, "user_roles delete", 1)                                 \
+    KIND(PASSWORD_PUT, "user_passwords put", 16)                               \
+    KIND(PASSWORDS_DELETE, "user_passwords delete", 1)                         \
+    KIND(ACL_PUT, "acls put", 14)                                              \
+    KIND(ACL_DELETE, "acls delete", 7)                                         \
+    KIND(QUOTA_PUT, "quotas put", 11)                                          \
+    KIND(QUOTA_DELETE, "quotas delete", 2)                                     \
     KIND(DIGEST_PUT, "digest put", 2)
 
 enum row_kind {

@@ -9,7 +9,7 @@
 #include "base/crc32c.h"
 #include "base/must.h"
 #include "base/mem.h"
-#include "meta/fingerprint_core.h"
+#include "base/fingerprint.h"
 #include "meta/state_private.h"
 #include "wire/lane_id.h"
 
@@ -18,6 +18,7 @@ void state_init(struct state *state, const struct topic_settings *defaults)
     *state = (struct state){0};
     topics_init(&state->topics, defaults);
     corrections_init(&state->corrections);
+    state->auth = auth_new();
     for (size_t i = 0; i < ARRAY_COUNT(state->coordinators); i++) {
         state->coordinators[i].broker_id = -1;
     }
@@ -31,6 +32,7 @@ void state_fini(struct state *state)
     groups_fini(&state->groups);
     corrections_fini(&state->corrections);
     plugin_sources_unref(state->plugins);
+    auth_unref(state->auth);
     arena_reset(&state->arena);
     *state = (struct state){0};
 }
@@ -93,7 +95,8 @@ int64_t state_digest(const struct state *state)
 {
     const struct plugin_sources *plugins = state->plugins;
     uint64_t sum = state_cluster_fingerprint(state) + state->topics.digest +
-                   state->offsets.digest + state->groups.digest;
+                   state->offsets.digest + state->groups.digest +
+                   auth_digest(state->auth);
 
     for (int32_t i = 0; plugins != NULL && i < plugins->count; i++) {
         sum += plugins->items[i]->fingerprint;

@@ -12,6 +12,7 @@
 #ifndef META_STATE_CORE_H
 #define META_STATE_CORE_H
 
+#include "auth/auth_core.h"
 #include "meta/brokers_core.h"
 #include "meta/corrections_core.h"
 #include "meta/groups_core.h"
@@ -50,6 +51,7 @@ struct state {
     struct groups groups;
     struct corrections corrections;
     struct plugin_sources *plugins; /* NULL: none yet */
+    const struct auth *auth;        /* never NULL */
     int64_t producer_id_next;
     struct state_coordinator coordinators[COORDINATOR_SLOTS];
     struct witness witness; /* of this node alone: not stored, not digested */
@@ -57,8 +59,9 @@ struct state {
 };
 
 /* An offset of commit_offsets, or a partition of alter_isr, elect_leaders or
- * reassign, that was refused. entry counts all of them in the order of the
- * command, from 0; refusals are sorted by it. */
+ * reassign, that was refused; or a change of change_security without effect.
+ * entry counts all of them in the order of the command, from 0; refusals are
+ * sorted by it. */
 struct state_refusal {
     uint32_t entry;
     enum err err;
@@ -91,6 +94,8 @@ struct state_result {
     struct topic *topic_after;  /* created (or changed) */
     struct topic *lanes_before; /* deleted or grown with it; NULL: none */
     struct topic *lanes_after;  /* have grown with topic_after; NULL: none */
+    struct str seal_key;        /* of create_seal_key; in the arena */
+    bool auth_changed;
     bool plugins_changed;
     bool brokers_changed;
     bool coordinators_changed;

@@ -110,6 +110,12 @@ enum err state_check_source(struct state_step *step,
 void state_attachment_cells(struct str topic, const struct attachment *a,
                             const struct author *by, struct rows *rows);
 
+/* state_security_core.c */
+enum err state_change_security(struct state_step *step,
+                               const struct command_change_security *c);
+enum err state_create_seal_key(struct state_step *step,
+                               const struct command_create_seal_key *c);
+
 /* state_history_core.c */
 /* Add a row to created_topics, or to deleted_topics. */
 void state_note_created(struct state_step *step, const struct topic *topic,

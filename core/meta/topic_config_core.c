@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "meta/placement_core.h"
-#include "meta/throttle_core.h"
+#include "wire/throttle_core.h"
 
 static const struct topic_config_word flush_words[] = {
     {"commit", TOPIC_FLUSH_COMMIT}, {"async", TOPIC_FLUSH_ASYNC}, {NULL, 0}};

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "meta/brokers_core.h"
-#include "meta/fingerprint_core.h"
+#include "base/fingerprint.h"
 
 /* Where the next piece of the block goes. */
 struct topic_room {
@@ -316,9 +316,9 @@ uint64_t topic_fingerprint(const struct topic *topic)
         fingerprint_text(&h, topic->overrides[i].value);
     }
     if (topic->shadow != NULL) {
-        h = fingerprint_attachment(h, topic->shadow);
+        h = attachment_fingerprint(h, topic->shadow);
     }
     return topic->partitioner == NULL
                ? h
-               : fingerprint_attachment(h, topic->partitioner);
+               : attachment_fingerprint(h, topic->partitioner);
 }

@@ -206,7 +206,7 @@ void topic_override_settings(const struct topic *topic,
                              struct topic_settings *settings);
 /* Whether the broker holds a replica of any of its partitions. */
 bool topic_has_replica_on(const struct topic *topic, int32_t broker_id);
-/* The topic's part of the digest; see fingerprint_core.h. */
+/* The topic's part of the digest; see base/fingerprint.h. */
 uint64_t topic_fingerprint(const struct topic *topic);
 
 #endif

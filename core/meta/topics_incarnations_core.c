@@ -4,7 +4,7 @@
  * each new topic of that name needs a number that no predecessor had. The
  * number changes only when NAME is created, and is kept until both topics are
  * deleted. */
-#include "meta/fingerprint_core.h"
+#include "base/fingerprint.h"
 #include "meta/topics_private.h"
 
 #include "base/mem.h"

@@ -10,7 +10,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
-#include "meta/fingerprint_core.h"
+#include "base/fingerprint.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 

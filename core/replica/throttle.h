@@ -1,7 +1,7 @@
 /* throttle.h - limits the traffic from a leader to followers that catch up.
  *
  * A move has its own rate, and Kafka's throttles add one for the leader and one
- * for the follower (meta/throttle_core.h). Leaders enforce all of them: those
+ * for the follower (wire/throttle_core.h). Leaders enforce all of them: those
  * that send to one throttled follower share its rate equally. */
 #ifndef REPLICA_THROTTLE_H
 #define REPLICA_THROTTLE_H

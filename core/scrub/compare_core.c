@@ -3,7 +3,7 @@
 
 #include "base/crc32c.h"
 #include "base/must.h"
-#include "meta/fingerprint_core.h"
+#include "base/fingerprint.h"
 
 enum { COMPARE_PAYLOAD_BYTES_MAX = 256 << 20 };
 

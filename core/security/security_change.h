@@ -34,7 +34,6 @@ struct security_change {
     struct controller_change change; /* private from here on */
     bool is_prepared;
     bool has_made_key;
-    bool *has_effect;
 };
 
 /* Any loop of any node.

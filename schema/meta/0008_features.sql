@@ -130,3 +130,113 @@ select number, strftime('%Y-%m-%dT%H:%M:%fZ', at / 1000.0, 'unixepoch') as at,
     topic, partition, record, plugin, generation, client_id, principal, file,
     line, message, count, key, offset
 from plugin_errors;
+
+-- Security. Secrets are sealed with seal.key, which no table holds.
+create table security (
+    one integer primary key check (one = 1),
+    mode text,
+    log_index integer not null,
+    was_set integer not null,
+    ca_certificate text,
+    ca_sealed_key blob,
+    seal_id integer not null,
+    declared integer not null,
+    changed_at integer not null,
+    by_principal text,
+    by_client_id text,
+    by_address text,
+    by_file text,
+    by_line integer
+);
+
+create table superusers (
+    principal text primary key,
+    declared integer not null,
+    created_at integer not null,
+    by_principal text,
+    by_client_id text,
+    by_address text,
+    by_file text,
+    by_line integer
+) without rowid;
+
+-- roles and mechanisms repeat the next two tables, for people.
+create table users (
+    name text primary key,
+    roles text not null,
+    mechanisms text not null,
+    declared integer not null,
+    created_at integer not null,
+    by_principal text,
+    by_client_id text,
+    by_address text,
+    by_file text,
+    by_line integer
+) without rowid;
+
+create table user_roles (
+    name text not null,
+    role text not null,
+    declared integer not null,
+    created_at integer not null,
+    by_principal text,
+    by_client_id text,
+    by_address text,
+    by_file text,
+    by_line integer,
+    primary key (name, role)
+) without rowid;
+
+create table user_passwords (
+    name text not null,
+    mechanism text not null,
+    iterations integer not null,
+    salt blob not null,
+    sealed blob not null,
+    log_index integer not null,
+    old_sealed blob,
+    old_log_index integer,
+    old_ends_at integer,
+    declared integer not null,
+    changed_at integer not null,
+    by_principal text,
+    by_client_id text,
+    by_address text,
+    by_file text,
+    by_line integer,
+    primary key (name, mechanism)
+) without rowid;
+
+create table acls (
+    resource_type text not null,
+    pattern_type text not null,
+    resource text not null,
+    principal text not null,
+    host text not null,
+    operation text not null,
+    permission text not null,
+    declared integer not null,
+    created_at integer not null,
+    by_principal text,
+    by_client_id text,
+    by_address text,
+    by_file text,
+    by_line integer,
+    primary key (resource_type, pattern_type, resource, principal, host,
+        operation, permission)
+) without rowid;
+
+create table quotas (
+    user text,
+    client_id text,
+    produce integer,
+    consume integer,
+    declared integer not null,
+    changed_at integer not null,
+    by_principal text,
+    by_client_id text,
+    by_address text,
+    by_file text,
+    by_line integer
+);
+create index quotas_by_entity on quotas (user, client_id);

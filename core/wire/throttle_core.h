@@ -3,8 +3,8 @@
  *
  * A list is "*", or pairs such as "0:1,0:2" (partition:broker).
  * Pure; any thread. Source: KIP-73. */
-#ifndef META_THROTTLE_CORE_H
-#define META_THROTTLE_CORE_H
+#ifndef WIRE_THROTTLE_CORE_H
+#define WIRE_THROTTLE_CORE_H
 
 #include "base/str.h"
 

@@ -1,4 +1,4 @@
-/* fingerprint_core.h - the hash from which state_digest() is made. Each part of
+/* fingerprint.h - the hash from which state_digest() is made. Each part of
  * the state has its fingerprint function beside its struct.
  *
  * The digest is a sum of fingerprints, so a change subtracts the old one and
@@ -8,11 +8,10 @@
  * Digests are stored and compared between versions: the fingerprint of an
  * existing thing must never change. Hash a new field only where it is set.
  * Pure; any thread. */
-#ifndef META_FINGERPRINT_CORE_H
-#define META_FINGERPRINT_CORE_H
+#ifndef BASE_FINGERPRINT_H
+#define BASE_FINGERPRINT_H
 
 #include "base/uuid.h"
-#include "meta/attachment_core.h"
 
 /* Each mixes one value into *h, which starts at 0. A null text counts as empty.
  */
@@ -20,8 +19,5 @@ void fingerprint_int(uint64_t *h, int64_t value);
 void fingerprint_text(uint64_t *h, struct str text);
 void fingerprint_uuid(uint64_t *h, struct uuid id);
 void fingerprint_ids(uint64_t *h, const int32_t *ids, int32_t count);
-
-/* Returns h mixed with the fields that every kind of attachment has. */
-uint64_t fingerprint_attachment(uint64_t h, const struct attachment *a);
 
 #endif

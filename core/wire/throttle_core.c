@@ -1,5 +1,5 @@
 /* throttle_core.c - see throttle_core.h. */
-#include "meta/throttle_core.h"
+#include "wire/throttle_core.h"
 
 static const char *const throttle_rate_names[THROTTLE_RATES] = {
     [THROTTLE_LEADER] = "leader.replication.throttled.rate",

@@ -1,6 +1,6 @@
-/* fingerprint_core.c - each field is mixed in by the finaliser of SplitMix64,
+/* fingerprint.c - each field is mixed in by the finaliser of SplitMix64,
  * which gives the same result on every machine. */
-#include "meta/fingerprint_core.h"
+#include "base/fingerprint.h"
 
 #include "base/bytes.h"
 
@@ -35,18 +35,4 @@ void fingerprint_ids(uint64_t *h, const int32_t *ids, int32_t count)
     for (int32_t i = 0; i < count; i++) {
         fingerprint_int(h, ids[i]);
     }
-}
-
-uint64_t fingerprint_attachment(uint64_t h, const struct attachment *a)
-{
-    fingerprint_text(&h, a->plugin);
-    fingerprint_int(&h, a->generation);
-    fingerprint_int(&h, a->mode);
-    fingerprint_int(&h, a->on_error);
-    fingerprint_int(&h, a->apply_to);
-    fingerprint_text(&h, a->options);
-    fingerprint_text(&h, a->keep);
-    fingerprint_int(&h, a->attached_at_ms);
-    fingerprint_int(&h, (int64_t)a->index);
-    return h;
 }

@@ -1,7 +1,7 @@
 /* throttle_core_test.c - lists of throttled replicas. */
 #include "lib/fixture.h"
 
-#include "meta/throttle_core.h"
+#include "wire/throttle_core.h"
 
 static void kafkas_lists_are_valid_and_others_are_not(void **unused)
 {
