@@ -36,6 +36,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "net/tls.h"
 
 #include <sys/socket.h>
 #include <unistd.h>
@@ -74,6 +75,7 @@ void conn_maybe_free(struct conn *conn)
     list_remove(&conn->node);
     roster_remove(&net_loop->roster, conn->number);
     conn_forget_client(conn);
+    mem_free(conn->certificate_principal);
     if (conn->state != NULL) {
         conn->free_state(conn->state);
     }
@@ -93,6 +95,9 @@ static void conn_handle_closed(uv_handle_t *handle)
 {
     struct conn *conn = handle->data;
 
+    if (conn->tls != NULL) {
+        conn_tls_free(conn);
+    }
     close(conn->fd);
     conn->handle_closed = true;
     conn_maybe_free(conn);
@@ -107,6 +112,12 @@ static void conn_give_turn(struct request *request)
     turn(request);
 }
 
+void conn_log_closing(struct conn *conn, const struct why *why)
+{
+    trace_gated(&conn->net_loop->closings, conn_now(conn), CLOSINGS_A_SECOND,
+                "closed %s: %s", conn->peer, why->text);
+}
+
 void conn_close(struct conn *conn)
 {
     if (conn->closing) {
@@ -116,6 +127,8 @@ void conn_close(struct conn *conn)
     list_remove(&conn->half_node);
     list_remove(&conn->starved_node);
     list_remove(&conn->dirty_node);
+    list_remove(&conn->handshake_node);
+    conn_admit(conn); /* only ends its time as a newcomer */
     block_unref(conn->block);
     conn->block = NULL;
     uv_close((uv_handle_t *)&conn->poll, conn_handle_closed);
@@ -154,7 +167,7 @@ static int conn_wanted_events(const struct conn *conn)
     return events;
 }
 
-static void conn_set_events(struct conn *conn, int events)
+void conn_set_events(struct conn *conn, int events)
 {
     if (events != conn->events) {
         conn->events = events;
@@ -162,10 +175,21 @@ static void conn_set_events(struct conn *conn, int events)
     }
 }
 
+/* The poll does not see input that TLS has buffered, so conn_flush() reads it.
+ */
+static bool conn_has_buffered_input(const struct conn *conn)
+{
+    return conn->tls != NULL && !conn->closing && tls_has_input(conn->tls) &&
+           conn_in_is_wanted(conn);
+}
+
 /* That there is nothing to read for a while is most often over before the loop
  * sleeps: the poll learns of it when it fires in vain. */
 void conn_update_events(struct conn *conn)
 {
+    if (conn_has_buffered_input(conn)) {
+        net_loop_mark_dirty(conn->net_loop, conn);
+    }
     if (!conn->closing) {
         int events = conn_wanted_events(conn);
 
@@ -201,6 +225,10 @@ static void conn_poll(uv_poll_t *poll, int status, int events)
 {
     struct conn *conn = poll->data;
 
+    if (conn->is_in_handshake) {
+        conn_tls_await_step(conn);
+        return;
+    }
     if (status < 0) {
         conn_close(conn);
         return;
@@ -261,7 +289,9 @@ void conn_flush(struct conn *conn)
         net_loop_mark_dirty(net_loop, conn);
         return;
     }
-    if (conn->block != NULL) {
+    if (conn_has_buffered_input(conn)) {
+        conn_in_read(conn);
+    } else if (conn->block != NULL) {
         conn_in_parse(conn);
     } else {
         conn_update_events(conn);
@@ -369,11 +399,16 @@ static void conn_name(struct conn *conn)
 void conn_start(struct net_loop *net_loop, int fd, uint32_t listener,
                 const struct peer_key *counted)
 {
+    static const struct net_guard unguarded = {0};
+    const struct net *net = net_loop->net;
     struct conn *conn = MEM_NEW(struct conn);
 
     conn->net_loop = net_loop;
     conn->fd = fd;
     conn->listener = listener;
+    conn->guard =
+        listener < net->guards_count ? &net->guards[listener] : &unguarded;
+    conn->is_in_handshake = conn->guard->tls != NULL;
     if (counted != NULL) {
         conn->is_counted = true;
         conn->peer_key = *counted;
@@ -384,6 +419,7 @@ void conn_start(struct net_loop *net_loop, int fd, uint32_t listener,
     list_init(&conn->starved_node);
     list_init(&conn->dirty_node);
     list_init(&conn->newcomer_node);
+    list_init(&conn->handshake_node);
     conn_name(conn);
     conn->active_ms = conn_now(conn);
     conn->opened_ms = conn_now(conn);
@@ -407,6 +443,9 @@ void conn_start(struct net_loop *net_loop, int fd, uint32_t listener,
         return;
     }
     conn->poll.data = conn;
+    if (conn->is_in_handshake || conn->guard->has_sasl) {
+        conn_newcomer_add(conn);
+    }
     conn_update_events(conn);
     net_loop_set_reaper(net_loop);
 }
@@ -428,17 +467,12 @@ bool conn_is_local(const struct conn *conn)
 
 bool conn_is_tls(const struct conn *conn)
 {
-    return conn->tls != NULL;
+    return conn->guard->tls != NULL;
 }
 
 struct str conn_certificate_principal(const struct conn *conn)
 {
     return str_of(conn->certificate_principal);
-}
-
-void conn_admit(struct conn *conn)
-{
-    list_remove(&conn->newcomer_node);
 }
 
 void conn_set_mark(struct conn *conn, uint32_t mark)

@@ -46,7 +46,9 @@ enum {
     READS_A_TURN = 8,            /* then others have their turn */
     /* Then the requests run, while their bytes are in the processor's cache. */
     READ_BYTES_A_TURN = 256 * 1024,
-    UNSENT_MAX = 1024,          /* answers, however small */
+    UNSENT_MAX = 1024,                /* answers, however small */
+    NEWCOMER_FRAME_BYTES = 60 * 1024, /* fits into the smallest block */
+    NEWCOMER_UNSENT_MAX = 4,
     HALF_BYTES_A_SECOND = 1024, /* a slower frame is not waited for */
 };
 
@@ -98,7 +100,23 @@ static void conn_in_continue_half(struct conn *conn, uint32_t bytes)
 static bool conn_in_is_full(const struct conn *conn)
 {
     return conn->output_bytes >= conn_options(conn)->limits.output_bytes ||
-           conn->unsent >= UNSENT_MAX;
+           conn->unsent >=
+               (conn->is_newcomer ? NEWCOMER_UNSENT_MAX : UNSENT_MAX);
+}
+
+/* Rule 5. The running request may end the login, and so decide how large the
+ * next frame may be. */
+static bool conn_in_awaits_login(const struct conn *conn)
+{
+    return conn->is_newcomer && conn->running > 0;
+}
+
+static uint32_t conn_in_frame_limit(const struct conn *conn)
+{
+    uint32_t limit = conn_options(conn)->limits.frame_bytes;
+
+    return conn->is_newcomer ? MIN(limit, (uint32_t)NEWCOMER_FRAME_BYTES)
+                             : limit;
 }
 
 /* Rule 1 and the limits: may the next frame be started? */
@@ -170,7 +188,7 @@ static struct request *conn_in_new_request(struct conn *conn, uint8_t *frame,
  * protocols read as large sizes. */
 static void conn_in_tell_size(struct conn *conn, uint32_t bytes)
 {
-    uint32_t limit = conn_options(conn)->limits.frame_bytes;
+    uint32_t limit = conn_in_frame_limit(conn);
     int64_t now = conn_now(conn);
     const char *protocol = NULL;
 
@@ -183,7 +201,13 @@ static void conn_in_tell_size(struct conn *conn, uint32_t bytes)
         break;
     default:
         if (bytes >> 16 == 0x1603) { /* a handshake of TLS 1 */
-            protocol = "TLS, which this listener does not";
+            protocol = conn->guard->has_sasl
+                           ? "TLS, which this listener does not: set "
+                             "security.protocol=SASL_PLAINTEXT in the client, "
+                             "or tls = \"auto\" in the listener"
+                           : "TLS, which this listener does not: set "
+                             "security.protocol=PLAINTEXT in the client, or "
+                             "tls = \"auto\" in the listener";
         }
     }
     if (protocol != NULL) {
@@ -192,8 +216,9 @@ static void conn_in_tell_size(struct conn *conn, uint32_t bytes)
     } else {
         trace_gated(&conn->net_loop->closings, now, CLOSINGS_A_SECOND,
                     "closed %s: a frame of %u bytes, the limit is %u "
-                    "(limits.frame)",
-                    conn->peer, bytes, limit);
+                    "(%s)",
+                    conn->peer, bytes, limit,
+                    conn->is_newcomer ? "before a login" : "limits.frame");
     }
 }
 
@@ -209,11 +234,11 @@ static bool conn_in_parse_one(struct conn *conn, int64_t wall_ms)
     bool overlaps;
 
     must(conn->parsed <= conn->block->filled); /* invariant 1 */
-    if (pending < 4) {
+    if (pending < 4 || conn_in_awaits_login(conn)) {
         return false;
     }
     bytes = bytes_get_u32(at);
-    if (bytes == 0 || bytes > options->limits.frame_bytes) {
+    if (bytes == 0 || bytes > conn_in_frame_limit(conn)) {
         conn_in_tell_size(conn, bytes);
         conn_close(conn);
         return false;
@@ -255,7 +280,7 @@ bool conn_in_is_wanted(const struct conn *conn)
 {
     return !conn_in_is_full(conn) && !conn->input_ended &&
            !conn->net_loop->draining && list_is_empty(&conn->starved_node) &&
-           !conn_in_has_frame(conn);
+           !conn_in_has_frame(conn) && !conn_in_awaits_login(conn);
 }
 
 /* Starts every frame that is whole and allowed; leaves the block when nothing
@@ -351,6 +376,7 @@ static void conn_in_end(struct conn *conn)
  * fit into the budget together must not wait for each other for ever. */
 static uint32_t conn_in_read_once(struct conn *conn)
 {
+    uint8_t *into;
     uint32_t room;
     ssize_t got;
 
@@ -360,8 +386,10 @@ static uint32_t conn_in_read_once(struct conn *conn)
         return 0;
     }
     room = conn->block->capacity - conn->block->filled;
+    into = conn->block->bytes + conn->block->filled;
     do {
-        got = recv(conn->fd, conn->block->bytes + conn->block->filled, room, 0);
+        got = conn->tls != NULL ? conn_tls_receive(conn, into, room)
+                                : recv(conn->fd, into, room, 0);
     } while (got < 0 && errno == EINTR);
     if (got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
         conn_in_parse(conn); /* leaves an empty block */
@@ -376,6 +404,9 @@ static uint32_t conn_in_read_once(struct conn *conn)
     conn_in_parse(conn);
     if (!list_is_empty(&conn->half_node)) {
         conn_in_continue_half(conn, (uint32_t)got);
+    }
+    if (conn->tls != NULL) {
+        return conn_tls_may_have_input(conn) ? (uint32_t)got : 0;
     }
     return (uint32_t)got == room ? room : 0;
 }

@@ -9,6 +9,8 @@
  * request whose answer has left whole: its arena, its frame, its pinned ranges.
  * 4. What the socket does not take now waits until it is writable.
  *
+ * With TLS, conn_tls_send() takes the place of steps 1 and 2.
+ *
  * Failure modes:
  * - The client is gone (EPIPE, ECONNRESET): closed.
  * - A file is shorter than its range (somebody cut it): closed, for the length
@@ -195,7 +197,8 @@ bool conn_out_send(struct conn *conn)
 {
     conn_out_advance(conn, 0); /* answers of no bytes at the head */
     while (conn_out_is_due(conn)) {
-        ssize_t sent = conn_out_once(conn);
+        ssize_t sent =
+            conn->tls != NULL ? conn_tls_send(conn) : conn_out_once(conn);
 
         if (sent < 0 && errno == EINTR) {
             continue;

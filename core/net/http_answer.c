@@ -38,7 +38,8 @@ static void http_text_send(struct http_text *text, struct http_conn *conn)
     conn->text = text->text;
     buffers[0] = uv_buf_init(conn->chunk, (unsigned)strlen(conn->chunk));
     buffers[1] = uv_buf_init(text->text, (unsigned)text->bytes);
-    if (uv_write(&conn->write, (uv_stream_t *)&conn->tcp, buffers,
+    if ((conn->tls != NULL && !http_tls_encrypt(conn, buffers)) ||
+        uv_write(&conn->write, (uv_stream_t *)&conn->tcp, buffers,
                  ARRAY_COUNT(buffers), http_conn_wrote) != 0) {
         free(conn->text);
         conn->text = NULL;
@@ -206,6 +207,8 @@ static void http_conn_wrote(uv_write_t *write, int status)
 
     free(conn->text);
     conn->text = NULL;
+    mem_free(conn->records);
+    conn->records = NULL;
     conn->chunk[0] = '\0';
     if (conn->is_closing) {
         return;

@@ -1,11 +1,15 @@
-/* http_private.h - what http_server.c and http_answer.c share. */
+/* http_private.h - what the files of the HTTP server share. */
 #ifndef NET_HTTP_PRIVATE_H
 #define NET_HTTP_PRIVATE_H
 
 #include "base/trace.h"
 #include "net/http_server.h"
+#include "net/peers.h"
+#include "net/tls_queue.h"
 #include "run/loop.h"
 #include <uv.h>
+
+enum { HTTP_LINES_A_SECOND = 1 };
 
 struct http_server {
     struct http_server_options options;
@@ -17,6 +21,7 @@ struct http_server {
     struct env_timer turn; /* makes one */
     uint32_t open_count;   /* connections in waiting and answering */
     uint32_t conns_count;  /* with those that close */
+    struct tls_queue handshakes;
     struct trace_gate gate;
     bool is_closed; /* the listener is */
     void (*done)(void *arg);
@@ -28,7 +33,7 @@ struct http_conn {
     struct http_server *server;
     struct list node;       /* in waiting or answering */
     struct env_timer timer; /* closes the connection */
-    struct list due_node;   /* in due */
+    struct list due_node;   /* in due, or in handshakes */
     char *bytes;            /* of requests that were not handed on; from mem_ */
     size_t count;           /* of them */
     size_t searched;        /* for the end of a header */
@@ -38,6 +43,9 @@ struct http_conn {
     char *text;             /* being written; open_memstream()'s */
     char chunk[24];         /* the line before it, with its size */
     struct http_body *body; /* NULL: there is none, or it has ended */
+    struct tls *tls;        /* NULL: plain, or no byte has come */
+    char *records;          /* the text with TLS, being written; from mem_ */
+    bool has_begun;         /* bytes of the next request have come */
     bool is_asked;          /* the handler has not answered yet */
     bool is_head;           /* of the request, as the next two */
     bool is_1_0;
@@ -49,6 +57,10 @@ struct http_conn {
 
 /* http_server.c */
 
+/* Looks for a request in the bytes that came; reads on if there is none. */
+void http_conn_next(struct http_conn *conn);
+void http_conn_print_peer(const struct http_conn *conn,
+                          char text[PEERS_TEXT_BYTES]);
 /* The answer has left: waits for the next request, or for the client's end. */
 void http_conn_answered(struct http_conn *conn);
 void http_conn_close(struct http_conn *conn);
@@ -65,5 +77,17 @@ void http_conn_refuse(struct http_conn *conn, int status, const char *text);
 void http_server_turn(struct env_timer *timer);
 /* Nobody reads the body any more, or there is no more of it. */
 void http_conn_end_body(struct http_conn *conn);
+
+/* http_tls.c */
+
+/* Takes so many bytes of records, which lie behind those of requests. */
+void http_tls_receive(struct http_conn *conn, size_t count);
+void http_tls_step(struct list *node);
+/* Adds decrypted bytes to those of requests. False: the input has ended. */
+MUST_USE bool http_tls_decrypt(struct http_conn *conn);
+/* Replaces the buffers by their records. False: TLS has failed. */
+MUST_USE bool http_tls_encrypt(struct http_conn *conn, uv_buf_t buffers[2]);
+/* Tells the client that the answer is complete. */
+void http_tls_shutdown(struct http_conn *conn);
 
 #endif

@@ -16,7 +16,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
-#include "net/peers.h"
+#include "net/tls.h"
 
 #include <unistd.h>
 
@@ -24,7 +24,6 @@ enum {
     BACKLOG = 128,
     LINGER_MS = 2000,   /* for the client's end, behind the last answer */
     PATIENCE_MS = 5000, /* an answer that takes longer may lose its place */
-    LINES_A_SECOND = 1,
 };
 
 /* --- the end of things --- */
@@ -47,6 +46,8 @@ void http_conn_free_maybe(struct http_conn *conn)
 
     if (conn->is_closed && !conn->is_asked) {
         must(conn->body == NULL);
+        tls_free(conn->tls);
+        mem_free(conn->records);
         mem_free(conn->bytes);
         mem_free(conn);
         server->conns_count--;
@@ -82,12 +83,20 @@ static void http_conn_time_over(struct env_timer *timer)
 
 /* --- requests in --- */
 
+void http_conn_print_peer(const struct http_conn *conn,
+                          char text[PEERS_TEXT_BYTES])
+{
+    struct sockaddr_storage address = {0};
+    int bytes = sizeof(address);
+
+    (void)uv_tcp_getpeername(&conn->tcp, (struct sockaddr *)&address, &bytes);
+    peers_print(&address, text);
+}
+
 /* The client speaks another protocol: says so to whoever runs the broker. */
 static void http_conn_close_stranger(struct http_conn *conn)
 {
     struct http_server *server = conn->server;
-    struct sockaddr_storage address = {0};
-    int bytes = sizeof(address);
     char peer[PEERS_TEXT_BYTES];
     const char *what = "not HTTP";
 
@@ -96,9 +105,8 @@ static void http_conn_close_stranger(struct http_conn *conn)
     } else if (conn->bytes[0] == 0x16) {
         what = "TLS: it has to ask by http, not https";
     }
-    (void)uv_tcp_getpeername(&conn->tcp, (struct sockaddr *)&address, &bytes);
-    peers_print(&address, peer);
-    trace_gated(&server->gate, env_now_ms(server->env), LINES_A_SECOND,
+    http_conn_print_peer(conn, peer);
+    trace_gated(&server->gate, env_now_ms(server->env), HTTP_LINES_A_SECOND,
                 "closed %s: listener %s serves HTTP, and this client speaks %s",
                 peer, server->options.name, what);
     http_conn_close(conn);
@@ -142,12 +150,13 @@ static void http_conn_alloc(uv_handle_t *handle, size_t hint, uv_buf_t *out)
                        (unsigned)(HTTP_SERVER_HEADER_BYTES_MAX - conn->count));
 }
 
-/* Looks for a request in what came; reads on where there is none yet. */
-static void http_conn_next(struct http_conn *conn)
+void http_conn_next(struct http_conn *conn)
 {
-    size_t header_bytes =
-        http_request_end(str_sub(conn->bytes, conn->count), conn->searched);
+    size_t header_bytes;
+    bool has_ended = conn->tls != NULL && !http_tls_decrypt(conn);
 
+    header_bytes =
+        http_request_end(str_sub(conn->bytes, conn->count), conn->searched);
     conn->searched = conn->count;
     if (header_bytes > 0) {
         http_conn_ask(conn, header_bytes);
@@ -160,6 +169,8 @@ static void http_conn_next(struct http_conn *conn)
     } else if (conn->count > 0 && (unsigned char)conn->bytes[0] < ' ' &&
                conn->bytes[0] != '\r' && conn->bytes[0] != '\n') {
         http_conn_close_stranger(conn);
+    } else if (has_ended) {
+        http_conn_close(conn);
     } else {
         must(uv_read_start((uv_stream_t *)&conn->tcp, http_conn_alloc,
                            http_conn_read) == 0);
@@ -179,11 +190,16 @@ static void http_conn_read(uv_stream_t *stream, ssize_t count,
     if (count == 0 || conn->is_last) {
         return;
     }
-    if (conn->count == 0) {
+    if (!conn->has_begun) {
+        conn->has_begun = true;
         env_timer_set(conn->server->env, &conn->timer, HTTP_SERVER_HEADER_MS);
     }
-    conn->count += (size_t)count;
     uv_read_stop(stream);
+    if (conn->server->options.tls != NULL) {
+        http_tls_receive(conn, (size_t)count);
+        return;
+    }
+    conn->count += (size_t)count;
     http_conn_next(conn);
 }
 
@@ -203,6 +219,7 @@ static void http_conn_wait(struct http_conn *conn, int64_t wait_ms)
 
 void http_conn_answered(struct http_conn *conn)
 {
+    conn->has_begun = conn->count > 0;
     if (conn->keeps_alive) {
         http_conn_wait(conn, conn->count == 0 ? HTTP_SERVER_IDLE_MS
                                               : HTTP_SERVER_HEADER_MS);
@@ -212,6 +229,9 @@ void http_conn_answered(struct http_conn *conn)
     conn->is_last = true;
     conn->count = 0;
     http_conn_wait(conn, LINGER_MS);
+    if (conn->tls != NULL) {
+        http_tls_shutdown(conn);
+    }
     if (uv_shutdown(&conn->shutdown, (uv_stream_t *)&conn->tcp,
                     http_conn_shut) != 0) {
         http_conn_close(conn);
@@ -287,6 +307,7 @@ enum err http_server_open(const struct http_server_options *options,
     list_init(&server->waiting);
     list_init(&server->answering);
     list_init(&server->due);
+    tls_queue_init(&server->handshakes, server->env, http_tls_step);
     server->turn.fire = http_server_turn;
     must(uv_tcp_init(loop_uv(options->loop), &server->listener) == 0);
     must(uv_tcp_open(&server->listener, fd) == 0);
@@ -322,5 +343,6 @@ void http_server_close(struct http_server *server, void (*done)(void *arg),
         http_conn_close(container_of(node, struct http_conn, node));
     }
     env_timer_stop(server->env, &server->turn);
+    tls_queue_fini(&server->handshakes);
     uv_close((uv_handle_t *)&server->listener, http_server_closed);
 }

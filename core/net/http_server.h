@@ -22,13 +22,15 @@ enum {
 
 struct loop;
 struct http_server;
+struct tls_server;
 /* A connection with a request that is being answered. */
 struct http_conn;
 
 struct http_server_options {
     struct loop *loop;
-    const char *name;     /* of the listener, for messages; borrowed */
-    const char *own_host; /* of http_request_read(); borrowed */
+    const char *name;       /* of the listener, for messages; borrowed */
+    const char *own_host;   /* of http_request_read(); borrowed */
+    struct tls_server *tls; /* borrowed; NULL: no TLS */
     /* Ends with http_conn_answer() or http_conn_stream(), now or later, also
      * when the client has gone. request: valid until it returns. */
     void (*handle)(void *arg, struct http_conn *conn,

@@ -83,7 +83,7 @@ struct link {
     uint8_t peer_key[LINK_KEY_BYTES]; /* the last one that the peer proved */
     bool proves_in_pings;
     struct link_handshake handshake;
-    struct link_tls *tls; /* NULL: plain */
+    struct tls *tls; /* NULL: plain */
 
     uint8_t head[LINK_HEADER_BYTES];
     struct link_frame *frame; /* NULL while its header arrives */
@@ -160,7 +160,7 @@ void link_out_drop(struct link *link);
 void link_tls_secure(struct link *link);
 /* Gives the number of bytes; 0: none for now. */
 size_t link_tls_read(struct link *link, uint8_t *into, size_t capacity);
-/* Whether input waits in OpenSSL, where a poll does not see it. */
+/* Whether input waits in TLS, where a poll does not see it. */
 bool link_tls_has_input(const struct link *link);
 /* Sends the queue. False: some of it is left. */
 bool link_tls_flush(struct link *link);

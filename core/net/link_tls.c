@@ -10,25 +10,15 @@
  * 7301), so a dialler names its key there. */
 #include "net/link_private.h"
 
-#include "base/mem.h"
 #include "base/must.h"
+#include "net/tls_private.h"
 
-#include <errno.h>
 #include <openssl/err.h>
-#include <openssl/ssl.h>
-
-enum { STAGED_BYTES = 64 << 10 };
 
 static const unsigned char tls_identity[] = {'t', 'i', 'd', 'e',
                                              'm', 'a', 'r', 'k'};
 static const char tls_suite[] = "TLS_AES_128_GCM_SHA256";
 static const unsigned char tls_suite_id[] = {0x13, 0x01};
-
-struct link_tls {
-    SSL *ssl;
-    uint8_t *staged; /* taken from the queue, not yet written; NULL: none */
-    size_t staged_bytes;
-};
 
 /* OpenSSL takes a pre-shared key in the form of a session. */
 static SSL_SESSION *tls_session(SSL *ssl)
@@ -94,12 +84,14 @@ static int tls_choose_key(SSL *ssl, int *alert, void *arg)
 }
 
 /* NULL: the machine's configuration of OpenSSL does not allow it. */
-static SSL_CTX *tls_context_new(void)
+static SSL_CTX *tls_context_of_links(void)
 {
-    SSL_CTX *context = SSL_CTX_new(TLS_method());
+    SSL_CTX *context;
 
-    if (context == NULL ||
-        !SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) ||
+    if (tls_context_new(&context, NULL)) {
+        return NULL;
+    }
+    if (!SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) ||
         !SSL_CTX_set_ciphersuites(context, tls_suite)) {
         SSL_CTX_free(context);
         return NULL;
@@ -107,11 +99,9 @@ static SSL_CTX *tls_context_new(void)
     SSL_CTX_set_psk_use_session_callback(context, tls_offer_key);
     SSL_CTX_set_psk_find_session_callback(context, tls_find_key);
     SSL_CTX_set_client_hello_cb(context, tls_choose_key, NULL);
-    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-    SSL_CTX_set_num_tickets(context, 0);
-    SSL_CTX_set_read_ahead(context, 1);
-    /* Frames have lengths, so a stream that is cut short is noticed anyway. */
-    SSL_CTX_set_options(context, SSL_OP_IGNORE_UNEXPECTED_EOF);
+    /* A link's socket is closed before its TLS is freed. Frames have lengths,
+     * so a stream that is cut short is noticed anyway. */
+    SSL_CTX_set_quiet_shutdown(context, 1);
     return context;
 }
 
@@ -121,13 +111,13 @@ static bool tls_open(struct link *link)
     SSL *ssl;
 
     if (hub->tls == NULL) {
-        hub->tls = tls_context_new();
+        hub->tls = tls_context_of_links();
     }
     if (hub->tls == NULL) {
         return false;
     }
-    ssl = SSL_new(hub->tls);
-    must(ssl != NULL && SSL_set_fd(ssl, link->fd));
+    link->tls = tls_new(hub->tls, link->fd);
+    ssl = link->tls->ssl;
     SSL_set_app_data(ssl, link);
     if (link_is_dialled(link)) {
         tls_name_key(ssl, &link->key);
@@ -136,16 +126,14 @@ static bool tls_open(struct link *link)
     } else {
         SSL_set_accept_state(ssl);
     }
-    link->tls = MEM_NEW(struct link_tls);
-    link->tls->ssl = ssl;
     link->stage = STAGE_SECURING;
     return true;
 }
 
 /* Versions of OpenSSL answer a wrong key with different alerts. */
-static enum link_fault tls_fault(void)
+static enum link_fault tls_fault(const struct tls *tls)
 {
-    switch (ERR_GET_REASON(ERR_peek_error())) {
+    switch (ERR_GET_REASON(tls->error)) {
     case SSL_R_BINDER_DOES_NOT_VERIFY:
     case SSL_R_SSLV3_ALERT_ILLEGAL_PARAMETER:
     case SSL_R_TLSV1_ALERT_DECRYPT_ERROR:
@@ -158,42 +146,29 @@ static enum link_fault tls_fault(void)
     }
 }
 
-/* After a call that did not succeed: fails the link, unless the call only has
- * to wait for the socket. */
-static void tls_check(struct link *link, int result)
+/* Fails the link, unless the call only has to wait for the socket. Returns
+ * whether the call is done. */
+static bool tls_check(struct link *link, enum tls_status status)
 {
-    int error = errno;
-
-    switch (SSL_get_error(link->tls->ssl, result)) {
-    case SSL_ERROR_WANT_READ:
-    case SSL_ERROR_WANT_WRITE:
-        return;
-    case SSL_ERROR_SSL:
-        link_fail(link, tls_fault(), 0);
-        break;
-    case SSL_ERROR_SYSCALL:
-        link_fail(link, LINK_CLOSED, error);
-        break;
-    default:
-        link_close(link);
+    if (status == TLS_FAILED) {
+        link_fail(link, tls_fault(link->tls), 0);
+    } else if (status == TLS_CLOSED) {
+        link_fail(link, LINK_CLOSED, link->tls->system_error);
     }
-    ERR_clear_error();
+    return status == TLS_DONE;
 }
 
 void link_tls_secure(struct link *link)
 {
-    int result;
+    enum tls_status status;
 
     if (link->tls == NULL && !tls_open(link)) {
         link_fail(link, LINK_TLS_FORBIDDEN, 0);
         return;
     }
-    ERR_clear_error();
-    result = SSL_do_handshake(link->tls->ssl);
-    if (result != 1) {
-        tls_check(link, result);
-        link_watch(link,
-                   SSL_want_write(link->tls->ssl) ? UV_WRITABLE : UV_READABLE);
+    status = tls_handshake(link->tls);
+    if (!tls_check(link, status)) {
+        link_watch(link, status == TLS_WANT_WRITE ? UV_WRITABLE : UV_READABLE);
     } else if (SSL_session_reused(link->tls->ssl)) {
         link_prove(link);
     } else {
@@ -205,46 +180,30 @@ size_t link_tls_read(struct link *link, uint8_t *into, size_t capacity)
 {
     size_t bytes;
 
-    ERR_clear_error();
-    if (SSL_read_ex(link->tls->ssl, into, capacity, &bytes) != 1) {
-        tls_check(link, 0);
-        return 0;
-    }
+    tls_check(link, tls_read(link->tls, into, capacity, &bytes));
     return bytes;
 }
 
 bool link_tls_has_input(const struct link *link)
 {
-    return link->tls != NULL && SSL_has_pending(link->tls->ssl);
+    return link->tls != NULL && tls_has_input(link->tls);
 }
 
-/* A write that has to wait is repeated with the same memory, as OpenSSL
- * requires. */
 bool link_tls_flush(struct link *link)
 {
-    struct link_tls *tls = link->tls;
+    uint8_t buffer[TLS_WRITE_BYTES_MAX];
+    enum tls_status status = tls_flush(link->tls);
 
-    while (tls->staged != NULL || !list_is_empty(&link->queue)) {
-        size_t written;
+    while (status == TLS_DONE && !list_is_empty(&link->queue)) {
+        size_t bytes = link_out_take(link, buffer,
+                                     MIN(link->queued_bytes, sizeof(buffer)));
 
-        if (tls->staged == NULL) {
-            size_t bytes = MIN(link->queued_bytes, (size_t)STAGED_BYTES);
-
-            tls->staged = mem_alloc(bytes);
-            tls->staged_bytes = link_out_take(link, tls->staged, bytes);
-        }
         if (link->stage == STAGE_CLOSED) {
             return false;
         }
-        ERR_clear_error();
-        if (!SSL_write_ex(tls->ssl, tls->staged, tls->staged_bytes, &written)) {
-            tls_check(link, 0);
-            return false;
-        }
-        mem_free(tls->staged);
-        tls->staged = NULL;
+        status = tls_write(link->tls, buffer, bytes);
     }
-    return true;
+    return tls_check(link, status);
 }
 
 void link_tls_binding(const struct link *link, uint8_t out[LINK_KEY_BYTES])
@@ -260,12 +219,8 @@ void link_tls_binding(const struct link *link, uint8_t out[LINK_KEY_BYTES])
 
 void link_tls_free(struct link *link)
 {
-    if (link->tls != NULL) {
-        SSL_free(link->tls->ssl);
-        mem_free(link->tls->staged);
-        mem_free(link->tls);
-        link->tls = NULL;
-    }
+    tls_free(link->tls);
+    link->tls = NULL;
 }
 
 void link_tls_free_context(struct link_hub *hub)

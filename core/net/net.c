@@ -96,10 +96,10 @@ void net_loop_starve(struct net_loop *net_loop, struct conn *conn)
 static int64_t net_loop_next_due(const struct net_loop *net_loop, int64_t now)
 {
     const struct net_limits *limits = &net_loop->net->options.limits;
-    int64_t due = INT64_MAX;
+    int64_t due = conn_newcomer_due_ms(net_loop);
 
     if (!list_is_empty(&net_loop->starved)) {
-        due = now + STARVED_RETRY_MS;
+        due = MIN(due, now + STARVED_RETRY_MS);
     }
     if (!list_is_empty(&net_loop->halves)) {
         due =
@@ -135,6 +135,7 @@ static void net_loop_reap(struct env_timer *timer)
     const struct net_limits *limits = &net_loop->net->options.limits;
     int64_t now = env_now_ms(net_loop->env);
 
+    conn_newcomer_reap(net_loop);
     list_each_safe(node, &net_loop->halves)
     {
         struct conn *conn = container_of(node, struct conn, half_node);
@@ -179,6 +180,8 @@ static void net_loop_init(struct net_loop *net_loop, struct net *net,
     list_init(&net_loop->halves);
     list_init(&net_loop->starved);
     list_init(&net_loop->dirty);
+    list_init(&net_loop->newcomers);
+    tls_queue_init(&net_loop->handshakes, net_loop->env, conn_tls_step);
     block_pool_init(&net_loop->pool, net_loop->env, net->options.budget,
                     net_loop_block_given, net_loop);
 }
@@ -218,6 +221,18 @@ enum err net_listen(struct net *net, const char *host, uint16_t port,
         net->listeners = listener;
     }
     return err;
+}
+
+void net_guard(struct net *net, uint32_t listener,
+               const struct net_guard *guard)
+{
+    must(net_is_at_home(net) && net->accepted == 0);
+    while (net->guards_count <= listener) {
+        net->guards =
+            mem_realloc(net->guards, (net->guards_count + 1) * sizeof(*guard));
+        net->guards[net->guards_count++] = (struct net_guard){0};
+    }
+    net->guards[listener] = *guard;
 }
 
 void net_start(struct net *net)
@@ -330,6 +345,7 @@ static void net_drained(struct mail *mail)
         close(net->reserve_fd);
     }
     peers_fini(&net->peers);
+    mem_free(net->guards);
     mem_free(net->loops);
     mem_free(net);
     closed(arg);
@@ -344,6 +360,7 @@ static void net_loop_maybe_drained(struct net_loop *net_loop)
     net_loop->drained = true;
     env_timer_stop(net_loop->env, &net_loop->reaper);
     env_timer_stop(net_loop->env, &net_loop->grace);
+    tls_queue_fini(&net_loop->handshakes);
     block_pool_fini(&net_loop->pool);
     roster_fini(&net_loop->roster);
     net_loop->drained_mail.deliver = net_drained;

@@ -8,6 +8,8 @@
 #include "net/conn.h"
 #include "run/call.h"
 
+struct tls_server;
+
 struct net_options {
     struct loops *loops;
     struct net_limits limits;
@@ -28,6 +30,15 @@ struct net *net_open(const struct net_options *options);
 MUST_USE enum err net_listen(struct net *net, const char *host, uint16_t port,
                              uint32_t listener, uint16_t *bound_port,
                              struct why *why);
+/* What a listener requires of a connection before it is admitted. */
+struct net_guard {
+    struct tls_server *tls; /* outlives the net; NULL: no TLS */
+    bool has_sasl;          /* the handler calls conn_admit() */
+};
+
+/* Call before net_start(). guard: copied. */
+void net_guard(struct net *net, uint32_t listener,
+               const struct net_guard *guard);
 /* Closes every connection at once, until net_start(): clients then try another
  * broker. Loop 0. */
 void net_turn_away(struct net *net);

@@ -6,6 +6,7 @@
 #include "base/trace.h"
 #include "net/net.h"
 #include "net/peers.h"
+#include "net/tls_queue.h"
 #include <stdatomic.h>
 #include <uv.h>
 
@@ -19,12 +20,15 @@ struct net_loop {
     struct loop *loop; /* borrowed: it outlives the net */
     struct env *env;   /* the loop's */
     struct block_pool pool;
-    struct list conns;          /* all, the longest idle first */
-    struct roster roster;       /* the same */
-    uint64_t opened;            /* so many there were */
-    struct list halves;         /* inside a frame, the longest silent first */
-    struct list starved;        /* those that wait for the budget */
-    struct list dirty;          /* those with something to send or to start */
+    struct list conns;     /* all, the longest idle first */
+    struct roster roster;  /* the same */
+    uint64_t opened;       /* so many there were */
+    struct list halves;    /* inside a frame, the longest silent first */
+    struct list starved;   /* those that wait for the budget */
+    struct list dirty;     /* those with something to send or to start */
+    struct list newcomers; /* the oldest first */
+    uint32_t newcomers_count;
+    struct tls_queue handshakes;
     struct env_task flush;      /* of dirty, at the end of the turn */
     struct env_timer reaper;    /* at the first moment when one may be due */
     uint32_t count;             /* connections */
@@ -56,6 +60,8 @@ struct net {
     unsigned next_loop; /* who gets the next connection */
     unsigned drained_count;
     struct listener *listeners; /* owned */
+    struct net_guard *guards;   /* owned; by the listener's index */
+    uint32_t guards_count;
     int reserve_fd;     /* given up for a moment when descriptors run out */
     struct peers peers; /* loop 0 */
     uint64_t accepted;  /* connections; loop 0, as the next */
@@ -106,15 +112,21 @@ struct conn {
     struct list starved_node;
     struct list dirty_node;
     struct list newcomer_node;
-    struct tls *tls;             /* owned; NULL: it is not encrypted */
+    struct list handshake_node;    /* in net_loop->handshakes */
+    const struct net_guard *guard; /* of its listener */
+    uint32_t
+        encrypted_bytes; /* of answers, whose records wait for the socket */
+    bool is_newcomer;
+    bool is_in_handshake;
+    struct tls *tls;             /* owned; from the first step of a handshake */
     char *certificate_principal; /* owned; NULL: none */
-    bool closing;       /* conn_close() was called */
-    bool handle_closed; /* libuv has let go of poll */
-    bool parsing;       /* inside conn_in_parse(): not to be freed */
-    bool hung_up;       /* the client sends no more: bytes may wait, unread */
-    bool input_ended;   /* its last byte was read */
-    bool is_counted;    /* in net->peers, under peer_key */
-    bool is_local;      /* the client has a loopback address */
+    bool closing;                /* conn_close() was called */
+    bool handle_closed;          /* libuv has let go of poll */
+    bool parsing;                /* inside conn_in_parse(): not to be freed */
+    bool hung_up;     /* the client sends no more: bytes may wait, unread */
+    bool input_ended; /* its last byte was read */
+    bool is_counted;  /* in net->peers, under peer_key */
+    bool is_local;    /* the client has a loopback address */
     struct peer_key peer_key;
     struct mail gone_mail;         /* to loop 0: uncount it, and free it */
     struct sockaddr_storage local; /* where the client connected to */
@@ -160,11 +172,35 @@ void conn_touch(struct conn *conn);
 void conn_out_free(struct request *request);
 /* Sets what the poll waits for, from the state of the connection. */
 void conn_update_events(struct conn *conn);
+/* The same, to exactly these events. */
+void conn_set_events(struct conn *conn, int events);
 void conn_close(struct conn *conn);
+/* Logs why the connection is closed, unless many such lines were written. */
+void conn_log_closing(struct conn *conn, const struct why *why);
 /* End of the turn: send, then start what became possible. */
 void conn_flush(struct conn *conn);
 /* Tries again to read, or to start what was read; for one that was starved. */
 void conn_retry(struct conn *conn);
+
+/* conn_tls.c. The socket is ready for the next step of the handshake. */
+void conn_tls_await_step(struct conn *conn);
+void conn_tls_step(struct list *node);
+/* As recv(). */
+ssize_t conn_tls_receive(struct conn *conn, uint8_t *into, size_t capacity);
+/* False if the last read has found all input. */
+bool conn_tls_may_have_input(const struct conn *conn);
+/* Gives the bytes of answers that have left; 0: the socket is full; -1: it has
+ * failed. */
+ssize_t conn_tls_send(struct conn *conn);
+/* Before the socket is closed. */
+void conn_tls_free(struct conn *conn);
+
+/* conn_newcomer.c. May close another newcomer to make room. */
+void conn_newcomer_add(struct conn *conn);
+/* When the time of the oldest newcomer ends; INT64_MAX: there is none. */
+int64_t conn_newcomer_due_ms(const struct net_loop *net_loop);
+/* Closes the newcomers whose time is over. */
+void conn_newcomer_reap(struct net_loop *net_loop);
 
 /* A connection of the loop is gone. */
 void net_loop_conn_gone(struct net_loop *net_loop);

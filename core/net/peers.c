@@ -66,6 +66,21 @@ void peers_print(const struct sockaddr_storage *address,
     }
 }
 
+void peers_print_host(const struct sockaddr_storage *address,
+                      char text[PEERS_TEXT_BYTES])
+{
+    struct peer_key key;
+    struct in6_addr in6;
+
+    (void)!peers_key_of(address, &key);
+    memcpy(&in6, key.bytes, sizeof(in6));
+    if (IN6_IS_ADDR_V4MAPPED(&in6)) {
+        inet_ntop(AF_INET, key.bytes + 12, text, PEERS_TEXT_BYTES);
+    } else {
+        inet_ntop(AF_INET6, &in6, text, PEERS_TEXT_BYTES);
+    }
+}
+
 static struct str peers_bytes(const struct peer_key *key)
 {
     return str_sub(key->bytes, sizeof(key->bytes));

@@ -30,6 +30,10 @@ bool peers_is_loopback(const struct sockaddr_storage *address);
  * Any thread. */
 void peers_print(const struct sockaddr_storage *address,
                  char text[PEERS_TEXT_BYTES]);
+/* The address alone: "127.0.0.1", also for IPv4 in IPv6, or "::1". Any thread.
+ */
+void peers_print_host(const struct sockaddr_storage *address,
+                      char text[PEERS_TEXT_BYTES]);
 /* One more of key; false, and nothing counted, when limit are there. */
 MUST_USE bool peers_add(struct peers *peers, const struct peer_key *key,
                         uint32_t limit);

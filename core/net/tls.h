@@ -43,8 +43,8 @@ MUST_USE enum tls_status tls_write(struct tls *tls, const void *bytes,
 /* Sends the records that the socket has not taken yet. */
 MUST_USE enum tls_status tls_flush(struct tls *tls);
 
-/* After TLS_FAILED: the reason and its remedy, for a person on this side. It
- * does not name the peer: "its certificate has expired". */
+/* After TLS_FAILED or TLS_CLOSED: the reason and its remedy, for a person on
+ * this side. It does not name the peer: "its certificate has expired". */
 void tls_explain(const struct tls *tls, struct why *why);
 
 /* Tells the peer that nothing more comes, if the socket takes that at once.

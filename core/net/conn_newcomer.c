@@ -1,0 +1,91 @@
+/* conn_newcomer.c - bounds the number and the time of connections that have not
+ * finished their handshake and login: rule 5 of conn.h.
+ *
+ * Invariant: net_loop->newcomers is sorted by opened_ms. */
+#include "net/net_private.h"
+
+enum {
+    NEWCOMERS_MAX = 1024, /* of all loops */
+    LOOP_NEWCOMERS_MIN = 32,
+};
+
+/* Each may hold one block. Together they leave most of the budget to others. */
+static uint32_t newcomer_limit(const struct net *net)
+{
+    uint64_t all = MIN((uint64_t)NEWCOMERS_MAX,
+                       net->options.budget->limit_bytes / 4 / BLOCK_BYTES_MIN);
+
+    all = MIN(all, (uint64_t)net->options.limits.connections / 2);
+    return MAX((uint32_t)all / net->loops_count, (uint32_t)LOOP_NEWCOMERS_MIN);
+}
+
+/* The oldest one of the same address, so that a flood from one machine pushes
+ * out only its own connections. Otherwise the oldest of all. */
+static struct conn *newcomer_choose_victim(const struct conn *conn)
+{
+    struct list *newcomers = &conn->net_loop->newcomers;
+
+    list_each(node, newcomers)
+    {
+        struct conn *other = container_of(node, struct conn, newcomer_node);
+
+        if (memcmp(&other->peer_key, &conn->peer_key, sizeof(conn->peer_key)) ==
+            0) {
+            return other;
+        }
+    }
+    return container_of(newcomers->next, struct conn, newcomer_node);
+}
+
+void conn_newcomer_add(struct conn *conn)
+{
+    struct net_loop *net_loop = conn->net_loop;
+
+    if (net_loop->newcomers_count >= newcomer_limit(net_loop->net)) {
+        struct conn *victim = newcomer_choose_victim(conn);
+
+        trace_gated(&net_loop->refusals, conn_now(conn), REFUSALS_A_SECOND,
+                    "closed %s: too many connections have not finished their "
+                    "TLS handshake or login",
+                    victim->peer);
+        conn_close(victim);
+    }
+    conn->is_newcomer = true;
+    net_loop->newcomers_count++;
+    list_push(&net_loop->newcomers, &conn->newcomer_node);
+}
+
+void conn_admit(struct conn *conn)
+{
+    if (conn->is_newcomer) {
+        conn->is_newcomer = false;
+        conn->net_loop->newcomers_count--;
+        list_remove(&conn->newcomer_node);
+    }
+}
+
+int64_t conn_newcomer_due_ms(const struct net_loop *net_loop)
+{
+    if (list_is_empty(&net_loop->newcomers)) {
+        return INT64_MAX;
+    }
+    return container_of(net_loop->newcomers.next, struct conn, newcomer_node)
+               ->opened_ms +
+           net_loop->net->options.limits.half_frame_ms;
+}
+
+void conn_newcomer_reap(struct net_loop *net_loop)
+{
+    while (conn_newcomer_due_ms(net_loop) <= env_now_ms(net_loop->env)) {
+        struct conn *conn =
+            container_of(net_loop->newcomers.next, struct conn, newcomer_node);
+        struct why why;
+
+        why_set(&why, ERR_TIMEOUT,
+                "it did not finish its %s in %lld ms (limits.frame_wait)",
+                conn->is_in_handshake ? "TLS handshake" : "login",
+                (long long)conn_options(conn)->limits.half_frame_ms);
+        conn_log_closing(conn, &why);
+        conn_close(conn);
+    }
+}

@@ -1,0 +1,26 @@
+/* tls_queue.h - handshakes that wait for their next step.
+ *
+ * A step costs up to a millisecond of CPU. A queue runs at most 4 steps in 4
+ * ms, in the order of their arrival, so that a flood of handshakes leaves time
+ * for the other connections of the loop. One loop only. */
+#ifndef NET_TLS_QUEUE_H
+#define NET_TLS_QUEUE_H
+
+#include "run/env.h"
+
+struct tls_queue {
+    struct env *env; /* private from here on */
+    void (*step)(struct list *node);
+    struct list waiting;
+    struct env_timer timer;
+    int64_t begun_ms; /* since then, so many steps have run: */
+    uint32_t steps;
+};
+
+void tls_queue_init(struct tls_queue *queue, struct env *env,
+                    void (*step)(struct list *node));
+void tls_queue_fini(struct tls_queue *queue);
+/* Calls step() later, once. list_remove() of the node cancels that. */
+void tls_queue_add(struct tls_queue *queue, struct list *node);
+
+#endif
