@@ -63,6 +63,10 @@ static void reassign_add_partition(struct reassign *a,
 {
     struct command_reassign *command = &a->all.change.command.reassign;
 
+    if (a->all.denied != ERR_NONE) {
+        partition_change_answer(&a->all, result, a->all.denied);
+        return;
+    }
     if (topic == NULL || entry.index < 0 ||
         entry.index >= topic->partitions_count) {
         partition_change_answer(&a->all, result,
@@ -143,7 +147,8 @@ static enum flow_verdict reassign_respond(struct flow *flow)
     struct partition_change_result whole = {&a->response.error_code,
                                             &a->response.error_message};
 
-    partition_change_answer(&a->all, whole, flow->err);
+    partition_change_answer(
+        &a->all, whole, a->all.denied != ERR_NONE ? a->all.denied : flow->err);
     a->response.allow_replication_factor_change =
         a->body.allow_replication_factor_change;
     alter_partition_reassignments_response_encode(api_answer_begin(r, 256),

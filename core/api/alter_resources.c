@@ -117,6 +117,10 @@ static void alter_resources_one(struct alter_resources *all,
 {
     struct api_request *r = all->r;
 
+    item->err = configs_authorize(r, item->type, item->spec.topic, &item->text);
+    if (item->err != ERR_NONE) {
+        return;
+    }
     if (item->type == CONFIGS_OF_BROKER) {
         alter_resources_broker(all, item);
         return;

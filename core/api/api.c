@@ -5,9 +5,11 @@
  * are pinned until it has left. */
 #include "api/api.h"
 
+#include "api/authorize.h"
 #include "api/fetch_sessions.h"
 #include "api/handover.h"
 #include "api/producer_ids.h"
+#include "api/session.h"
 #include "base/mem.h"
 #include "base/trace.h"
 #include "log/log.h"
@@ -24,7 +26,9 @@ struct api *api_open(const struct api_options *options)
 
     api->options = *options;
     api->sessions = mem_zalloc(loops * sizeof(struct fetch_sessions *));
+    api->authorize = mem_zalloc(loops * sizeof(struct authorize_loop *));
     for (unsigned i = 0; i < loops; i++) {
+        api->authorize[i] = authorize_open();
         api->sessions[i] =
             fetch_sessions_open(loop_env(loops_at(options->loops, i)),
                                 (options->fetch_sessions + loops - 1) / loops,
@@ -41,7 +45,9 @@ void api_free(struct api *api)
 {
     for (unsigned i = 0; i < loops_count(api->options.loops); i++) {
         fetch_sessions_close(api->sessions[i]);
+        authorize_free(api->authorize[i]);
     }
+    mem_free(api->authorize);
     mem_free(api->sessions);
     mem_free(api->gates);
     producer_ids_close(api->producer_ids);
@@ -173,10 +179,9 @@ const struct api_listener *api_listener(const struct api_request *r)
     return &r->api->options.listeners[conn_listener(r->request->conn)];
 }
 
-/* Clients have no names of their own yet. */
 struct author api_author(const struct api_request *r)
 {
-    return (struct author){.principal = STR_LIT("User:ANONYMOUS"),
+    return (struct author){.principal = api_principal(r)->name,
                            .client_id = r->client_id,
                            .address = str_of(conn_peer(r->request->conn))};
 }
@@ -186,6 +191,9 @@ struct plugin_context api_plugin_context(const struct api_request *r,
 {
     struct author author = api_author(r);
     struct str peer = author.address;
+    const struct str *roles;
+    int32_t roles_count =
+        authorizer_roles(authorize_auth(r), api_principal(r), r->arena, &roles);
 
     while (peer.len > 0 && peer.ptr[peer.len - 1] != ':') {
         peer.len--; /* the port */
@@ -194,6 +202,8 @@ struct plugin_context api_plugin_context(const struct api_request *r,
         .topic = topic,
         .client_id = author.client_id,
         .principal = author.principal,
+        .roles = roles,
+        .roles_count = roles_count,
         .host = str_sub(peer.ptr, MAX(peer.len, (size_t)1) - 1),
         .listener = str_of(api_listener(r)->name)};
 }

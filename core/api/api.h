@@ -88,12 +88,6 @@ struct api {
     struct authorize_loop **authorize; /* one a loop */
 };
 
-/* What an unsecured broker allows, as Kafka's bit fields say it. */
-enum {
-    API_TOPIC_OPERATIONS = 0x0DF8,
-    API_CLUSTER_OPERATIONS = 0x1FA0,
-};
-
 /* What is known of the client of a connection (conn_mark()). */
 enum api_client {
     API_CLIENT_UNANNOUNCED, /* it has sent no ApiVersions on the connection */

@@ -1,6 +1,9 @@
 /* ask.c - see ask.h. */
 #include "api/ask.h"
 
+#include "api/authorize.h"
+#include "api/lookup.h"
+
 struct coordinator_ask ask_make(const struct api_request *r,
                                 struct str group_id,
                                 void (*done)(struct coordinator_ask *ask))
@@ -9,6 +12,28 @@ struct coordinator_ask ask_make(const struct api_request *r,
                                     .arena = r->arena,
                                     .group_id = group_id,
                                     .done = done};
+}
+
+bool ask_authorize(struct api_request *r, struct coordinator_ask *ask)
+{
+    ask->err = authorize(r, ACL_GROUP, ask->group_id, NULL);
+    if (ask->err == ERR_NONE) {
+        return true;
+    }
+    ask->done(ask);
+    return false;
+}
+
+void ask_authorize_topics(struct api_request *r, struct committed_topic *topics,
+                          int32_t count)
+{
+    for (int32_t i = 0; i < count; i++) {
+        struct committed_topic *topic = &topics[i];
+        struct lookup_topic named = {
+            .name = topic->name, .id = topic->id, .by_id = topic->by_id};
+
+        topic->denied = authorize_topic(r, &named, NULL);
+    }
 }
 
 static void ask_gone(struct request *request)

@@ -1,12 +1,30 @@
 /* configs.c - builds the entries of DescribeConfigs. */
 #include "api/configs.h"
 
+#include "api/authorize.h"
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { CONFIGS_SYNONYMS_MAX = 3 };
 
 /* The settings are sorted by name. */
+enum err configs_authorize(struct api_request *r, int8_t type, struct str name,
+                           struct str *text)
+{
+    switch (type) {
+    case CONFIGS_OF_TOPIC:
+        return authorize(r, ACL_TOPIC, name, text);
+    case CONFIGS_OF_GROUP:
+        return authorize(r, ACL_GROUP, name, text);
+    case CONFIGS_OF_BROKER:
+    case CONFIGS_OF_BROKER_LOGGER:
+    case CONFIGS_OF_CLIENT_METRICS:
+        return authorize_cluster(r, text);
+    default:
+        return ERR_NONE;
+    }
+}
+
 const struct api_setting *configs_find_setting(const struct api *api,
                                                struct str name)
 {
@@ -158,15 +176,24 @@ int32_t configs_show_broker(const struct api *api,
                             struct describe_configs_response_resource **out)
 {
     size_t all = api->options.broker_settings_count;
+    bool has_acls =
+        authorizer_mode(controller_image(api->options.controller)->auth) !=
+        AUTH_MODE_OFF;
     int32_t count = 0;
 
     *out = arena_array(arena, all + THROTTLE_RATES, sizeof(**out));
     for (size_t i = 0; i < all; i++) {
         const struct api_setting *setting = &api->options.broker_settings[i];
+        struct api_setting secured;
         struct describe_configs_response_resource *config = &(*out)[count];
 
         if (!configs_wants(ask, str_of(setting->name))) {
             continue;
+        }
+        if (has_acls && setting->with_acls != NULL) {
+            secured = *setting;
+            secured.value = secured.initial = setting->with_acls;
+            setting = &secured;
         }
         describe_configs_response_resource_init(config);
         config->name = str_of(setting->name);

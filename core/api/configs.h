@@ -35,11 +35,12 @@ enum {
 /* A setting of this broker. All texts are constant while it runs. A boolean
  * with the value "loopback" is true only for clients on this machine. */
 struct api_setting {
-    const char *name;    /* Kafka's, else "tidemark." and its path */
-    const char *path;    /* in config.lua: "limits.frame"; NULL: fixed */
-    const char *value;   /* in Kafka's units; may be NULL */
-    const char *initial; /* its default, the same way */
-    const char *given;   /* "config.lua:12 limits.frame"; NULL: not set */
+    const char *name;      /* Kafka's, else "tidemark." and its path */
+    const char *path;      /* in config.lua: "limits.frame"; NULL: fixed */
+    const char *value;     /* in Kafka's units; may be NULL */
+    const char *with_acls; /* the value unless the mode is "off"; may be NULL */
+    const char *initial;   /* its default, the same way */
+    const char *given;     /* "config.lua:12 limits.frame"; NULL: not set */
     const char *about;
     enum topic_config_type type;
 };
@@ -52,6 +53,12 @@ struct configs_ask {
     bool documentation;
     bool is_local; /* the client is on this machine */
 };
+
+/* Checks the request's right on a resource with configs. A type that Kafka does
+ * not know passes, and the handler refuses it. text and errors: as authorize().
+ */
+MUST_USE enum err configs_authorize(struct api_request *r, int8_t type,
+                                    struct str name, struct str *text);
 
 /* NULL: the broker has no such setting. */
 const struct api_setting *configs_find_setting(const struct api *api,

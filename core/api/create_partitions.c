@@ -120,6 +120,8 @@ create_partitions_add(struct create_partitions *c,
     out = &c->response.results[c->response.results_count++];
     create_partitions_response_topic_init(out);
     out->name = in->name;
+    out->error_code =
+        err_wire(authorize(c->r, ACL_TOPIC, in->name, &out->error_message));
     map_put(by_name, in->name, out);
 }
 

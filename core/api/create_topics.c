@@ -88,22 +88,44 @@ create_topics_answer_configs(const struct api_request *r,
     }
 }
 
+/* A name that differs from another topic's only in "." and "_" is refused with
+ * that other name, which the caller may have no right to see. */
+static struct str create_topics_explain(const struct api_request *r,
+                                        struct str name,
+                                        const struct controller_change *change)
+{
+    if (change->err == ERR_INVALID_TOPIC_EXCEPTION &&
+        authorize_auth(r)->mode == AUTH_MODE_ENFORCE &&
+        topic_name_check(name, NULL) == ERR_NONE &&
+        !topic_name_is_reserved(name)) {
+        return arena_printf(r->arena,
+                            "Topic '%.*s' collides with an existing topic "
+                            "(names must differ in more than \".\" and \"_\")",
+                            STR_ARG(name));
+    }
+    return arena_str(r->arena, str_of(change->why.text));
+}
+
 static void create_topics_answer(struct create_topics_item *item,
                                  const struct controller_change *change)
 {
     struct create_topics_response_topic *out = item->out;
     const struct command_create_topic *command = &change->command.create_topic;
-    struct arena *arena = item->create_topics->r->arena;
+    const struct api_request *r = item->create_topics->r;
 
     out->error_code = err_wire(api_change_err(change->err));
     if (change->err != ERR_NONE) {
-        out->error_message = arena_str(arena, str_of(change->why.text));
+        out->error_message = create_topics_explain(r, out->name, change);
+        return;
+    }
+    out->topic_id = command->topic_id;
+    if (!authorize_permits(r, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, out->name)) {
+        out->topic_config_error_code = ERR_TOPIC_AUTHORIZATION_FAILED;
         return;
     }
     out->num_partitions = command->partitions_count;
     out->replication_factor = (int16_t)command->partitions[0].replicas_count;
-    out->topic_id = command->topic_id;
-    create_topics_answer_configs(item->create_topics->r, &item->create, out);
+    create_topics_answer_configs(r, &item->create, out);
 }
 
 static void create_topics_changed(struct controller_change *change)
@@ -174,6 +196,8 @@ static void create_topics_add(struct create_topics *c,
     out = &c->response.topics[c->response.topics_count++];
     create_topics_response_topic_init(out);
     out->name = in->name;
+    out->error_code =
+        err_wire(authorize(c->r, ACL_TOPIC, in->name, &out->error_message));
     map_put(by_name, in->name, out);
 }
 

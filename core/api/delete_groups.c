@@ -66,5 +66,10 @@ void handle_delete_groups(struct api_request *r)
     removal->by = api_author(r);
     delete_groups_fill(r->arena, body.groups_names, body.groups_names_count,
                        removal);
+    for (int32_t i = 0; i < removal->groups_count; i++) {
+        struct removal_group *group = &removal->groups[i];
+
+        group->err = authorize(r, ACL_GROUP, group->group_id, NULL);
+    }
     removal_groups(removal);
 }

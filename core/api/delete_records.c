@@ -22,6 +22,7 @@ struct delete_records_item {
     struct delete_records *delete;
     struct delete_records_response_partition *out;
     int64_t offset;
+    enum err denied;
     struct replica_trim trim;
 };
 
@@ -61,6 +62,7 @@ static void delete_records_gather(struct delete_records *d,
                                   struct delete_records_response_topic *out)
 {
     struct arena *arena = d->r->arena;
+    enum err denied = authorize(d->r, ACL_TOPIC, in->name, NULL);
 
     delete_records_response_topic_init(out);
     out->name = in->name;
@@ -80,6 +82,7 @@ static void delete_records_gather(struct delete_records *d,
             map_put(&d->items, key, item);
         }
         item->offset = in->partitions[i].offset;
+        item->denied = denied;
     }
 }
 
@@ -123,8 +126,10 @@ static void delete_records_start(struct delete_records_item *item,
     struct delete_records *d = item->delete;
     struct lookup_topic named = {.name = topic};
     struct lookup_partition found;
-    enum err err =
-        lookup_partition(d->r, &named, item->out->partition_index, &found);
+    enum err err = item->denied != ERR_NONE
+                       ? item->denied
+                       : lookup_partition(d->r, &named,
+                                          item->out->partition_index, &found);
 
     if (err == ERR_NONE) {
         err = delete_records_check(item, &found);

@@ -124,14 +124,45 @@ delete_topics_answer(struct delete_topics *d,
     return out;
 }
 
+static struct lookup_topic
+delete_topics_wanted(const struct delete_topics_request_topic *named)
+{
+    return (struct lookup_topic){.name = named->name,
+                                 .id = named->topic_id,
+                                 .by_id = str_is_null(named->name)};
+}
+
+/* False: the topic has its answer. A caller that may describe a missing topic
+ * learns that it is missing, as in Kafka. */
+static bool
+delete_topics_authorize(struct delete_topics *d,
+                        const struct delete_topics_request_topic *named)
+{
+    struct lookup_topic wanted = delete_topics_wanted(named);
+    struct str text = STR_LIT("there is no such topic");
+    struct delete_topics_response_topic *out;
+    enum err err =
+        !wanted.by_id && lookup_topic(d->r, &wanted) == NULL &&
+                !authorize_lists(d->r, ACL_TOPIC, wanted.name) &&
+                authorize_permits(d->r, ACL_DESCRIBE, ACL_TOPIC, wanted.name)
+            ? ERR_UNKNOWN_TOPIC_OR_PARTITION
+            : authorize_topic(d->r, &wanted, &text);
+
+    if (err == ERR_NONE) {
+        return true;
+    }
+    out = delete_topics_answer(d, named);
+    out->error_code = err_wire(err);
+    out->error_message = text;
+    return false;
+}
+
 /* What stands for a topic among those named: its id, where there is one. */
 static struct str
 delete_topics_key(const struct delete_topics *d,
                   const struct delete_topics_request_topic *named)
 {
-    struct lookup_topic wanted = {.name = named->name,
-                                  .id = named->topic_id,
-                                  .by_id = str_is_null(named->name)};
+    struct lookup_topic wanted = delete_topics_wanted(named);
     const struct topic *topic = lookup_topic(d->r, &wanted);
     const struct uuid *id = topic != NULL ? &topic->id : &named->topic_id;
 
@@ -155,6 +186,9 @@ static void delete_topics_add(struct delete_topics *d, int32_t at,
                              has_name ? "a topic has either a name or an id "
                                         "here"
                                       : "neither a name nor an id");
+        return;
+    }
+    if (!delete_topics_authorize(d, &named)) {
         return;
     }
     key = delete_topics_key(d, &named);

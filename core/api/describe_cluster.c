@@ -67,7 +67,8 @@ void handle_describe_cluster(struct api_request *r)
     if (err == ERR_NONE) {
         describe_cluster_answer(r, body.include_fenced_brokers, &response);
         if (body.include_cluster_authorized_operations) {
-            response.cluster_authorized_operations = API_CLUSTER_OPERATIONS;
+            response.cluster_authorized_operations =
+                authorize_operations(r, ACL_CLUSTER, STR_LIT(ACL_CLUSTER_NAME));
         }
     }
     describe_cluster_response_encode(api_answer_begin(r, 256), r->version,

@@ -102,6 +102,11 @@ describe_configs_answer(struct api_request *r,
     out->resource_type = in->resource_type;
     out->resource_name = in->resource_name;
     out->error_message = STR_LIT("");
+    out->error_code = err_wire(configs_authorize(
+        r, in->resource_type, in->resource_name, &out->error_message));
+    if (out->error_code != 0) {
+        return;
+    }
     if (in->resource_type == CONFIGS_OF_TOPIC) {
         describe_configs_topic(r, &ask, out);
     } else if (in->resource_type == CONFIGS_OF_BROKER) {

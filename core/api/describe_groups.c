@@ -9,13 +9,11 @@
 #include "coord/inspect.h"
 #include "wire/describe_groups.h"
 
-/* What an unsecured broker allows, as Kafka's bit field says it. */
-enum { GROUP_OPERATIONS_ALL = 0x0D48 };
-
 struct describe_groups {
     struct api_request *r;
     struct describe_groups_request body;
     struct inspect_describe describe;
+    struct str *denials; /* by group; null: it is not denied */
 };
 
 static void
@@ -89,8 +87,12 @@ static void describe_groups_done(struct coordinator_ask *ask)
             &response.groups[i];
 
         describe_groups_fill(d, &d->describe.groups[i], out);
+        if (!str_is_null(d->denials[i])) {
+            out->error_message = d->denials[i];
+        }
         if (d->body.include_authorized_operations && out->error_code == 0) {
-            out->authorized_operations = GROUP_OPERATIONS_ALL;
+            out->authorized_operations =
+                authorize_operations(d->r, ACL_GROUP, out->group_id);
         }
     }
     describe_groups_response_encode(api_answer_begin(d->r, 512), d->r->version,
@@ -113,8 +115,12 @@ void handle_describe_groups(struct api_request *r)
     describe->groups_count = MAX(d->body.groups_count, 0);
     describe->groups = arena_array(r->arena, (size_t)describe->groups_count,
                                    sizeof(*describe->groups));
+    d->denials = arena_array(r->arena, (size_t)describe->groups_count,
+                             sizeof(*d->denials));
     for (int32_t i = 0; i < describe->groups_count; i++) {
         describe->groups[i].group_id = d->body.groups[i];
+        describe->groups[i].err =
+            authorize(r, ACL_GROUP, d->body.groups[i], &d->denials[i]);
     }
     inspect_describe(describe);
 }

@@ -104,9 +104,29 @@ static void describe_log_dirs_volume(struct describe_log_dirs *d)
         describe_log_dirs_bytes(disk_free_bytes(disk, folder));
 }
 
+static void describe_log_dirs_fill(struct describe_log_dirs *d,
+                                   const struct describe_log_dirs_request *body)
+{
+    const struct image *image = controller_image(d->r->api->options.controller);
+
+    describe_log_dirs_response_result_init(d->result);
+    describe_log_dirs_volume(d);
+    d->result->topics =
+        arena_array(d->r->arena,
+                    body->topics_count < 0 ? (size_t)image->topics_count
+                                           : (size_t)body->topics_count,
+                    sizeof(*d->result->topics));
+    if (body->topics_count < 0) {
+        image_each_topic(image, describe_log_dirs_add_all_of, d);
+    }
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        describe_log_dirs_add_named(d, &body->topics[i]);
+    }
+    map_fini(&d->seen);
+}
+
 void handle_describe_log_dirs(struct api_request *r)
 {
-    const struct image *image = controller_image(r->api->options.controller);
     struct describe_log_dirs_request body;
     struct describe_log_dirs_response response;
     struct describe_log_dirs_response_result result;
@@ -117,22 +137,12 @@ void handle_describe_log_dirs(struct api_request *r)
         return;
     }
     describe_log_dirs_response_init(&response);
-    describe_log_dirs_response_result_init(&result);
-    response.results = &result;
-    response.results_count = 1;
-    describe_log_dirs_volume(&d);
-    result.topics =
-        arena_array(r->arena,
-                    body.topics_count < 0 ? (size_t)image->topics_count
-                                          : (size_t)body.topics_count,
-                    sizeof(*result.topics));
-    if (body.topics_count < 0) {
-        image_each_topic(image, describe_log_dirs_add_all_of, &d);
+    response.error_code = err_wire(authorize_cluster(r, NULL));
+    if (response.error_code == 0) {
+        response.results = &result;
+        response.results_count = 1;
+        describe_log_dirs_fill(&d, &body);
     }
-    for (int32_t i = 0; i < body.topics_count; i++) {
-        describe_log_dirs_add_named(&d, &body.topics[i]);
-    }
-    map_fini(&d.seen);
     describe_log_dirs_response_encode(api_answer_begin(r, 1024), r->version,
                                       &response);
     api_answer_end(r);

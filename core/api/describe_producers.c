@@ -151,6 +151,8 @@ describe_producers_of(struct describe_producers *d,
                       struct describe_producers_response_topic *out)
 {
     struct arena *arena = d->r->arena;
+    struct str denial = STR_NULL;
+    enum err denied = authorize(d->r, ACL_TOPIC, in->name, &denial);
 
     describe_producers_response_topic_init(out);
     out->name = in->name;
@@ -167,7 +169,11 @@ describe_producers_of(struct describe_producers *d,
         out->partitions_count++;
         describe_producers_response_partition_init(partition);
         partition->partition_index = index;
-        describe_producers_start(d, in->name, partition);
+        partition->error_code = err_wire(denied);
+        partition->error_message = denial;
+        if (denied == ERR_NONE) {
+            describe_producers_start(d, in->name, partition);
+        }
     }
 }
 

@@ -27,6 +27,13 @@ static const struct flow_step describe_quorum_steps[] = {
     {"respond", describe_quorum_respond, NULL}, /* always runs, exactly once */
 };
 
+static void describe_quorum_send(struct describe_quorum *d)
+{
+    describe_quorum_response_encode(api_answer_begin(d->r, 256), d->r->version,
+                                    &d->response);
+    api_answer_end(d->r);
+}
+
 void handle_describe_quorum(struct api_request *r)
 {
     struct describe_quorum *d = ARENA_NEW(r->arena, struct describe_quorum);
@@ -34,6 +41,13 @@ void handle_describe_quorum(struct api_request *r)
     d->r = r;
     describe_quorum_request_decode(&r->body, r->arena, r->version, &d->body);
     if (!api_decoded(r)) {
+        return;
+    }
+    describe_quorum_response_init(&d->response);
+    d->response.error_code =
+        err_wire(authorize_cluster(r, &d->response.error_message));
+    if (d->response.error_code != 0) {
+        describe_quorum_send(d);
         return;
     }
     r->own = d;
@@ -166,15 +180,12 @@ static enum flow_verdict describe_quorum_respond(struct flow *flow)
     struct describe_quorum *d = api_own(flow);
     struct describe_quorum_response *response = &d->response;
 
-    describe_quorum_response_init(response);
     response->topics_count = d->body.topics_count;
     response->topics = arena_array(d->r->arena, (size_t)d->body.topics_count,
                                    sizeof(*response->topics));
     for (int32_t i = 0; i < d->body.topics_count; i++) {
         describe_quorum_answer(d, &d->body.topics[i], &response->topics[i]);
     }
-    describe_quorum_response_encode(api_answer_begin(d->r, 256), d->r->version,
-                                    response);
-    api_answer_end(d->r);
+    describe_quorum_send(d);
     return FLOW_NEXT;
 }

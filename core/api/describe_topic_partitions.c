@@ -31,6 +31,7 @@ struct page {
     size_t count;
     size_t room;
     int32_t partitions_left;
+    bool is_list; /* of all topics, and already filtered */
 };
 
 static int page_compare(const void *a, const void *b)
@@ -69,7 +70,11 @@ static void page_add(struct page *page, struct str name)
 
 static void page_add_topic(struct topic *topic, void *arg)
 {
-    page_add(arg, topic->name);
+    struct page *page = arg;
+
+    if (authorize_lists(page->r, ACL_TOPIC, topic->name)) {
+        page_add(page, topic->name);
+    }
 }
 
 static void page_gather(struct page *page,
@@ -82,7 +87,8 @@ static void page_gather(struct page *page,
 
     page->room = MIN(all, (size_t)PAGE_CANDIDATES_MAX);
     page->names = arena_array(page->r->arena, page->room, sizeof(struct str));
-    if (body->topics_count == 0) {
+    page->is_list = body->topics_count == 0;
+    if (page->is_list) {
         image_each_topic(image, page_add_topic, page);
     }
     for (int32_t i = 0; i < body->topics_count; i++) {
@@ -170,7 +176,15 @@ static void page_describe(struct page *page, int32_t first)
         response->topics_count++;
         describe_topic_partitions_response_topic_init(out);
         out->name = named.name;
-        out->topic_authorized_operations = API_TOPIC_OPERATIONS;
+        if (!page->is_list) {
+            out->error_code =
+                err_wire(authorize(page->r, ACL_TOPIC, named.name, NULL));
+        }
+        if (out->error_code != 0) {
+            continue;
+        }
+        out->topic_authorized_operations =
+            authorize_operations(page->r, ACL_TOPIC, named.name);
         if (topic == NULL) {
             out->error_code = err_wire(page_unknown(named.name));
         } else {

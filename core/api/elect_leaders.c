@@ -65,6 +65,9 @@ static enum err elect_leaders_check(const struct elect_leaders *e,
 {
     const struct topic_partition *partition;
 
+    if (e->all.denied != ERR_NONE) {
+        return e->all.denied;
+    }
     if (!elect_leaders_has_valid_type(e)) {
         return ERR_INVALID_REQUEST;
     }
@@ -110,7 +113,7 @@ static void elect_leaders_name_all(struct elect_leaders *e)
     e->body.topic_partitions =
         arena_array(r->arena, (size_t)image->topics_count,
                     sizeof(*e->body.topic_partitions));
-    if (elect_leaders_has_valid_type(e)) {
+    if (e->all.denied == ERR_NONE && elect_leaders_has_valid_type(e)) {
         image_each_topic(image, elect_leaders_name_needed, e);
     }
 }
@@ -191,8 +194,10 @@ static enum flow_verdict elect_leaders_respond(struct flow *flow)
         api_close(r);
         return FLOW_NEXT;
     }
-    e->response.error_code = err_wire(
-        elect_leaders_has_valid_type(e) ? flow->err : ERR_INVALID_REQUEST);
+    e->response.error_code =
+        err_wire(e->all.denied != ERR_NONE         ? e->all.denied
+                 : elect_leaders_has_valid_type(e) ? flow->err
+                                                   : ERR_INVALID_REQUEST);
     elect_leaders_response_encode(api_answer_begin(r, 256), r->version,
                                   &e->response);
     api_answer_end(r);

@@ -10,6 +10,9 @@
  * begins while memory is over its limit: the answer may be empty. What a
  * session's client knows already is left out of the answer.
  *
+ * Every request checks the right on all topics of its session, and again after
+ * a wait during which ACLs or roles have changed.
+ *
  * Followers never come here: they use the links between brokers. A request that
  * claims a replica id is refused.
  *
@@ -20,6 +23,7 @@
 #include "api/fetch_private.h"
 #include "api/handover.h"
 #include "api/hints.h"
+#include "api/session.h"
 
 enum {
     /* No answer is larger, whatever a client asks for (but for one batch). */
@@ -120,11 +124,16 @@ static uint32_t fetch_count(const struct fetch *f)
     return count;
 }
 
-/* Finds, makes or closes the session, as id and epoch of the request say. */
+/* Finds, makes or closes the session, as id and epoch of the request say. The
+ * session of another principal counts as absent. */
 static enum err fetch_find_session(struct fetch *f)
 {
     struct fetch_session_cache *cache = &f->sessions->cache;
+    struct str owner = api_principal(f->r)->name;
 
+    if (fetch_session_is_foreign(cache, f->body.session_id, owner)) {
+        f->body.session_id = 0;
+    }
     if (f->body.session_epoch != 0 && f->body.session_epoch != -1) {
         f->incremental = true;
         return fetch_session_continue(
@@ -135,6 +144,9 @@ static enum err fetch_find_session(struct fetch *f)
     if (f->body.session_epoch == 0 && f->body.topics_count > 0) {
         f->session = fetch_sessions_create(f->sessions, fetch_count(f),
                                            fetch_is_by_id(f));
+    }
+    if (f->session != NULL) {
+        fetch_session_set_owner(f->session, owner);
     }
     return ERR_NONE;
 }
@@ -201,6 +213,31 @@ static enum flow_verdict fetch_begin(struct flow *flow)
     return FLOW_NEXT;
 }
 
+static bool fetch_is_same_topic(const struct fetch_session_partition *a,
+                                const struct fetch_session_partition *b)
+{
+    return uuid_eq(a->topic_id, b->topic_id) && str_eq(a->topic, b->topic);
+}
+
+void fetch_authorize(struct fetch *f)
+{
+    const struct auth *auth = authorize_auth(f->r);
+    int64_t version = auth->mode > AUTH_MODE_OFF ? auth->version : 0;
+
+    if (version == f->auth_version) {
+        return;
+    }
+    f->auth_version = version;
+    for (uint32_t i = 0; i < f->item_count; i++) {
+        struct fetch_item *item = &f->items[i];
+        struct lookup_topic named = fetch_topic(item);
+
+        item->denied = i > 0 && fetch_is_same_topic(item[-1].wish, item->wish)
+                           ? item[-1].denied
+                           : authorize_topic(f->r, &named, NULL);
+    }
+}
+
 /* Whether the client's log is a prefix of ours (KIP-320, followers and clients
  * that say which epoch they read last). */
 static void fetch_check_diverging(struct fetch_item *item)
@@ -255,7 +292,9 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     item->log_start = -1;
     item->diverging_epoch = -1;
     item->is_unsettled = false;
-    item->err = lookup_partition(f->r, &named, wish->partition, &found);
+    item->err = item->denied != ERR_NONE
+                    ? item->denied
+                    : lookup_partition(f->r, &named, wish->partition, &found);
     if (item->err != ERR_NONE) {
         return 0;
     }
@@ -385,6 +424,7 @@ static enum flow_verdict fetch_wait(struct flow *flow)
     if (f->err != ERR_NONE) {
         return FLOW_NEXT;
     }
+    fetch_authorize(f);
     f->must_rejoin = f->item_count > 0 && handover_take_rejoin(f->r);
     for (;;) {
         int64_t left_ms = fetch_left_ms(f);
@@ -446,12 +486,6 @@ static void fetch_answer_item(const struct fetch *f, struct fetch_item *item,
         out->records = (struct wire_records){
             .bytes = (int32_t)item->range.bytes, .splice = &item->range};
     }
-}
-
-static bool fetch_is_same_topic(const struct fetch_session_partition *a,
-                                const struct fetch_session_partition *b)
-{
-    return uuid_eq(a->topic_id, b->topic_id) && str_eq(a->topic, b->topic);
 }
 
 /* Groups neighbours of one topic, in the order in which they were served. */

@@ -17,6 +17,7 @@ struct fetch_item {
     struct replica_waiter waiter;
     struct replica *replica; /* of this turn */
     struct uuid topic_id;    /* of the replica */
+    enum err denied;         /* by fetch_authorize() */
     enum err err;
     bool is_unsettled; /* err is only given if the wait ends first */
     int64_t high_watermark;
@@ -37,6 +38,7 @@ struct fetch {
     enum err err;     /* of the whole answer */
     struct fetch_item *items;
     uint32_t item_count;
+    int64_t auth_version; /* that fetch_authorize() saw last */
     int64_t deadline_ms;
     bool registered;
     struct env_timer timer;
@@ -66,6 +68,9 @@ static inline struct lookup_topic fetch_topic(const struct fetch_item *item)
                                  .by_id = fetch_is_by_id(item->fetch)};
 }
 
+/* Checks the right on each topic, unless ACLs and roles are as they were at the
+ * last call. Call it after every wait, before fetch_look(). */
+void fetch_authorize(struct fetch *f);
 /* Finds the partition's replica, offsets and error. Gives how many bytes could
  * be read now, at most limit. */
 uint64_t fetch_look(struct fetch_item *item, uint64_t limit);

@@ -204,6 +204,9 @@ enum flow_verdict fetch_read(struct flow *flow)
 {
     struct fetch *f = api_own(flow);
 
+    if (f->render != NULL) {
+        fetch_authorize(f);
+    }
     for (; f->next_item < f->item_count; f->next_item++) {
         if (fetch_read_item(f, &f->items[f->next_item]) == FLOW_AGAIN) {
             return FLOW_AGAIN;

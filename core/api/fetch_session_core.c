@@ -46,6 +46,7 @@ static void fetch_session_free(struct fetch_session *session)
     }
     session->cache->partitions -= session->count;
     map_fini(&session->by_key);
+    mem_free(session->owner);
     mem_free(session);
 }
 
@@ -127,6 +128,21 @@ struct fetch_session *fetch_session_create(struct fetch_session_cache *cache,
     map_put(&cache->by_id, fetch_session_id_key(&id), session);
     cache->count++;
     return session;
+}
+
+void fetch_session_set_owner(struct fetch_session *session, struct str owner)
+{
+    must(session->owner == NULL);
+    session->owner = str_dup(owner);
+}
+
+bool fetch_session_is_foreign(const struct fetch_session_cache *cache,
+                              int32_t id, struct str owner)
+{
+    const struct fetch_session *session =
+        id == 0 ? NULL : map_find(&cache->by_id, fetch_session_id_key(&id));
+
+    return session != NULL && !str_eq(str_of(session->owner), owner);
 }
 
 enum err fetch_session_continue(struct fetch_session_cache *cache, int32_t id,

@@ -45,6 +45,7 @@ struct fetch_session {
     uint32_t count;
     struct list partitions;
     struct map by_key; /* private from here on */
+    char *owner;       /* a principal; NULL: none */
     struct list node;
     int64_t used_ms;
 };
@@ -93,6 +94,11 @@ MUST_USE enum err fetch_session_continue(struct fetch_session_cache *cache,
                                          int32_t id, int32_t epoch, bool by_id,
                                          int64_t now_ms,
                                          struct fetch_session **out);
+/* Once, for a new session. owner: a principal; copied. */
+void fetch_session_set_owner(struct fetch_session *session, struct str owner);
+/* Whether a session with this id exists, and has another owner. */
+bool fetch_session_is_foreign(const struct fetch_session_cache *cache,
+                              int32_t id, struct str owner);
 /* The request is done; the session may be gone afterwards. */
 void fetch_session_release(struct fetch_session_cache *cache,
                            struct fetch_session *session);

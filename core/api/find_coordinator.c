@@ -41,6 +41,14 @@ find_coordinator_of(struct api_request *r, int8_t type, struct str key,
     out->key = key;
     out->node_id = -1;
     out->port = -1;
+    if (type == COORDINATOR_GROUP || type == COORDINATOR_TRANSACTION) {
+        out->error_code = err_wire(authorize(
+            r, type == COORDINATOR_GROUP ? ACL_GROUP : ACL_TRANSACTIONAL_ID,
+            key, &out->error_message));
+    }
+    if (out->error_code != 0) {
+        return;
+    }
     if (type == COORDINATOR_GROUP) {
         broker = find_coordinator_of_group(r, key);
     } else if (type == COORDINATOR_TRANSACTION) {

@@ -40,5 +40,7 @@ void handle_heartbeat(struct api_request *r)
         (struct group_caller){.member_id = body.member_id,
                               .instance_id = body.group_instance_id,
                               .generation = body.generation_id};
-    coordinator_heartbeat(&h->heartbeat);
+    if (ask_authorize(r, &h->heartbeat.ask)) {
+        coordinator_heartbeat(&h->heartbeat);
+    }
 }

@@ -71,7 +71,12 @@ void handle_init_producer_id(struct api_request *r)
     if (!api_decoded(r)) {
         return;
     }
-    err = init_producer_id_check(&body);
+    err = str_is_null(body.transactional_id)
+              ? authorize_idempotence(r)
+              : authorize(r, ACL_TRANSACTIONAL_ID, body.transactional_id, NULL);
+    if (err == ERR_NONE) {
+        err = init_producer_id_check(&body);
+    }
     if (err != ERR_NONE) {
         init_producer_id_answer(r, err, -1);
         return;

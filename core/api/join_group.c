@@ -83,6 +83,10 @@ void handle_join_group(struct api_request *r)
     }
     j->r = r;
     j->join.ask = ask_make(r, body.group_id, join_group_done);
+    j->join.member_id = STR_LIT("");
+    if (!ask_authorize(r, &j->join.ask)) {
+        return;
+    }
     j->join.in = (struct group_join){
         .member_id = body.member_id,
         .instance_id = body.group_instance_id,

@@ -72,5 +72,7 @@ void handle_leave_group(struct api_request *r)
     l->r = r;
     l->leave.ask = ask_make(r, body.group_id, leave_group_done);
     leave_group_fill(r, &body, &l->leave);
-    coordinator_leave(&l->leave);
+    if (ask_authorize(r, &l->leave.ask)) {
+        coordinator_leave(&l->leave);
+    }
 }

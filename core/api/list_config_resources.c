@@ -73,7 +73,8 @@ void handle_list_config_resources(struct api_request *r)
     struct list_resources list = {.r = r};
     struct list_config_resources_request body;
     size_t count = (size_t)image->topics_count;
-    int types;
+    int types = 0;
+    enum err err;
 
     list_config_resources_request_init(&body);
     list_config_resources_request_decode(&r->body, r->arena, r->version, &body);
@@ -84,8 +85,10 @@ void handle_list_config_resources(struct api_request *r)
     count += image->brokers == NULL ? 0 : (size_t)image->brokers->count;
     list.response.config_resources =
         arena_array(r->arena, count, sizeof(*list.response.config_resources));
-    list.response.error_code =
-        err_wire(list_resources_types(&body, r->version, &types));
+    err = authorize_cluster(r, NULL);
+    list.response.error_code = err_wire(
+        err != ERR_NONE ? err
+                        : list_resources_types(&body, r->version, &types));
     if (list.response.error_code == 0 && (types & CONFIGS_OF_BROKER) != 0) {
         list_resources_brokers(&list, image->brokers);
     }

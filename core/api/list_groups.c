@@ -19,19 +19,23 @@ static void list_groups_done(struct coordinator_ask *ask)
 {
     struct list_groups *l = container_of(ask, struct list_groups, list.ask);
     struct api_request *r = l->r;
+    int32_t count = ask->err == ERR_NONE ? l->list.groups_count : 0;
     struct list_groups_response response;
 
     list_groups_response_init(&response);
     response.error_code = err_wire(ask->err);
-    response.groups_count = ask->err == ERR_NONE ? l->list.groups_count : 0;
-    response.groups = arena_array(r->arena, (size_t)response.groups_count,
-                                  sizeof(*response.groups));
-    for (int32_t i = 0; i < response.groups_count; i++) {
-        response.groups[i] = (struct list_groups_response_listed_group){
-            .group_id = l->list.groups[i].group_id,
-            .protocol_type = l->list.groups[i].protocol_type,
-            .group_state = str_of(l->list.groups[i].state),
-            .group_type = str_of(LIST_GROUPS_TYPE)};
+    response.groups =
+        arena_array(r->arena, (size_t)count, sizeof(*response.groups));
+    for (int32_t i = 0; i < count; i++) {
+        if (!authorize_lists(r, ACL_GROUP, l->list.groups[i].group_id)) {
+            continue;
+        }
+        response.groups[response.groups_count++] =
+            (struct list_groups_response_listed_group){
+                .group_id = l->list.groups[i].group_id,
+                .protocol_type = l->list.groups[i].protocol_type,
+                .group_state = str_of(l->list.groups[i].state),
+                .group_type = str_of(LIST_GROUPS_TYPE)};
     }
     list_groups_response_encode(api_answer_begin(r, 256), r->version,
                                 &response);

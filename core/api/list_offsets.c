@@ -196,6 +196,7 @@ static enum flow_verdict list_offsets_look(struct flow *flow)
     list_offsets_prepare(list);
     for (int32_t i = 0; i < list->body.topics_count; i++) {
         const struct list_offsets_request_topic *topic = &list->body.topics[i];
+        enum err denied = authorize(list->r, ACL_TOPIC, topic->name, NULL);
 
         for (int32_t j = 0; j < topic->partitions_count; j++) {
             const struct list_offsets_request_partition *in =
@@ -204,7 +205,10 @@ static enum flow_verdict list_offsets_look(struct flow *flow)
             struct list_offsets_item *item = list_offsets_item(
                 list, &list->response.topics[i], in->partition_index, &is_new);
 
-            if (is_new) {
+            if (denied != ERR_NONE) {
+                list_offsets_drop_search(item);
+                item->err = denied;
+            } else if (is_new) {
                 item->timestamp = in->timestamp;
                 item->err = list_offsets_look_at(list, topic->name, in, item);
             } else {

@@ -63,9 +63,33 @@ static void moves_add_all_of(struct topic *topic, void *arg)
     moves_add(arg, topic, NULL, topic->partitions_count);
 }
 
+static void moves_fill(struct moves *m,
+                       const struct list_partition_reassignments_request *body)
+{
+    const struct image *image = controller_image(m->r->api->options.controller);
+
+    m->response.topics =
+        arena_array(m->r->arena,
+                    (size_t)(body->topics_count < 0 ? image->topics_count
+                                                    : body->topics_count),
+                    sizeof(*m->response.topics));
+    if (body->topics_count < 0) {
+        image_each_topic(image, moves_add_all_of, m);
+    }
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        const struct topic *topic =
+            image_find_topic(image, body->topics[i].name);
+
+        if (topic != NULL) {
+            moves_add(m, topic, body->topics[i].partition_indexes,
+                      body->topics[i].partition_indexes_count);
+        }
+    }
+    map_fini(&m->seen);
+}
+
 void handle_list_partition_reassignments(struct api_request *r)
 {
-    const struct image *image = controller_image(r->api->options.controller);
     struct list_partition_reassignments_request body;
     struct moves m = {.r = r};
 
@@ -77,24 +101,11 @@ void handle_list_partition_reassignments(struct api_request *r)
     }
     list_partition_reassignments_response_init(&m.response);
     m.response.error_message = STR_NULL;
-    m.response.topics =
-        arena_array(r->arena,
-                    (size_t)(body.topics_count < 0 ? image->topics_count
-                                                   : body.topics_count),
-                    sizeof(*m.response.topics));
-    if (body.topics_count < 0) {
-        image_each_topic(image, moves_add_all_of, &m);
+    m.response.error_code =
+        err_wire(authorize_cluster(r, &m.response.error_message));
+    if (m.response.error_code == 0) {
+        moves_fill(&m, &body);
     }
-    for (int32_t i = 0; i < body.topics_count; i++) {
-        const struct topic *topic =
-            image_find_topic(image, body.topics[i].name);
-
-        if (topic != NULL) {
-            moves_add(&m, topic, body.topics[i].partition_indexes,
-                      body.topics[i].partition_indexes_count);
-        }
-    }
-    map_fini(&m.seen);
     list_partition_reassignments_response_encode(api_answer_begin(r, 256),
                                                  r->version, &m.response);
     api_answer_end(r);

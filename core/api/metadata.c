@@ -32,6 +32,7 @@ struct metadata_create {
 struct metadata_item {
     struct lookup_topic named;
     enum err refused;               /* what it names is no topic's name */
+    enum err denied;                /* to describe it, or to create it */
     struct metadata_create *create; /* NULL: it is not made */
 };
 
@@ -104,11 +105,13 @@ static enum err metadata_refuse(const struct metadata *m,
     return str_is_null(in->name) || has_id ? ERR_INVALID_REQUEST : ERR_NONE;
 }
 
-/* The topic that is meant; NULL: there is none. */
+/* The topic that is meant; NULL: there is none, or none for this client. */
 static const struct topic *metadata_find(const struct metadata *m,
                                          const struct metadata_item *item)
 {
-    return item->refused == ERR_NONE ? lookup_topic(m->r, &item->named) : NULL;
+    return item->refused == ERR_NONE && item->denied == ERR_NONE
+               ? lookup_topic(m->r, &item->named)
+               : NULL;
 }
 
 /* What stands for a topic among those named: its id, where there is one. */
@@ -147,6 +150,9 @@ static enum flow_verdict metadata_gather(struct flow *flow)
             .id = in->topic_id,
             .by_id = m->r->version >= 12 && !uuid_is_zero(in->topic_id)};
         item->refused = metadata_refuse(m, in);
+        item->denied = item->refused == ERR_NONE
+                           ? authorize_topic(m->r, &item->named, NULL)
+                           : ERR_NONE;
         key = metadata_key(m, item);
         if (map_find(&by_key, key) == NULL) {
             map_put(&by_key, key, item);
@@ -214,6 +220,7 @@ static bool metadata_wants(const struct metadata *m,
                            const struct metadata_item *item)
 {
     return !item->named.by_id && item->refused == ERR_NONE &&
+           item->denied == ERR_NONE &&
            m->creates_count < METADATA_CREATES_MAX &&
            metadata_find(m, item) == NULL;
 }
@@ -264,8 +271,14 @@ static enum flow_verdict metadata_make(struct flow *flow)
     }
     m->pending = 1; /* this step's own */
     for (int32_t i = 0; i < m->items_count; i++) {
-        if (metadata_wants(m, &m->items[i])) {
-            metadata_start(m, &m->items[i]);
+        struct metadata_item *item = &m->items[i];
+
+        if (!metadata_wants(m, item)) {
+            continue;
+        }
+        item->denied = authorize_creation(m->r, item->named.name);
+        if (item->denied == ERR_NONE) {
+            metadata_start(m, item);
         }
     }
     return --m->pending == 0 ? FLOW_NEXT : FLOW_WAIT;
@@ -315,7 +328,8 @@ static void metadata_answer_topic(const struct metadata *m,
                                   &out->partitions[i]);
     }
     if (m->body.include_topic_authorized_operations) {
-        out->topic_authorized_operations = API_TOPIC_OPERATIONS;
+        out->topic_authorized_operations =
+            authorize_operations(m->r, ACL_TOPIC, topic->name);
     }
 }
 
@@ -326,6 +340,9 @@ static enum err metadata_missing(const struct metadata_item *item)
 
     if (item->refused != ERR_NONE) {
         return item->refused;
+    }
+    if (item->denied != ERR_NONE) {
+        return item->denied;
     }
     if (!named->by_id && topic_name_check(named->name, NULL) != ERR_NONE) {
         return ERR_INVALID_TOPIC_EXCEPTION;
@@ -368,8 +385,10 @@ static void metadata_answer_one_of_all(struct topic *topic, void *arg)
 {
     struct metadata *m = arg;
 
-    metadata_answer_topic(m, topic,
-                          &m->response.topics[m->response.topics_count++]);
+    if (authorize_lists(m->r, ACL_TOPIC, topic->name)) {
+        metadata_answer_topic(m, topic,
+                              &m->response.topics[m->response.topics_count++]);
+    }
 }
 
 static void metadata_answer_broker(struct metadata_response *response,
@@ -427,7 +446,8 @@ static enum flow_verdict metadata_respond(struct flow *flow)
         metadata_answer_named(m);
     }
     if (m->body.include_cluster_authorized_operations) {
-        response->cluster_authorized_operations = API_CLUSTER_OPERATIONS;
+        response->cluster_authorized_operations =
+            authorize_operations(m->r, ACL_CLUSTER, STR_LIT(ACL_CLUSTER_NAME));
     }
     metadata_response_encode(api_answer_begin(m->r, 1024), m->r->version,
                              response);

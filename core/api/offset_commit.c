@@ -37,8 +37,10 @@ static void offset_commit_done(struct coordinator_ask *ask)
                                       sizeof(*out->partitions));
         for (int32_t j = 0; j < topic->partitions_count; j++) {
             out->partitions[j].partition_index = topic->partitions[j].index;
-            out->partitions[j].error_code = err_wire(
-                ask->err != ERR_NONE ? ask->err : topic->partitions[j].err);
+            out->partitions[j].error_code =
+                err_wire(topic->denied != ERR_NONE ? topic->denied
+                         : ask->err != ERR_NONE    ? ask->err
+                                                   : topic->partitions[j].err);
         }
     }
     offset_commit_response_encode(api_answer_begin(c->r, 256), c->r->version,
@@ -93,5 +95,8 @@ void handle_offset_commit(struct api_request *r)
     for (int32_t i = 0; i < commit->topics_count; i++) {
         offset_commit_fill_topic(r, &body->topics[i], &commit->topics[i]);
     }
-    committed_commit(commit);
+    if (ask_authorize(r, &commit->ask)) {
+        ask_authorize_topics(r, commit->topics, commit->topics_count);
+        committed_commit(commit);
+    }
 }

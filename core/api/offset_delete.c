@@ -79,5 +79,8 @@ void handle_offset_delete(struct api_request *r)
             topic->partitions[j].index = in->partitions[j].partition_index;
         }
     }
-    removal_offsets(removal);
+    if (ask_authorize(r, &removal->ask)) {
+        ask_authorize_topics(r, removal->topics, removal->topics_count);
+        removal_offsets(removal);
+    }
 }

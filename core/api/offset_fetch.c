@@ -80,12 +80,31 @@ offset_fetch_answer_group(const struct api_request *r,
     }
 }
 
+/* Keeps those of all the group's topics that the caller may describe. */
+static void offset_fetch_filter(const struct api_request *r,
+                                struct committed_group *group)
+{
+    int32_t kept = 0;
+
+    for (int32_t i = 0; i < group->topics_count; i++) {
+        if (authorize_lists(r, ACL_TOPIC, group->topics[i].name)) {
+            group->topics[kept++] = group->topics[i];
+        }
+    }
+    group->topics_count = kept;
+}
+
 static void offset_fetch_done(struct coordinator_ask *ask)
 {
     struct offset_fetch *f = container_of(ask, struct offset_fetch, fetch.ask);
     struct api_request *r = f->r;
     struct offset_fetch_response response;
 
+    for (int32_t i = 0; i < f->fetch.groups_count; i++) {
+        if (f->fetch.groups[i].all) {
+            offset_fetch_filter(r, &f->fetch.groups[i]);
+        }
+    }
     offset_fetch_response_init(&response);
     if (r->version < 8) {
         offset_fetch_answer_one(r, &f->fetch.groups[0], &response);
@@ -183,6 +202,14 @@ void handle_offset_fetch(struct api_request *r)
     } else {
         for (int32_t i = 0; i < f->fetch.groups_count; i++) {
             offset_fetch_fill_group(r, &body.groups[i], &f->fetch.groups[i]);
+        }
+    }
+    for (int32_t i = 0; i < f->fetch.groups_count; i++) {
+        struct committed_group *group = &f->fetch.groups[i];
+
+        group->err = authorize(r, ACL_GROUP, group->group_id, NULL);
+        if (group->err == ERR_NONE) {
+            ask_authorize_topics(r, group->topics, group->topics_count);
         }
     }
     committed_fetch(&f->fetch);

@@ -10,13 +10,15 @@
 #include "wire/offset_for_leader_epoch.h"
 
 static void offset_for_leader_epoch_answer(
-    const struct api_request *r, struct str topic,
+    const struct api_request *r, struct str topic, enum err denied,
     const struct offset_for_leader_epoch_request_partition *in,
     struct offset_for_leader_epoch_response_partition *out)
 {
     struct lookup_topic named = {.name = topic};
     struct lookup_partition found;
-    enum err err = lookup_partition(r, &named, in->partition, &found);
+    enum err err = denied != ERR_NONE
+                       ? denied
+                       : lookup_partition(r, &named, in->partition, &found);
 
     offset_for_leader_epoch_response_partition_init(out);
     out->partition = in->partition;
@@ -51,14 +53,15 @@ void handle_offset_for_leader_epoch(struct api_request *r)
             &body.topics[i];
         struct offset_for_leader_epoch_response_topic *out =
             &response.topics[i];
+        enum err denied = authorize(r, ACL_TOPIC, in->topic, NULL);
 
         out->topic = in->topic;
         out->partitions_count = in->partitions_count;
         out->partitions = arena_array(r->arena, (size_t)in->partitions_count,
                                       sizeof(*out->partitions));
         for (int32_t j = 0; j < in->partitions_count; j++) {
-            offset_for_leader_epoch_answer(r, in->topic, &in->partitions[j],
-                                           &out->partitions[j]);
+            offset_for_leader_epoch_answer(
+                r, in->topic, denied, &in->partitions[j], &out->partitions[j]);
         }
     }
     offset_for_leader_epoch_response_encode(api_answer_begin(r, 256),

@@ -2,6 +2,8 @@
  * flow with an error, which the handler gives for the whole request. */
 #include "api/partition_change.h"
 
+#include "api/authorize.h"
+
 enum { PARTITIONS_MAX = 100000 };
 
 static void partition_change_caught_up(struct controller_barrier *barrier)
@@ -16,6 +18,10 @@ enum flow_verdict partition_change_catch_up(struct flow *flow)
 {
     struct partition_change *p = api_own(flow);
 
+    p->denied = authorize_cluster(p->r, &p->denial);
+    if (p->denied != ERR_NONE) {
+        return FLOW_NEXT;
+    }
     p->barrier.controller = p->r->api->options.controller;
     p->barrier.done = partition_change_caught_up;
     controller_catch_up(&p->barrier);
@@ -38,7 +44,8 @@ void partition_change_answer(const struct partition_change *p,
 {
     const char *text = err == ERR_POLICY_VIOLATION
                            ? "a request may name 100000 partitions"
-                           : p->explain(err);
+                       : err == p->denied ? p->denial.ptr
+                                          : p->explain(err);
 
     *result.error_code = err_wire(err);
     *result.error_message = err == ERR_NONE

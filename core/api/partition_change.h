@@ -19,11 +19,13 @@ struct partition_change {
     struct controller_change change; /* the handler fills in the command, ... */
     struct partition_change_result *results; /* ... and one for each entry */
     int32_t count;
+    enum err denied; /* not ERR_NONE: the result of every named partition */
+    struct str denial;
     /* The text for a refusal. NULL as a result: err_text(). */
     const char *(*explain)(enum err err);
 };
 
-/* A step: waits until the image is current. */
+/* A step: checks the right, and waits until the image is current. */
 enum flow_verdict partition_change_catch_up(struct flow *flow);
 /* Makes room for so many results. False: the request names more than 100,000
  * partitions, and the flow has its error. */

@@ -36,7 +36,7 @@ static enum flow_verdict produce_append(struct flow *flow);
 static enum flow_verdict produce_respond(struct flow *flow);
 
 static const struct flow_step produce_steps[] = {
-    {"check", produce_check, NULL},     /* batch, CRC, records, clock */
+    {"check", produce_check, NULL},     /* rights, CRC, records, clock */
     {"append", produce_append, NULL},   /* waits for every log and its disk */
     {"order", produce_order, NULL},     /* errors wait for earlier answers */
     {"respond", produce_respond, NULL}, /* always runs, exactly once */
@@ -178,8 +178,6 @@ static enum err produce_check_part(struct produce *p,
     struct validate_rules rules;
     enum err err;
 
-    part->produce = p;
-    part->append_time_ms = -1;
     if (p->body.acks < -1 || p->body.acks > 1) {
         return ERR_INVALID_REQUIRED_ACKS;
     }
@@ -238,6 +236,33 @@ static enum err produce_check_part(struct produce *p,
     return ERR_NONE;
 }
 
+/* A transactional batch needs a right on its id too. */
+static enum err produce_authorize(struct produce *p,
+                                  const struct produce_request_topic *topic,
+                                  const struct lookup_topic *named,
+                                  struct str *text)
+{
+    struct str id = p->body.transactional_id;
+    bool is_transactional = false;
+    enum err err = ERR_NONE;
+
+    for (int32_t i = 0; !str_is_null(id) && i < topic->partition_data_count;
+         i++) {
+        const struct wire_records *records = &topic->partition_data[i].records;
+        struct batch_header header;
+
+        if (batch_header_parse(records->ptr, (size_t)MAX(records->bytes, 0),
+                               &header) == ERR_NONE &&
+            (header.attributes & BATCH_TRANSACTIONAL) != 0) {
+            is_transactional = true;
+        }
+    }
+    if (is_transactional) {
+        err = authorize(p->r, ACL_TRANSACTIONAL_ID, id, text);
+    }
+    return err != ERR_NONE ? err : authorize_topic(p->r, named, text);
+}
+
 static enum flow_verdict produce_check(struct flow *flow)
 {
     struct produce *p = api_own(flow);
@@ -248,11 +273,18 @@ static enum flow_verdict produce_check(struct flow *flow)
         struct lookup_topic named = {.name = topic->name,
                                      .id = topic->topic_id,
                                      .by_id = p->r->version >= 13};
+        struct str denial = STR_NULL;
+        enum err denied = produce_authorize(p, topic, &named, &denial);
 
         for (int32_t j = 0; j < topic->partition_data_count; j++, part++) {
+            part->produce = p;
+            part->append_time_ms = -1;
             part->topic = topic;
             part->in = &topic->partition_data[j];
-            part->err = produce_check_part(p, &named, part->in, part);
+            part->checked.text = denial.ptr;
+            part->err = denied != ERR_NONE
+                            ? denied
+                            : produce_check_part(p, &named, part->in, part);
             if (part->err != ERR_NONE) {
                 produce_order_note(part);
             }

@@ -72,6 +72,9 @@ void handle_sync_group(struct api_request *r)
         sync_group_done(&s->sync.ask);
         return;
     }
+    if (!ask_authorize(r, &s->sync.ask)) {
+        return;
+    }
     s->sync.in = (struct group_sync){
         .member_id = body.member_id,
         .instance_id = body.group_instance_id,

@@ -24,7 +24,7 @@ struct shown_fixed {
 
 static const struct shown_fixed shown_fixed[] = {
     {"authorizer.class.name", TOPIC_CONFIG_STRING, "", 0,
-     "Tidemark has no ACLs."},
+     "The class of Kafka whose rules apply; empty while security.mode is off."},
     {"auto.leader.rebalance.enable", TOPIC_CONFIG_BOOLEAN, "true", 0,
      "Leadership returns to the preferred replica automatically."},
     {"broker.heartbeat.interval.ms", TOPIC_CONFIG_INT, NULL, LIVENESS_TICK_MS,
@@ -51,9 +51,9 @@ static const struct shown_fixed shown_fixed[] = {
     {"remote.log.storage.system.enable", TOPIC_CONFIG_BOOLEAN, "false", 0,
      "Tidemark has no tiered storage."},
     {"sasl.enabled.mechanisms", TOPIC_CONFIG_LIST, "", 0,
-     "Tidemark does not authenticate clients."},
+     "The SASL mechanisms that at least one listener offers."},
     {"ssl.client.auth", TOPIC_CONFIG_STRING, "none", 0,
-     "Tidemark does not authenticate clients."},
+     "Whether at least one listener requires a client certificate."},
 };
 
 /* A time that Kafka also has in a coarser unit. */
@@ -161,8 +161,10 @@ static const char *shown_protocols(const struct settings *settings,
     const char *text = "";
 
     for (size_t i = 0; i < settings->listener_count; i++) {
-        const char *name = settings->listeners[i].name;
-        const char *item = arena_printf(arena, ",%s:PLAINTEXT", name).ptr;
+        const struct settings_listener *listener = &settings->listeners[i];
+        const char *item = arena_printf(arena, ",%s:%s", listener->name,
+                                        settings_listener_protocol(listener))
+                               .ptr;
 
         if (strstr(text, item) == NULL) {
             text = arena_printf(arena, "%s%s", text, item).ptr;
@@ -217,6 +219,33 @@ static void shown_correct(const struct shown_list *list,
     }
 }
 
+/* UIs read these to learn whether they can manage ACLs and users. */
+static void shown_security(const struct shown_list *list,
+                           const struct settings *settings)
+{
+    struct api_setting *sasl = shown_find(list, "sasl.enabled.mechanisms");
+    uint32_t mechanisms = 0;
+
+    shown_find(list, "authorizer.class.name")->with_acls =
+        "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    for (size_t i = 0; i < settings->listener_count; i++) {
+        const struct settings_listener *listener = &settings->listeners[i];
+
+        mechanisms |= listener->mechanisms;
+        if (listener->tls != NULL && listener->tls->client_ca != NULL) {
+            shown_find(list, "ssl.client.auth")->value = "required";
+        }
+    }
+    for (enum mechanism i = 0; i < MECHANISM_COUNT; i++) {
+        if ((mechanisms & MECHANISM_BIT(i)) != 0) {
+            sasl->value = arena_printf(list->arena, "%s%s%s", sasl->value,
+                                       sasl->value[0] == '\0' ? "" : ",",
+                                       mechanism_name(i))
+                              .ptr;
+        }
+    }
+}
+
 /* Returns the settings with the threads and the listeners that are in use. */
 static struct settings shown_in_use(const struct settings *settings,
                                     const struct shown_running *running,
@@ -260,6 +289,7 @@ size_t shown_for_clients(const struct settings *settings,
     shown_add_times(&list);
     shown_add_aliases(&list, &used, running->log_folder);
     shown_correct(&list, settings);
+    shown_security(&list, &used);
     for (size_t i = 0; i < list.count; i++) {
         if (list.items[i].given == NULL) {
             list.items[i].initial = list.items[i].value;

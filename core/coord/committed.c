@@ -297,6 +297,9 @@ static enum err committed_check_partition(
     const struct coordinator *coordinator, const struct committed_topic *named,
     const struct topic *topic, const struct committed_partition *partition)
 {
+    if (named->denied != ERR_NONE) {
+        return named->denied;
+    }
     if (topic == NULL) {
         return named->by_id ? ERR_UNKNOWN_TOPIC_ID
                             : ERR_UNKNOWN_TOPIC_OR_PARTITION;
@@ -457,7 +460,9 @@ static void committed_fetch_named(struct committed_fetch *fetch,
 
     for (int32_t i = 0; i < group->topics_count; i++) {
         struct committed_topic *named = &group->topics[i];
-        const struct topic *topic = committed_find_topic(state, named);
+        const struct topic *topic = named->denied != ERR_NONE
+                                        ? NULL
+                                        : committed_find_topic(state, named);
 
         for (int32_t j = 0; j < named->partitions_count; j++) {
             struct committed_partition *out = &named->partitions[j];
@@ -469,6 +474,9 @@ static void committed_fetch_named(struct committed_fetch *fetch,
             if (!committed_read(fetch, offset, out) && topic == NULL &&
                 named->by_id) {
                 out->err = ERR_UNKNOWN_TOPIC_ID;
+            }
+            if (named->denied != ERR_NONE) {
+                out->err = named->denied;
             }
         }
     }
@@ -543,6 +551,9 @@ static void committed_fetch_answer(struct controller_barrier *barrier)
     for (int32_t i = 0; i < fetch->groups_count; i++) {
         struct committed_group *group = &fetch->groups[i];
 
+        if (group->err != ERR_NONE) {
+            continue;
+        }
         group->err = barrier->err != ERR_NONE
                          ? coordinator_change_err(barrier->err)
                          : coordinator_admit(ask->coordinator, group->group_id);

@@ -32,6 +32,7 @@ struct committed_topic {
     struct uuid id;
     struct committed_partition *partitions;
     int32_t partitions_count;
+    enum err denied; /* in; not ERR_NONE: the error of all its partitions */
 };
 
 struct committed_commit {
@@ -65,7 +66,7 @@ struct committed_group {
     bool all; /* all topics: they are filled in */
     struct committed_topic *topics;
     int32_t topics_count;
-    enum err err; /* out */
+    enum err err; /* out; a group that comes with an error is skipped */
 };
 
 struct committed_fetch {

@@ -202,7 +202,9 @@ static void inspect_describe_run(struct coordinator_ask *ask)
 
     describe->bytes = 0;
     for (int32_t i = 0; i < describe->groups_count; i++) {
-        inspect_group(describe, &describe->groups[i]);
+        if (describe->groups[i].err == ERR_NONE) {
+            inspect_group(describe, &describe->groups[i]);
+        }
     }
     coordinator_ask_answer(ask, ERR_NONE);
 }

@@ -45,7 +45,8 @@ struct inspect_member {
 
 struct inspect_group {
     struct str group_id;
-    enum err err; /* out, from here on */
+    /* Out, from here on. A group that comes with an error is skipped. */
+    enum err err;
     const char *state;
     struct str protocol_type; /* empty: none */
     struct str protocol;      /* empty unless the group is stable */

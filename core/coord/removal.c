@@ -136,7 +136,9 @@ static void removal_groups_run(struct coordinator_ask *ask)
     for (int32_t i = 0; i < removal->groups_count; i++) {
         struct removal_group *group = &removal->groups[i];
 
-        group->err = removal_check_group(ask->coordinator, group->group_id);
+        if (group->err == ERR_NONE) {
+            group->err = removal_check_group(ask->coordinator, group->group_id);
+        }
         if (group->err == ERR_NONE) {
             removal_group_start(removal, group);
         }
@@ -235,7 +237,9 @@ static void removal_add_topic(struct removal_offsets *removal,
         struct committed_partition *partition = &named->partitions[i];
 
         partition->err =
-            removal_check_partition(reads, topic, partition->index);
+            named->denied != ERR_NONE
+                ? named->denied
+                : removal_check_partition(reads, topic, partition->index);
         if (partition->err == ERR_NONE) {
             out->partitions[out->partitions_count++] =
                 (struct command_delete_offsets_partition){

@@ -12,7 +12,7 @@
 
 struct removal_group {
     struct str group_id;
-    enum err err; /* out */
+    enum err err; /* out; a group that comes with an error is skipped */
 };
 
 struct removal_groups {

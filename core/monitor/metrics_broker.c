@@ -205,6 +205,10 @@ static void metrics_gather_errors(struct metrics *m, int key, struct str name)
 
 bool metrics_gather_requests(struct metrics *m)
 {
+    m->broker[BROKER_DENIED] =
+        metrics_sum(m, offsetof(struct request_counts, denied));
+    m->broker[BROKER_WOULD_DENY] =
+        metrics_sum(m, offsetof(struct request_counts, would_deny));
     for (int key = 0; key <= API_KEY_MAX; key++) {
         double count =
             metrics_sum(m, offsetof(struct request_counts, requests[key]));

@@ -103,6 +103,12 @@ static const struct metric broker[BROKER_VALUES] = {
     [BROKER_QUORUM_END] = {"tidemark_quorum_last_index", "gauge",
                            "Last change of the metadata in this broker's log.",
                            NULL},
+    [BROKER_DENIED] =
+        {"tidemark_access_denied_total", "counter",
+         "Denials of a right, one for each resource of a request.", NULL},
+    [BROKER_WOULD_DENY] = {"tidemark_access_would_deny_total", "counter",
+                           "Missing rights that the mode audit has let pass.",
+                           NULL},
     [BROKER_LEFT_OUT] =
         {"tidemark_metrics_left_out", "gauge",
          "Topics, and pairs of a group and a topic, that this page leaves out "

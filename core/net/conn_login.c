@@ -16,3 +16,8 @@ void *conn_session(const struct conn *conn)
 {
     return conn->session;
 }
+
+uint64_t conn_id(const struct conn *conn)
+{
+    return conn->id;
+}

@@ -9,5 +9,7 @@
 void conn_set_session(struct conn *conn, void *session,
                       void (*free_session)(void *session));
 void *conn_session(const struct conn *conn);
+/* Of no other connection in this run. */
+uint64_t conn_id(const struct conn *conn);
 
 #endif

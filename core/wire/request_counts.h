@@ -16,6 +16,8 @@ struct request_counts {
     /* By key and by code + 1. An answer has a code for each partition, group or
      * topic. */
     struct counter errors[API_KEY_MAX + 1][REQUEST_COUNTS_CODES];
+    struct counter denied;     /* checks of a right that failed */
+    struct counter would_deny; /* the same, but the mode "audit" allowed them */
 };
 
 #endif

@@ -27,6 +27,10 @@ REQUESTS = {
     "OffsetForLeaderEpoch": lambda v: {"Topics": []},
     "InitProducerId": lambda v: {"TransactionalId": None,
                                  "TransactionTimeoutMs": 1000},
+    "DescribeAcls": lambda v: {"ResourceTypeFilter": 1, "Operation": 1,
+                               "PermissionType": 1},
+    "CreateAcls": lambda v: {"Creations": []},
+    "DeleteAcls": lambda v: {"Filters": []},
     "FindCoordinator": lambda v: {"Key": NOWHERE} if v < 4 else {
         "CoordinatorKeys": [NOWHERE]},
     "JoinGroup": lambda v: {"GroupId": "", "SessionTimeoutMs": 6000,
