@@ -74,6 +74,7 @@ static void broker_tell_ready(const struct server *server)
            report->topics == 1 ? "" : "s", report->partitions,
            report->partitions == 1 ? "" : "s", ms, is_dated ? " at " : "",
            is_dated ? trace_time(time) : "");
+    broker_tls_tell_next_step(server);
     fflush(stdout);
     notify_ready(server->notify,
                  arena_printf(&arena, "Serving at %s", addresses.ptr).ptr);
@@ -123,7 +124,7 @@ static void broker_not_declared(void *arg, const struct why *why)
 
 static void broker_plugins_ready(void *arg)
 {
-    broker_serve_clients(arg);
+    broker_tls_start(arg, broker_serve_clients);
 }
 
 /* During a stop, the coordinator closes before the plugins. */
@@ -532,6 +533,7 @@ int broker_serve(const struct settings *settings,
     folder_close(server.folder);
     settings_free(server.initial);
     arena_reset(&server.shown);
+    broker_tls_close(&server);
     mem_free(server.api_listeners);
     mem_free(server.registered);
     mem_free(server.ports);

@@ -39,7 +39,8 @@ static void broker_listen_http(struct server *server, size_t index)
     struct why why = {""};
 
     if (admin_http_listen(server->http, &port, listener->name,
-                          listener->advertise_host, &server->ports[index],
+                          listener->advertise_host,
+                          broker_tls_open(server, index), &server->ports[index],
                           &why) != ERR_NONE) {
         broker_failed(server, &why);
     }
@@ -64,6 +65,9 @@ static void broker_listen_kafka(struct server *server, size_t index)
     if (err != ERR_NONE) {
         broker_failed(server, &why);
     }
+    net_guard(server->net, (uint32_t)index,
+              &(struct net_guard){.tls = broker_tls_open(server, index),
+                                  .has_sasl = listener->mechanisms != 0});
     server->ports[index] = port;
     told = advertises && listener->advertise_port != 0
                ? listener->advertise_port
@@ -93,6 +97,7 @@ static void broker_listen(struct server *server)
         mem_zalloc(settings->listener_count * sizeof(*server->registered));
     server->ports =
         mem_zalloc(settings->listener_count * sizeof(*server->ports));
+    server->tls = mem_zalloc(settings->listener_count * sizeof(*server->tls));
     server->registered_count = 0;
     for (size_t i = 0; i < settings->listener_count; i++) {
         if (settings->listeners[i].is_http) {

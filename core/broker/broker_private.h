@@ -52,6 +52,8 @@ struct server {
     struct api *api;
     struct request_counts *counts; /* one for each loop */
     struct api_listener *api_listeners;
+    struct tls_server **tls; /* of each listener; NULL: it has no TLS */
+    struct broker_ca *ca;    /* NULL: no CA is being created */
     struct broker_listener *registered;
     int32_t registered_count;
     struct reload *reload;    /* NULL: not yet, or no more */
@@ -67,8 +69,8 @@ struct server {
     int64_t stop_begun_ms;
     struct env_timer stop_timer;
     int32_t stop_open_count; /* of partitions, when that timer was set */
-    uint64_t descriptors; /* that the process may have open; 0: unknown */
-    uint16_t *ports;      /* that each listener has got; 0: not bound */
+    uint64_t descriptors;    /* that the process may have open; 0: unknown */
+    uint16_t *ports;         /* that each listener has got; 0: not bound */
     bool ready;
 };
 
@@ -89,6 +91,20 @@ void broker_listen_open(struct server *server);
  * others. */
 struct str broker_listen_addresses(const struct server *server, bool is_http,
                                    struct arena *arena);
+
+/* Reads the TLS files of a listener. NULL: it has no TLS. */
+struct tls_server *broker_tls_open(struct server *server, size_t index);
+/* Gives listeners with tls = "auto" the cluster's CA, which it creates if there
+ * is none. Calls ready() after the first try, maybe at once. */
+void broker_tls_start(struct server *server,
+                      void (*ready)(struct server *server));
+/* Ends further tries. */
+void broker_tls_stop(struct server *server);
+/* After the loops have ended. */
+void broker_tls_close(struct server *server);
+/* Prints what clients of secure listeners need, and how to add the first user.
+ */
+void broker_tls_tell_next_step(const struct server *server);
 
 /* Begins an orderly stop, unless one has begun. */
 void broker_stop(struct server *server);

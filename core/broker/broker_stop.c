@@ -193,6 +193,7 @@ void broker_stop(struct server *server)
     }
     server->stopping = true;
     notify_stopping(server->notify);
+    broker_tls_stop(server);
     server->stop_begun_ms = env_now_ms(env);
     server->stop_open_count = broker_open_count(server);
     server->stop_timer.fire = broker_stop_over;

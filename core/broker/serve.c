@@ -23,6 +23,7 @@ static enum err serve_settings(const struct args *args, const char *outcome,
 {
     input->config_path = args_value(args, "config");
     input->reads_secrets = true;
+    input->is_secure = args_has(args, "secure");
     input->sets = args_values(args, "set", &input->set_count);
     return settings_open(input, outcome, out);
 }
@@ -164,6 +165,9 @@ static const struct args_option serve_options[] = {
      "config file; by default ./config.lua if it exists, or\n"
      "else that of the installed service"},
     {"set", "PATH=VALUE", "overrides a setting of the file; can be repeated"},
+    {"secure", NULL,
+     "gives tls = \"auto\" and sasl = true to each Kafka listener\n"
+     "without these keys; by default listens on 0.0.0.0:9092"},
 };
 
 static const struct args_option serve_list_options[] = {
@@ -173,7 +177,8 @@ static const struct args_option serve_list_options[] = {
 static const struct args_command serve_table[] = {
     {.name = "serve",
      .about = "Starts a broker. Without options it listens on "
-              "127.0.0.1:9092\nand keeps its data in ./data.",
+              "127.0.0.1:9092\nand keeps its data in ./data. With --secure it "
+              "serves other machines too,\nwith TLS and a login.",
      .example = "tidemark serve --set listeners.1.bind=127.0.0.1:9099 "
                 "--set node.data_dir=data2",
      .options = serve_options,

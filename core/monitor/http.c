@@ -116,12 +116,13 @@ struct admin_http *admin_http_open(struct loop *loop)
 
 enum err admin_http_listen(struct admin_http *http,
                            const struct port_listen *port, const char *name,
-                           const char *own_host, uint16_t *bound_port,
-                           struct why *why)
+                           const char *own_host, struct tls_server *tls,
+                           uint16_t *bound_port, struct why *why)
 {
     struct http_server_options options = {.loop = http->loop,
                                           .name = name,
                                           .own_host = own_host,
+                                          .tls = tls,
                                           .handle = admin_http_handle,
                                           .arg = http};
     struct http_server *server;

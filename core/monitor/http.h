@@ -13,11 +13,12 @@ struct admin_http;
 /* Nothing listens yet. */
 struct admin_http *admin_http_open(struct loop *loop);
 /* Listens; requests are answered at once, and say that the broker starts.
- * name, own_host: as in struct http_server_options, borrowed.
+ * name, own_host, tls: as in struct http_server_options, borrowed.
  * Errors: those of port_listen(). */
 MUST_USE enum err admin_http_listen(struct admin_http *http,
                                     const struct port_listen *port,
                                     const char *name, const char *own_host,
+                                    struct tls_server *tls,
                                     uint16_t *bound_port, struct why *why);
 /* The broker serves clients from here on. options: copied. */
 void admin_http_serve(struct admin_http *http,

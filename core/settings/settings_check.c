@@ -272,6 +272,7 @@ static bool settings_parse(struct settings_work *work,
     case SETTING_PLUGIN:
     case SETTING_PLUGINS:
     case SETTING_TABLE:
+    case SETTING_MECHANISMS:
     case SETTING_PEERS:
     case SETTING_SECRET:
         unreachable();

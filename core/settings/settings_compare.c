@@ -27,6 +27,16 @@ static bool compare_scalar(const struct setting *setting,
     return memcmp(x, y, setting->bytes) == 0;
 }
 
+static bool compare_tls(const struct tls_config *a, const struct tls_config *b)
+{
+    if (a == NULL || b == NULL) {
+        return a == b;
+    }
+    return compare_texts(a->cert, b->cert) && compare_texts(a->key, b->key) &&
+           compare_texts(a->client_ca, b->client_ca) &&
+           a->principal == b->principal;
+}
+
 static bool compare_listeners(const struct settings *a,
                               const struct settings *b)
 {
@@ -40,7 +50,8 @@ static bool compare_listeners(const struct settings *a,
                   compare_texts(x->bind_host, y->bind_host) &&
                   x->bind_port == y->bind_port && x->is_http == y->is_http &&
                   compare_texts(x->advertise_host, y->advertise_host) &&
-                  x->advertise_port == y->advertise_port;
+                  x->advertise_port == y->advertise_port &&
+                  x->mechanisms == y->mechanisms && compare_tls(x->tls, y->tls);
     }
     return is_same;
 }

@@ -107,6 +107,8 @@ static const char *list_values(struct list *list, const struct setting *setting)
         return words;
     case SETTING_FOLDERS:
         return "text, list of texts";
+    case SETTING_MECHANISMS:
+        return "true, false, list of texts";
     case SETTING_PEERS:
         return "list of texts";
     case SETTING_SECRET:

@@ -1,8 +1,8 @@
 /* settings_listeners.c - where to listen, and whether that is safe.
  *
  * Without any listener for Kafka's clients: loopback, IPv4 and, where the
- * machine has it, IPv6. A listener beyond loopback has no authentication in
- * this version, so somebody must say that this is meant. */
+ * machine has it, IPv6; with --secure, all IPv4 addresses. A listener beyond
+ * loopback needs TLS and a login, unless it has allow_insecure. */
 #include "settings/settings_private.h"
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -37,6 +37,34 @@ static const char *listener_path(struct settings_work *work, size_t index,
         .ptr;
 }
 
+static void listener_check_safety(struct settings_work *work,
+                                  const struct listener_given *given,
+                                  const struct settings_listener *out)
+{
+    const struct setting_given *bind = &given->fields[LISTENER_BIND];
+
+    if (!settings_listener_has_login(out)) {
+        complaint_add(
+            &work->complaints, bind->value->place, bind->path,
+            "listener %s has no authentication: anybody who can connect to it "
+            "can read %s. Bind 127.0.0.1:%u, or write allow_insecure = true in "
+            "this listener, or secure it with %s",
+            given->bind,
+            given->is_http ? "the names of all topics and groups"
+                           : "and write all topics",
+            out->bind_port,
+            given->is_http     ? "tls = { client_ca = \"ca.crt\" }"
+            : out->tls == NULL ? "tls = \"auto\", sasl = true"
+                               : "sasl = true");
+    } else if (out->tls == NULL) {
+        complaint_add(&work->complaints, bind->value->place, bind->path,
+                      "listener %s has no TLS: anybody on the network can read "
+                      "and change its traffic. Write tls = \"auto\" in this "
+                      "listener, or allow_insecure = true",
+                      given->bind);
+    }
+}
+
 static void listener_check_bind(struct settings_work *work, size_t index,
                                 struct settings_listener *out)
 {
@@ -65,17 +93,8 @@ static void listener_check_bind(struct settings_work *work, size_t index,
                       given->bind);
         return;
     }
-    if (!out->loopback && !given->allow_insecure &&
-        !work->out->allow_insecure) {
-        complaint_add(
-            &work->complaints, bind->value->place, bind->path,
-            "listener %s has no authentication: anybody who can connect to it "
-            "can read %s. Bind 127.0.0.1:%u, or write allow_insecure = true in "
-            "this listener",
-            given->bind,
-            given->is_http ? "the names of all topics and groups"
-                           : "and write all topics",
-            out->bind_port);
+    if (!out->loopback && !out->allow_insecure) {
+        listener_check_safety(work, given, out);
     }
 }
 
@@ -134,7 +153,7 @@ static void listener_check(struct settings_work *work, size_t index,
     struct listener_given *given = &work->listeners[index];
     bool good = true;
 
-    for (size_t i = 0; i < LISTENER_FIELDS; i++) {
+    for (size_t i = 0; i <= LISTENER_HTTP; i++) {
         if (i != LISTENER_BIND) {
             good = settings_store(work, &settings_of_listener[i],
                                   &given->fields[i], given) &&
@@ -152,8 +171,16 @@ static void listener_check(struct settings_work *work, size_t index,
         !good) {
         return;
     }
-    out->name = given->name;
     out->is_http = given->is_http;
+    out->allow_insecure = given->allow_insecure || work->out->allow_insecure;
+    settings_check_tls(work, given, out);
+    if (given->fields[LISTENER_NAME].source != SETTING_NOT_GIVEN) {
+        out->name = given->name;
+    } else {
+        out->name = out->is_http && out->tls != NULL
+                        ? "HTTPS"
+                        : settings_listener_protocol(out);
+    }
     listener_check_name(work, index);
     listener_check_bind(work, index, out);
     listener_check_advertise(work, index, out);
@@ -197,6 +224,19 @@ static void listener_add_defaults(struct settings *out)
     }
 }
 
+static void listener_add_secure_default(struct settings *out)
+{
+    static const struct tls_config automatic = {0};
+    struct settings_listener *listener = &out->listeners[out->listener_count++];
+
+    *listener = (struct settings_listener){
+        .bind_host = "0.0.0.0",
+        .bind_port = LISTENER_PORT_DEFAULT,
+        .tls = &automatic,
+        .mechanisms = settings_default_mechanisms(out, true)};
+    listener->name = settings_listener_protocol(listener);
+}
+
 void settings_check_listeners(struct settings_work *work)
 {
     struct settings *out = work->out;
@@ -211,7 +251,9 @@ void settings_check_listeners(struct settings_work *work)
         has_kafka = has_kafka || !out->listeners[i].is_http;
     }
     listener_check_twice(work);
-    if (!has_kafka) {
+    if (!has_kafka && work->input->is_secure) {
+        listener_add_secure_default(out);
+    } else if (!has_kafka) {
         listener_add_defaults(out);
     }
 }

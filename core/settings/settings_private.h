@@ -25,6 +25,7 @@ enum setting_type {
     SETTING_PLUGIN,  /* with its options */
     SETTING_PLUGINS, /* a list of them */
     SETTING_TABLE,
+    SETTING_MECHANISMS,
     SETTING_PEERS,
     SETTING_SECRET,
 };
@@ -83,6 +84,12 @@ enum {
     LISTENER_ADVERTISE,
     LISTENER_ALLOW_INSECURE,
     LISTENER_HTTP,
+    LISTENER_SASL,
+    LISTENER_TLS,
+    LISTENER_TLS_CERT,
+    LISTENER_TLS_KEY,
+    LISTENER_TLS_CLIENT_CA,
+    LISTENER_TLS_PRINCIPAL,
     LISTENER_FIELDS,
     TOPIC_PARTITIONS = 0,
     TOPIC_REPLICATION_FACTOR,
@@ -115,6 +122,8 @@ struct listener_given {
     const char *advertise;
     bool allow_insecure;
     bool is_http;
+    bool is_auto;
+    int32_t principal;
 };
 
 /* The host's settings of a plugin, parsed: their places in the words. */
@@ -317,6 +326,14 @@ void settings_check_serializers(struct settings_work *work,
 /* Checks declared topics that are the dead letters of others; after sorting. */
 void settings_check_dead_letters(struct settings_work *work);
 void settings_check_groups(struct settings_work *work);
+
+/* settings_tls.c: `tls` and `sasl` of a listener; out->is_http is set. */
+void settings_check_tls(struct settings_work *work,
+                        struct listener_given *given,
+                        struct settings_listener *out);
+/* Those of sasl = true. */
+uint32_t settings_default_mechanisms(const struct settings *settings,
+                                     bool has_tls);
 
 /* settings_listeners.c, settings_topics.c */
 void settings_check_listeners(struct settings_work *work);

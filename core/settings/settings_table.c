@@ -46,6 +46,8 @@ static const char *const settings_auto_create_words[] = {"loopback", "true",
 static const char *const settings_log_level_words[] = {"info", "debug", NULL};
 static const char *const settings_security_mode_words[] = {"off", "audit",
                                                            "enforce", NULL};
+static const char *const settings_tls_words[] = {"false", "auto", NULL};
+static const char *const settings_principal_words[] = {"cn", "dn", "uri", NULL};
 static const char *const settings_state_words[] = {"present", "absent", NULL};
 static const char *const settings_mode_words[] = {"live", "shadow", "guard",
                                                   NULL};
@@ -314,7 +316,9 @@ static_assert(ARRAY_COUNT(settings_scalars) <= SETTINGS_SCALARS_MAX,
 const struct setting settings_of_listener[LISTENER_FIELDS] = {
     [LISTENER_NAME] =
         ENTRY("name", TEXT, struct listener_given, name, "PLAINTEXT", 1, 64,
-              NULL, "OFFICE", "Name of the listener."),
+              NULL, "OFFICE",
+              "Name of the listener. With tls or sasl, the default is its "
+              "security protocol, such as SASL_SSL."),
     [LISTENER_BIND] =
         ENTRY("bind", TEXT, struct listener_given, bind, NULL, 1, 64, NULL,
               "127.0.0.1:9092",
@@ -328,13 +332,53 @@ const struct setting settings_of_listener[LISTENER_FIELDS] = {
         "allow_insecure", FLAG, struct listener_given, allow_insecure, "false",
         0, 1, NULL, "true",
         "Allows this listener on an address that other machines can reach, "
-        "without authentication."),
+        "without TLS or without a login."),
     [LISTENER_HTTP] = ENTRY(
         "http", FLAG, struct listener_given, is_http, "false", 0, 1, NULL,
         "true",
         "Makes this a listener for monitoring: it answers GET /metrics and GET "
         "/health by HTTP, and no Kafka clients. With advertise, it answers to "
         "that name besides localhost and IP addresses."),
+    [LISTENER_SASL] = {.path = "sasl",
+                       .type = SETTING_MECHANISMS,
+                       .initial = "false",
+                       .example = "true",
+                       .about =
+                           "Clients must log in. true offers SCRAM-SHA-256 and "
+                           "SCRAM-SHA-512, and with TLS also PLAIN and, given "
+                           "security.oauth, OAUTHBEARER. A list such as { "
+                           "\"SCRAM-SHA-512\" } offers only those."},
+    [LISTENER_TLS] = WORD("tls", struct listener_given, is_auto, "false",
+                          settings_tls_words, NULL, "auto",
+                          "\"auto\": TLS with a certificate from the cluster's "
+                          "own CA, which clients find in ca.crt of the data "
+                          "folder. Or a table of the keys below."),
+    [LISTENER_TLS_CERT] =
+        {.path = "tls.cert",
+         .type = SETTING_TEXT,
+         .initial = "",
+         .example = "broker.crt",
+         .about = "PEM file with the broker's certificate and its chain. The "
+                  "broker notices when it changes. Without it, the cluster's "
+                  "own CA issues the certificate."},
+    [LISTENER_TLS_KEY] = {.path = "tls.key",
+                          .type = SETTING_SECRET,
+                          .initial = "",
+                          .example = "secret(\"file:broker.key\")",
+                          .about = "The private key of that certificate, as "
+                                   "PEM without a passphrase."},
+    [LISTENER_TLS_CLIENT_CA] = {.path = "tls.client_ca",
+                                .type = SETTING_TEXT,
+                                .initial = "",
+                                .example = "clients-ca.crt",
+                                .about =
+                                    "PEM file of CAs. Each client needs a "
+                                    "certificate that one of them has signed."},
+    [LISTENER_TLS_PRINCIPAL] =
+        WORD("tls.principal", struct listener_given, principal, "cn",
+             settings_principal_words, NULL, "dn",
+             "The part of a client's certificate that names its user: the CN, "
+             "the whole subject as in Kafka, or the URI (SPIFFE)."),
 };
 
 const struct setting settings_of_topic[TOPIC_FIELDS] = {
@@ -474,8 +518,6 @@ static const char *const settings_later[] = {
     "drift",
     "groups.*.assignor.limits",
     "groups.*.assignor.rebalance",
-    "listeners.*.sasl",
-    "listeners.*.tls",
     "plugins.on_bad_plugin",
     "storage.sqlite",
     "topics.*.config_mode",

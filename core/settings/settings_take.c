@@ -103,6 +103,36 @@ static void take_section(struct settings_work *work, const struct value *table,
     }
 }
 
+/* tls = { ... } of a listener. */
+static void take_listener_tls(struct settings_work *work,
+                              struct listener_given *listener,
+                              const struct value *table, const char *parent)
+{
+    static const char *const keys[] = {"cert", "key", "client_ca", "principal"};
+
+    for (size_t i = 0; i < table->table.count; i++) {
+        struct str key = table->table.keys[i];
+        struct taken taken = {&table->table.items[i],
+                              take_path(work, parent, key), SETTING_FROM_FILE};
+        struct setting_given *slot =
+            take_field(settings_of_listener, LISTENER_FIELDS, listener->fields,
+                       str_of(take_path(work, "tls", key)));
+        const char *nearest = complaint_nearest(key, keys, ARRAY_COUNT(keys));
+
+        if (slot != NULL) {
+            take_give(work, slot, &taken);
+        } else {
+            complaint_add(
+                &work->complaints, taken.value->place, parent,
+                "unknown key \"%.*s\"; %s%s%s", STR_ARG(key),
+                nearest == NULL
+                    ? "the keys are cert, key, client_ca and principal"
+                    : "did you mean \"",
+                nearest == NULL ? "" : nearest, nearest == NULL ? "" : "\"?");
+        }
+    }
+}
+
 static void take_listener(struct settings_work *work, const struct value *table,
                           size_t index)
 {
@@ -121,7 +151,10 @@ static void take_listener(struct settings_work *work, const struct value *table,
         struct setting_given *slot = take_field(
             settings_of_listener, LISTENER_FIELDS, listener->fields, key);
 
-        if (slot != NULL) {
+        if (slot == &listener->fields[LISTENER_TLS] &&
+            taken.value->kind == VALUE_MAP && taken.value->table.count > 0) {
+            take_listener_tls(work, listener, taken.value, path);
+        } else if (slot != NULL) {
             take_give(work, slot, &taken);
         } else if (!take_is_later(work, &taken, path)) {
             take_unknown_field(work, &taken, parent, key, settings_of_listener,
