@@ -325,7 +325,7 @@ static void the_typo_comes_before_what_is_missing(void **state)
 static void what_comes_later_is_not_supported_yet(void **state)
 {
     refused("cluster = { name = 'x' }\n"
-            "listeners = { { bind = '127.0.0.1:9092', tls = {} } }\n"
+            "config_mode = 'strict'\n"
             "storage = { sqlite = { cache = '64MiB' } }\n"
             "plugins = { on_bad_plugin = 'refuse' }\n"
             "topics = { orders = { routes = {} } }\n"
@@ -334,7 +334,7 @@ static void what_comes_later_is_not_supported_yet(void **state)
             "--set: storage.sqlite: is not supported yet\n"
             "--set: topics.a.b.views: is not supported yet\n"
             "config.lua:1: cluster.name: is not supported yet\n"
-            "config.lua:2: listeners.1.tls: is not supported yet\n"
+            "config.lua:2: config_mode: is not supported yet\n"
             "config.lua:3: storage.sqlite: is not supported yet\n"
             "config.lua:4: plugins.on_bad_plugin: is not supported yet\n"
             "config.lua:5: topics.orders.routes: is not supported yet\n"
@@ -446,12 +446,13 @@ static void beyond_loopback_somebody_must_say_that_it_is_meant(void **state)
             "config.lua:1: listeners.1.bind: listener 0.0.0.0:9092 has no "
             "authentication: anybody who can connect to it can read and write "
             "all topics. Bind 127.0.0.1:9092, or write allow_insecure = true "
-            "in this listener\n");
+            "in this listener, or secure it with tls = \"auto\", sasl = true\n");
     refused("listeners = { { bind = '0.0.0.0:9644', http = true } }\n", NULL,
             "config.lua:1: listeners.1.bind: listener 0.0.0.0:9644 has no "
             "authentication: anybody who can connect to it can read the names "
             "of all topics and groups. Bind 127.0.0.1:9644, or write "
-            "allow_insecure = true in this listener\n");
+            "allow_insecure = true in this listener, or secure it with tls = "
+            "{ client_ca = \"ca.crt\" }\n");
     s = accepted("listeners = { { bind = '0.0.0.0:9092' } }\n"
                  "allow_insecure = true\n",
                  NULL);
