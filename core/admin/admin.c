@@ -8,7 +8,6 @@
 
 #include <stdarg.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 const struct jsontree *admin_member(const struct admin_call *call,
                                     const char *name)
@@ -179,7 +178,7 @@ struct admin_call *admin_begin(struct admin *admin,
         admin_fail(call, "no such verb; {\"verb\":\"help\"} lists all");
         return NULL;
     }
-    return call;
+    return rights_check_verb(call) ? call : NULL;
 }
 
 static bool admin_socket_write(void *conn, struct str text)
@@ -197,28 +196,22 @@ static void admin_socket_done(void *conn)
     line_conn_done(conn);
 }
 
+struct line_conn *admin_socket(const struct admin_call *call)
+{
+    return call->is_relayed ? NULL : call->conn;
+}
+
 /* line_server_cb */
 static void admin_handle(void *arg, struct line_conn *conn, struct str line)
 {
     static const struct admin_channel channel = {
         admin_socket_write, admin_socket_resume, admin_socket_done};
-    const struct admin_caller *job = line_conn_context(conn);
-    struct admin_call *call = admin_begin(
-        arg, job != NULL ? job : &admin_socket_caller, &channel, conn, line);
+    struct admin_call *call =
+        admin_begin(arg, guests_caller(conn), &channel, conn, line);
 
     if (call != NULL) {
         relay_start(call, line);
     }
-}
-
-void admin_adopt(const struct admin_call *call, int fd)
-{
-    if (call->admin->done != NULL) {
-        close(fd);
-        return;
-    }
-    line_server_adopt(call->admin->server, fd,
-                      caller_copy(call->principal, call->peer, true));
 }
 
 enum err admin_open(const struct admin_options *options, struct admin **out,
@@ -235,6 +228,9 @@ enum err admin_open(const struct admin_options *options, struct admin **out,
         return err;
     }
     admin->users = 1;
+    list_init(&admin->guests);
+    list_init(&admin->dialed);
+    list_init(&admin->served);
     relayed_open(admin);
     *out = admin;
     return ERR_NONE;
@@ -262,5 +258,7 @@ void admin_close(struct admin *admin, void (*done)(void *arg), void *arg)
     admin->done_arg = arg;
     admin->options.net = NULL;
     relayed_close(admin);
+    connect_close_all(admin);
+    connected_close_all(admin);
     line_server_close(admin->server, admin_release, admin);
 }

@@ -9,17 +9,13 @@
 #ifndef ADMIN_ADMIN_H
 #define ADMIN_ADMIN_H
 
+#include "admin/ask.h"
 #include "admin/members.h"
 #include "attach/plugin_errors.h"
 #include "cluster/topic_create.h"
 #include "replica/replicas.h"
-#include "security/principal_core.h"
+#include "security/authorizer_core.h"
 #include <stdio.h>
-
-#define ADMIN_SOCKET "admin.sock"
-#define ADMIN_NO_CONTROLLER                                                    \
-    "this broker reaches no majority of the cluster: see `tidemark cluster "   \
-    "status`"
 
 struct coordinator;
 struct net;
@@ -67,6 +63,9 @@ struct admin_options {
     void (*note_config)(void *arg, void (*done)(void *done_arg),
                         void *done_arg);
     void (*reload)(void *arg); /* starts to read the config again */
+    /* Serves the socket as a Kafka connection of the principal, or closes it.
+     */
+    void (*serve_kafka)(void *arg, int fd, const struct principal *principal);
     void *arg;
 };
 
@@ -76,6 +75,14 @@ MUST_USE enum err admin_open(const struct admin_options *options,
                              struct admin **out, struct why *why);
 /* Requests under way end first. admin: NULL is accepted. */
 void admin_close(struct admin *admin, void (*done)(void *arg), void *arg);
+
+/* Serves fd as admin.sock for a caller on the network, who is about to send a
+ * request of line_bytes. Such callers have places of their own. False: a
+ * refusal was written to the socket, and it is closed.
+ * admin: NULL is accepted. principal, peer: copied. */
+bool admin_serve_remote(struct admin *admin, int fd,
+                        const struct principal *principal, struct str peer,
+                        size_t line_bytes);
 
 /* --- for the files of admin/ --- */
 
@@ -113,6 +120,7 @@ enum admin_scope {
     ADMIN_ALL,       /* each live broker adds its rows */
     ADMIN_REACHABLE, /* the same, but a broker that does not answer is skipped
                       */
+    ADMIN_UNRELAYED, /* this broker, even if the request names a "broker" */
 };
 
 /* What a caller needs for a verb. admin.sock is a superuser. The ACLs decide
@@ -147,6 +155,8 @@ extern const struct admin_verb admin_live_verbs[];
 extern const struct admin_verb admin_group_verbs[];
 extern const struct admin_verb admin_cluster_verbs[];
 extern const struct admin_verb admin_verify_verbs[];
+extern const struct admin_verb admin_connect_verbs[];
+extern const struct admin_verb admin_copy_verbs[];
 
 /* A member of the request; NULL: it is not there, or null. */
 const struct jsontree *admin_member(const struct admin_call *call,
@@ -155,6 +165,11 @@ const struct jsontree *admin_member(const struct admin_call *call,
 struct str admin_text(const struct admin_call *call, const char *name);
 /* A strict reader of the request. */
 struct members admin_members(struct admin_call *call, struct why *why);
+/* Whether the ACLs allow the caller this: for the items of a list. */
+bool admin_allows(const struct admin_call *call, struct access access);
+/* The same, but it fails the call with a denial if they do not. Check a right
+ * before you look whether the resource exists. */
+MUST_USE bool admin_require(struct admin_call *call, struct access access);
 /* The author of the changes that the call makes. On admin.sock the members
  * "user" and "host" name it; others cannot claim a name. In the call's arena.
  */

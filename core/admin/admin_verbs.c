@@ -4,6 +4,7 @@
  * in admin_verbs. */
 #include "admin/admin_verbs.h"
 
+#include "admin/admin_private.h"
 #include "base/jsonwrite.h"
 
 static void admin_help(struct admin_call *call)
@@ -13,6 +14,8 @@ static void admin_help(struct admin_call *call)
              verb++) {
             fprintf(call->out, "{\"verb\":\"%s\",\"about\":", verb->name);
             jsonwrite_text(call->out, str_of(verb->about));
+            fputs(",\"right\":", call->out);
+            jsonwrite_text(call->out, str_of(rights_name(verb->right)));
             fputc('}', call->out);
             admin_end_row(call);
         }
@@ -21,11 +24,19 @@ static void admin_help(struct admin_call *call)
 }
 
 static const struct admin_verb admin_help_verbs[] = {
-    {"help", "Lists the verbs.", admin_help, ADMIN_HERE, ADMIN_LOGIN},
+    {"help", "Lists the verbs, and the right that each needs.", admin_help,
+     ADMIN_HERE, ADMIN_LOGIN},
     {0},
 };
 
-const struct admin_verb *const admin_verbs[] = {
-    admin_help_verbs,  admin_live_verbs,    admin_verify_verbs,
-    admin_group_verbs, admin_backup_verbs,  admin_plugin_verbs,
-    admin_steps_verbs, admin_cluster_verbs, NULL};
+const struct admin_verb *const admin_verbs[] = {admin_help_verbs,
+                                                admin_live_verbs,
+                                                admin_verify_verbs,
+                                                admin_group_verbs,
+                                                admin_backup_verbs,
+                                                admin_plugin_verbs,
+                                                admin_steps_verbs,
+                                                admin_cluster_verbs,
+                                                admin_connect_verbs,
+                                                admin_copy_verbs,
+                                                NULL};

@@ -1,13 +1,14 @@
-/* ask.c - the other end of admin.sock. */
+/* ask.c - see ask.h. */
 #include "admin/ask.h"
 
-#include "admin/admin.h"
 #include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "base/must.h"
+#include "client/verbs.h"
 #include "net/local_address.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <pwd.h>
@@ -19,7 +20,8 @@
 enum { ASK_ROW_BYTES_MAX = 16 << 20, ASK_ATTACHED_BYTES_MAX = 64 << 20 };
 
 struct ask {
-    int fd;
+    int fd;                    /* -1: the place is remote */
+    struct verbs_call *remote; /* NULL: it is not */
     void (*row)(void *arg, const struct jsontree *row, struct str text);
     void *arg;
     char *bytes; /* that came and are no whole line yet; from mem_ */
@@ -136,28 +138,42 @@ static enum err ask_send(const struct ask *ask, struct str request,
     return ERR_NONE;
 }
 
+/* *got: 0 if the socket has ended. */
+static enum err ask_read_socket(int fd, char *into, size_t capacity,
+                                size_t *got, struct why *why)
+{
+    struct pollfd poller = {.fd = fd, .events = POLLIN};
+    ssize_t result;
+
+    do {
+        if (poll(&poller, 1, ASK_TIMEOUT_MS) == 0) {
+            return why_set(why, ERR_TIMEOUT,
+                           "the broker has not answered for %d s",
+                           ASK_TIMEOUT_MS / 1000);
+        }
+        result = recv(fd, into, capacity, MSG_DONTWAIT);
+    } while (result < 0 && (errno == EINTR || errno == EAGAIN));
+    *got = (size_t)MAX(result, 0);
+    return ERR_NONE;
+}
+
 /* Waits for the next bytes, and adds their number to *count. */
 static enum err ask_read(const struct ask *ask, char *into, size_t capacity,
                          size_t *count, struct why *why)
 {
-    struct pollfd poller = {.fd = ask->fd, .events = POLLIN};
-    int ready = poll(&poller, 1, ASK_TIMEOUT_MS);
-    ssize_t got;
+    size_t got = 0;
+    enum err err = ask->remote != NULL
+                       ? verbs_read(ask->remote, into + *count,
+                                    capacity - *count, &got, why)
+                       : ask_read_socket(ask->fd, into + *count,
+                                         capacity - *count, &got, why);
 
-    if (ready == 0) {
-        return why_set(why, ERR_TIMEOUT, "the broker has not answered for %d s",
-                       ASK_TIMEOUT_MS / 1000);
-    }
-    got = recv(ask->fd, into + *count, capacity - *count, 0);
-    if (got < 0 && errno == EINTR) {
-        return ERR_NONE;
-    }
-    if (got <= 0) {
+    if (!err && got == 0) {
         return why_set(why, ERR_CLOSED,
                        "the broker went away before the end of its answer");
     }
-    *count += (size_t)got;
-    return ERR_NONE;
+    *count += got;
+    return err;
 }
 
 /* Takes the raw bytes behind a row: first from rest, then from the socket. */
@@ -197,7 +213,10 @@ static enum err ask_line(struct ask *ask, struct str line, struct str *rest,
     if (err) {
         err = why_wrap(why, ERR_INVALID, "the broker's answer is not JSON");
     } else if (first != NULL && str_eq(first->name, STR_LIT("error"))) {
-        err = why_set(why, ERR_INVALID, "%.*s", STR_ARG(first->text));
+        err = why_set(why,
+                      jsontree_member(tree, "denied")->whole != 0 ? ERR_DENIED
+                                                                  : ERR_INVALID,
+                      "%.*s", STR_ARG(first->text));
     } else if (first != NULL && str_eq(first->name, STR_LIT("done"))) {
         ask->is_done = true;
     } else if (first != NULL && str_eq(first->name, STR_LIT("attached"))) {
@@ -236,24 +255,66 @@ static enum err ask_receive(struct ask *ask, struct why *why)
     return err;
 }
 
-enum err ask(const char *folder, struct str request,
+/* Leaves the socket open. */
+static enum err ask_run(struct ask *ask, const char *place, struct str request,
+                        struct why *why)
+{
+    enum err err;
+
+    if (ask_is_remote(place)) {
+        err =
+            verbs_start(place + strlen(ASK_REMOTE), request, &ask->remote, why);
+    } else {
+        err = ask_connect(ask, place, why);
+        err = err ? err : ask_send(ask, request, why);
+        err = err ? err : ask_send(ask, STR_LIT("\n"), why);
+    }
+    while (!err && !ask->is_done) {
+        err = ask_receive(ask, why);
+    }
+    verbs_end(ask->remote);
+    mem_free(ask->bytes);
+    return err;
+}
+
+enum err ask(const char *place, struct str request,
              void (*row)(void *arg, const struct jsontree *row,
                          struct str text),
              void *arg, struct why *why)
 {
     struct ask asked = {.fd = -1, .row = row, .arg = arg};
-    enum err err = ask_connect(&asked, folder, why);
+    enum err err = ask_run(&asked, place, request, why);
 
-    err = err ? err : ask_send(&asked, request, why);
-    err = err ? err : ask_send(&asked, STR_LIT("\n"), why);
-    while (!err && !asked.is_done) {
-        err = ask_receive(&asked, why);
+    if (asked.fd >= 0) {
+        close(asked.fd);
+    }
+    return err;
+}
+
+enum err ask_dial(const char *folder, int32_t node, int *fd, struct why *why)
+{
+    struct ask asked = {.fd = -1};
+    char *request =
+        node < 0 ? mem_dupz("{\"verb\":\"connect\"}")
+                 : mem_printf("{\"verb\":\"connect\",\"broker\":%d}", node);
+    enum err err = ask_run(&asked, folder, str_of(request), why);
+
+    mem_free(request);
+    if (!err) {
+        must(fcntl(asked.fd, F_SETFL, O_NONBLOCK) == 0);
+        *fd = asked.fd;
+        return ERR_NONE;
     }
     if (asked.fd >= 0) {
         close(asked.fd);
     }
-    mem_free(asked.bytes);
-    return err;
+    if (err != ERR_INVALID) {
+        return err;
+    }
+    return strstr(why->text, "no such verb") != NULL ||
+                   strstr(why->text, "needs feature level") != NULL
+               ? ERR_UNSUPPORTED
+               : ERR_CLOSED;
 }
 
 static void ask_note_stale(void *arg, const struct jsontree *row,
@@ -263,10 +324,10 @@ static void ask_note_stale(void *arg, const struct jsontree *row,
     *(bool *)arg = jsontree_member(row, "stale")->whole != 0;
 }
 
-enum err ask_sync(const char *folder, struct why *why)
+enum err ask_sync(const char *place, struct why *why)
 {
     bool is_stale = false;
-    enum err err = ask(folder, STR_LIT("{\"verb\":\"sync\"}"), ask_note_stale,
+    enum err err = ask(place, STR_LIT("{\"verb\":\"sync\"}"), ask_note_stale,
                        &is_stale, why);
 
     return !err && is_stale

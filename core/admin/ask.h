@@ -12,6 +12,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#define ADMIN_SOCKET "admin.sock"
+#define ADMIN_NO_CONTROLLER                                                    \
+    "this broker reaches no majority of the cluster: see `tidemark cluster "   \
+    "status`"
 #define ASK_REMOTE "kafka://"
 
 enum {
@@ -41,6 +45,13 @@ MUST_USE enum err ask(const char *place, struct str request,
                       void (*row)(void *arg, const struct jsontree *row,
                                   struct str text),
                       void *arg, struct why *why);
+
+/* The dial of a struct connection_route: gives a Kafka connection to a node
+ * through admin.sock of the folder. why: not NULL.
+ * Errors: ERR_CLOSED, ERR_DENIED, ERR_TIMEOUT; ERR_UNSUPPORTED (a broker's
+ *         version is too old). */
+MUST_USE enum err ask_dial(const char *folder, int32_t node, int *fd,
+                           struct why *why);
 
 /* Adds the members "user" and "host" to a request that changes something; a
  * comma comes first. Behind sudo or doas, the user is the one who called it. */

@@ -1,8 +1,6 @@
 /* caller.c - who asks for a verb. */
 #include "admin/admin_private.h"
 
-#include "base/mem.h"
-
 const struct admin_caller admin_socket_caller = {
     .principal = {.name = {"User:" ADMIN_SOCKET,
                            sizeof("User:" ADMIN_SOCKET) - 1},
@@ -10,41 +8,46 @@ const struct admin_caller admin_socket_caller = {
                   .is_admin_socket = true},
     .peer = {ADMIN_SOCKET, sizeof(ADMIN_SOCKET) - 1}};
 
-static struct str caller_put(char **at, struct str text)
+void caller_encode(struct writer *w, const struct admin_call *call)
 {
-    struct str copy = str_sub(*at, text.len);
+    const struct principal *principal = call->principal;
 
-    if (text.len > 0) {
-        memcpy(*at, text.ptr, text.len);
+    writer_bytes(w, false, false, principal->name);
+    writer_bytes(w, false, false, call->peer);
+    writer_bool(w, principal->has_logged_in);
+    writer_bool(w, principal->is_admin_socket);
+    writer_bool(w, call->is_job);
+    writer_i32(w, principal->roles_count);
+    for (int32_t i = 0; i < principal->roles_count; i++) {
+        writer_bytes(w, false, false, principal->roles[i]);
     }
-    *at += text.len + 1; /* the NUL */
-    return copy;
 }
 
-struct admin_caller *caller_copy(const struct principal *principal,
-                                 struct str peer, bool is_job)
+bool caller_decode(struct reader *r, struct arena *arena,
+                   struct admin_caller *out)
 {
-    size_t count = (size_t)principal->roles_count;
-    size_t bytes = principal->name.len + peer.len + 2;
-    struct admin_caller *copy;
+    struct principal *principal = &out->principal;
     struct str *roles;
-    char *at;
+    uint32_t count;
 
-    for (size_t i = 0; i < count; i++) {
-        bytes += sizeof(*roles) + principal->roles[i].len + 1;
+    *out = (struct admin_caller){0};
+    principal->name = reader_bytes(r, false);
+    out->peer = reader_bytes(r, false);
+    principal->has_logged_in = reader_bool(r);
+    principal->is_admin_socket = reader_bool(r);
+    out->is_job = reader_bool(r);
+    count = reader_u32(r);
+    if (r->failed || count > reader_left(r) / sizeof(int32_t)) {
+        return false;
     }
-    copy = mem_zalloc(sizeof(*copy) + bytes);
-    roles = (struct str *)(copy + 1);
-    at = (char *)(roles + count);
-    copy->principal = *principal;
-    copy->principal.name = caller_put(&at, principal->name);
-    copy->principal.roles = roles;
-    copy->peer = caller_put(&at, peer);
-    copy->is_job = is_job;
-    for (size_t i = 0; i < count; i++) {
-        roles[i] = caller_put(&at, principal->roles[i]);
+    roles = arena_array(arena, count, sizeof(*roles));
+    for (uint32_t i = 0; i < count; i++) {
+        roles[i] = reader_bytes(r, false);
     }
-    return copy;
+    principal->roles = roles;
+    principal->roles_count = (int32_t)count;
+    principal->address = principal_parse_address(out->peer);
+    return !r->failed;
 }
 
 struct author admin_author(struct admin_call *call)

@@ -10,6 +10,12 @@ static const struct state *listing_state(const struct group_listing *o)
     return controller_state(o->call->options->controller);
 }
 
+bool group_may_list(const struct admin_call *call, const struct topic *topic)
+{
+    return admin_allows(call,
+                        (struct access){ACL_DESCRIBE, ACL_TOPIC, topic->name});
+}
+
 /* name: the topic's, in the call's arena. */
 static struct group_listed *listing_add(struct group_listing *o,
                                         const struct topic *topic,
@@ -81,6 +87,9 @@ static bool listing_fill_committed(struct group_listing *o)
             topics_find_id(&state->topics, group->topics[i].topic_id);
         struct str name = arena_str(&o->call->arena, topic->name);
 
+        if (!group_may_list(o->call, topic)) {
+            continue;
+        }
         for (int32_t j = 0; j < group->topics[i].count; j++) {
             (void)listing_add(o, topic, name,
                               group->topics[i].items[j].partition);
@@ -99,6 +108,10 @@ static bool listing_fill_topics(struct group_listing *o,
     for (const struct jsontree *at = names; at != NULL; at = at->next) {
         const struct topic *topic = topics_find(topics, at->text);
 
+        if (!admin_require(
+                o->call, (struct access){ACL_DESCRIBE, ACL_TOPIC, at->text})) {
+            return false;
+        }
         if (topic == NULL || topic->is_lanes) {
             admin_fail(o->call,
                        "topic \"%.*s\" does not exist; `tidemark topic list` "
@@ -143,7 +156,7 @@ static bool listing_fill_before(struct group_listing *o)
         }
         if (topic == NULL) {
             o->lost++;
-        } else {
+        } else if (group_may_list(o->call, topic)) {
             listing_add(o, topic, name, offset->partition)->before =
                 offset->before;
         }

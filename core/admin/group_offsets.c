@@ -118,7 +118,9 @@ void admin_group_offsets(struct admin_call *call)
                          "milliseconds since 1970");
         return;
     }
-    if (!group_listing_fill(o)) {
+    if (!admin_require(call,
+                       (struct access){ACL_DESCRIBE, ACL_GROUP, o->group_id}) ||
+        !group_listing_fill(o)) {
         return;
     }
     o->work = (struct work){.run = listing_search,

@@ -162,6 +162,90 @@ static void change_read(struct change *change, struct members *members)
           change_compare_groups);
 }
 
+/* Whether a topic of the request removes an offset. */
+static bool change_removes(const struct jsontree *topic)
+{
+    for (const struct jsontree *at = jsontree_member(topic, "offsets")->first;
+         at != NULL; at = at->next) {
+        for (const struct jsontree *n = at->first; n != NULL; n = n->next) {
+            if (n->next == NULL && n->kind == JSONTREE_NULL) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Needs the rights of Kafka's requests: DeleteGroups for a deletion, else
+ * OffsetCommit, and OffsetDelete where an offset is removed. A deletion also
+ * needs describe on the topics that it names, because the answer would reveal
+ * whether they exist. False: the call has failed. */
+static bool change_authorize(struct admin_call *call,
+                             const struct jsontree *group, bool deletes)
+{
+    struct str name = jsontree_member(group, "group")->text;
+
+    if (!admin_require(call, (struct access){deletes ? ACL_DELETE : ACL_READ,
+                                             ACL_GROUP, name})) {
+        return false;
+    }
+    for (const struct jsontree *at = jsontree_member(group, "topics")->first;
+         at != NULL; at = at->next) {
+        struct access topic = {deletes ? ACL_DESCRIBE : ACL_READ, ACL_TOPIC,
+                               jsontree_member(at, "topic")->text};
+
+        if (!admin_require(call, topic) ||
+            (change_removes(at) &&
+             !admin_require(call,
+                            (struct access){ACL_DELETE, ACL_GROUP, name}))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A deletion must name all offsets, but the caller has not seen those of the
+ * topics that it may not describe. */
+static void change_add_hidden(struct admin_call *call,
+                              struct command_correct_groups_group *out)
+{
+    const struct state *state = controller_state(call->options->controller);
+    const struct offsets_group *group =
+        offsets_find_group(&state->offsets, out->group_id);
+    struct command_correct_groups_topic *topics;
+
+    if (group == NULL) {
+        return;
+    }
+    topics = arena_array(&call->arena,
+                         (size_t)out->topics_count + (size_t)group->count,
+                         sizeof(*topics));
+    memcpy(topics, out->topics, (size_t)out->topics_count * sizeof(*topics));
+    out->topics = topics;
+    for (int32_t i = 0; i < group->count; i++) {
+        const struct offsets_topic *had = &group->topics[i];
+        struct command_correct_groups_topic *topic;
+
+        if (group_may_list(call,
+                           topics_find_id(&state->topics, had->topic_id))) {
+            continue;
+        }
+        topic = &topics[out->topics_count++];
+        topic->topic_id = had->topic_id;
+        topic->partitions_count = had->count;
+        topic->partitions = arena_array(&call->arena, (size_t)had->count,
+                                        sizeof(*topic->partitions));
+        for (int32_t j = 0; j < had->count; j++) {
+            topic->partitions[j] = (struct command_correct_groups_partition){
+                .index = had->items[j].partition,
+                .committed = had->items[j].offset,
+                .offset = -1};
+        }
+    }
+    qsort(topics, (size_t)out->topics_count, sizeof(*topics),
+          change_compare_topics);
+}
+
 static void change_corrected(struct coordinator_ask *ask)
 {
     struct correct *correct = container_of(ask, struct correct, ask);
@@ -183,11 +267,22 @@ static void change_correct(struct admin_call *call, enum correction_kind kind)
     struct change change = {.topics =
                                 &controller_state(options->controller)->topics};
     struct members members = admin_members(call, &correct->why);
+    bool deletes = kind == CORRECTION_DELETE;
 
+    for (const struct jsontree *at =
+             jsontree_member(call->request, "groups")->first;
+         at != NULL; at = at->next) {
+        if (!change_authorize(call, at, deletes)) {
+            return;
+        }
+    }
     change_read(&change, &members);
     if (members.err != ERR_NONE) {
         admin_fail(call, "%s", correct->why.text);
         return;
+    }
+    for (int32_t i = 0; deletes && i < change.command.groups_count; i++) {
+        change_add_hidden(call, &change.command.groups[i]);
     }
     correct->ask = (struct coordinator_ask){.coordinator = options->coordinator,
                                             .arena = &call->arena,

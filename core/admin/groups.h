@@ -39,5 +39,7 @@ void group_listed_unpin(struct group_listed *item);
 
 /* group.offsets */
 void admin_group_offsets(struct admin_call *call);
+/* Whether the caller may see a group's offsets in this topic. */
+bool group_may_list(const struct admin_call *call, const struct topic *topic);
 
 #endif

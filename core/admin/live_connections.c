@@ -24,7 +24,9 @@ static void live_connections_write(struct admin_call *call,
     live_text(call, ",\"software_version\":", connection->software_version);
     live_text(call, ",\"address\":", str_of(connection->peer));
     live_text(call, ",\"listener\":",
-              str_of(settings->listeners[connection->listener].name));
+              str_of(connection->listener < settings->listener_count
+                         ? settings->listeners[connection->listener].name
+                         : ADMIN_SOCKET));
     live_number(call, ",\"opened_at\":", connection->opened_at_ms);
     live_number(call, ",\"requests\":", (int64_t)connection->requests);
     live_number(call, ",\"last_request_at\":", connection->last_request_at_ms);

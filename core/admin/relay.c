@@ -4,8 +4,6 @@
  * passed on unread: the command line merges them, outside the control loop. */
 #include "admin/admin_private.h"
 
-#include "rpc/mesh.h"
-
 enum { RELAY_TIMEOUT_MS = 8000 }; /* less than ASK_TIMEOUT_MS */
 
 /* In the arena of the call. */
@@ -78,6 +76,41 @@ static void relay_answered(struct mesh_call *asked)
     relay_pass(relay->call);
 }
 
+bool relay_check_level(struct admin_call *call)
+{
+    if (controller_state(call->options->controller)->schema_version >=
+        STATE_SCHEMA_OF_FEATURES) {
+        return true;
+    }
+    admin_fail(call,
+               "reaching another broker for this caller needs feature level "
+               "%d: upgrade all brokers, and see `tidemark cluster status`",
+               STATE_SCHEMA_OF_FEATURES);
+    return false;
+}
+
+static void relay_send(struct relay *relay, struct mesh *mesh)
+{
+    bool names_caller = !relay->call->principal->is_admin_socket;
+    struct writer *w;
+
+    if (names_caller && !relay_check_level(relay->call)) {
+        return;
+    }
+    relay->asked = (struct mesh_call){
+        .to = relay->to,
+        .purpose = MESH_ASK,
+        .kind = names_caller ? ADMIN_MESH_CALLER_LINE : ADMIN_MESH_LINE,
+        .timeout_ms = RELAY_TIMEOUT_MS,
+        .done = relay_answered};
+    w = mesh_call_begin(&relay->asked);
+    if (names_caller) {
+        caller_encode(w, relay->call);
+    }
+    writer_raw(w, relay->line.ptr, relay->line.len);
+    mesh_call(mesh, &relay->asked);
+}
+
 static void relay_ask(struct relay *relay, int32_t to)
 {
     struct mesh *mesh = controller_mesh(relay->controller);
@@ -88,13 +121,7 @@ static void relay_ask(struct relay *relay, int32_t to)
     } else if (mesh_state(mesh, to, MESH_RAFT) == MESH_SILENT) {
         relay_failed(relay, ERR_REQUEST_TIMED_OUT);
     } else {
-        relay->asked = (struct mesh_call){.to = to,
-                                          .purpose = MESH_ASK,
-                                          .timeout_ms = RELAY_TIMEOUT_MS,
-                                          .done = relay_answered};
-        writer_raw(mesh_call_begin(&relay->asked), relay->line.ptr,
-                   relay->line.len);
-        mesh_call(mesh, &relay->asked);
+        relay_send(relay, mesh);
     }
 }
 
@@ -158,7 +185,9 @@ void relay_start(struct admin_call *call, struct str line)
         .barrier = {.controller = controller, .done = relay_caught_up}};
     call->own = relay;
     call->names_broker = controller_is_clustered(controller);
-    if (broker != NULL) {
+    if (relay->scope == ADMIN_UNRELAYED) {
+        call->verb->run(call);
+    } else if (broker != NULL) {
         relay_to_named(relay, broker);
     } else if (relay->scope == ADMIN_HERE || !call->names_broker) {
         call->verb->run(call);

@@ -245,7 +245,9 @@ bool api_reach(struct api_request *r, const struct broker *broker,
 {
     struct str listener = str_of(api_listener(r)->name);
 
-    if (broker->id == r->api->options.node_id) {
+    if (api_listener(r)->is_admin_socket && broker->listeners_count > 0) {
+        listener = broker->listeners[0].name;
+    } else if (broker->id == r->api->options.node_id) {
         api_advertised(r, host, port);
         return true;
     }

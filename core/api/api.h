@@ -26,6 +26,7 @@ struct authorize_loop;
 struct coordinator;
 struct fetch_sessions;
 struct handover;
+struct principal;
 struct route;
 struct settings;
 
@@ -54,7 +55,10 @@ struct api_options {
     /* Control loop. Returns the call when the auto-created topic has its
      * declared plugins. NULL: topics have none. */
     void (*await_auto_create)(void *arg, struct str topic, struct call *call);
-    void *arg; /* of these two */
+    /* Control loop. As admin_serve_remote(), for request 10000. */
+    bool (*serve_verb)(void *arg, int fd, const struct principal *principal,
+                       struct str peer, size_t line_bytes);
+    void *arg; /* of these three */
     /* Of this broker, sorted by name; see configs.h. */
     const struct api_setting *broker_settings;
     size_t broker_settings_count;
@@ -68,6 +72,9 @@ struct api_listener {
     const char *name;
     const char *advertise_host; /* NULL: where the client connected to */
     uint16_t advertise_port;
+    /* Not a port, but the connections of the verb "connect". It comes after all
+     * listeners of the settings. */
+    bool is_admin_socket;
     uint32_t mechanisms; /* MECHANISM_BIT() of those offered; 0: no SASL */
     bool has_tls;
     bool has_login; /* by SASL or with a client certificate */

@@ -4,8 +4,10 @@
  * ApiVersions alone is answered in any version (api_versions.c). */
 #include "api/dispatch.h"
 
+#include "api/admin_verb.h"
 #include "base/bytes.h"
 #include "wire/envelope.h"
+#include "wire/verb_request.h"
 
 /* What the arrays of a request may take once they are decoded: a quarter of a
  * million partitions. Small elements swell: a frame of 100 MiB could ask for
@@ -144,6 +146,10 @@ void dispatch_request(void *arg, struct request *request)
     r->body.arena_bytes_max = DECODED_BYTES_MAX;
     if (api->options.slow_request_ms > 0) {
         flow_measure(&r->flow, ARENA_NEW(r->arena, struct flow_times));
+    }
+    if (r->key == VERB_REQUEST_KEY) {
+        handle_admin_verb(r);
+        return;
     }
     info = api_find(r->key);
     entry = dispatch_find(r->key);

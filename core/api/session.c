@@ -1,10 +1,12 @@
 /* session.c - see session.h. */
 #include "api/session.h"
 
+#include "api/admin_verb.h"
 #include "base/mem.h"
 #include "net/conn_login.h"
 
 struct session {
+    struct verb_answer *verb_answer;
     struct principal principal;
     struct arena arena; /* of the principal's texts */
 };
@@ -13,6 +15,7 @@ static void session_free(void *arg)
 {
     struct session *session = arg;
 
+    verb_answer_free(session->verb_answer);
     arena_reset(&session->arena);
     mem_free(session);
 }
@@ -46,4 +49,9 @@ void session_adopt(struct conn *conn, const struct principal *principal)
     session->principal = *principal;
     session->principal.name = arena_str(&session->arena, principal->name);
     session->principal.roles = roles;
+}
+
+struct verb_answer **session_verb_answer(const struct api_request *r)
+{
+    return &session_of(r->request->conn)->verb_answer;
 }

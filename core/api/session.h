@@ -15,4 +15,7 @@ const struct principal *api_principal(const struct api_request *r);
  * the mesh. Call it before the first request. principal: copied. */
 void session_adopt(struct conn *conn, const struct principal *principal);
 
+/* Where request 10000 keeps its state; it is freed with the connection. */
+struct verb_answer **session_verb_answer(const struct api_request *r);
+
 #endif

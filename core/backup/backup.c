@@ -10,10 +10,10 @@
  * the copied partitions. */
 #include "backup/backup_private.h"
 
+#include "admin/ask_files.h"
 #include "backup/reread.h"
 #include "base/mem.h"
 #include "client/client_topic.h"
-#include "meta/db_copy.h"
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -111,17 +111,15 @@ static enum err backup_open(struct backup *b, struct why *why)
 static enum err backup_copy_meta(struct backup *b, struct state *state,
                                  struct why *why)
 {
-    char from[NAMES_PATH_BYTES];
     char to[NAMES_PATH_BYTES];
     enum err err;
 
     b->run.meta_place = MANIFEST_STAGED;
-    names_join(from, b->options->data_folder, "meta.db");
     names_join(to, b->store.folder, "new/" STORE_META "-journal");
     (void)!disk_remove(disk_real(), to, NULL); /* of a killed run */
     store_meta_path(&b->store, b->run.meta_place, to);
     (void)!disk_remove(disk_real(), to, NULL);
-    err = db_copy_file(disk_real(), from, to, why);
+    err = ask_copy_meta(b->options->data_folder, to, why);
     err = err ? err : reread_sum(to, &b->run.meta_bytes, &b->run.meta_crc, why);
     err = err ? err : db_read_state(to, state, why);
     if (err) {

@@ -2,9 +2,8 @@
 #include "backup/origin.h"
 
 #include "admin/ask.h"
+#include "admin/ask_files.h"
 #include "base/mem.h"
-#include "log/names.h"
-#include "meta/db.h"
 #include "wire/writer.h"
 #include <inttypes.h>
 
@@ -26,12 +25,10 @@ static void origin_forget(struct origin *origin)
 
 enum err origin_refresh(struct origin *origin, struct why *why)
 {
-    char path[NAMES_PATH_BYTES];
     enum err err = ask_sync(origin->data_folder, why);
 
     origin_forget(origin);
-    names_join(path, origin->data_folder, "meta.db");
-    err = err ? err : db_read_state(path, &origin->state, why);
+    err = err ? err : ask_read_state(origin->data_folder, &origin->state, why);
     origin->has_state = !err;
     return err;
 }

@@ -187,6 +187,14 @@ static void broker_await_auto_create(void *arg, struct str topic,
     reload_await_auto_create(((struct server *)arg)->reload, topic, call);
 }
 
+static bool broker_serve_verb(void *arg, int fd,
+                              const struct principal *principal,
+                              struct str peer, size_t line_bytes)
+{
+    return admin_serve_remote(((struct server *)arg)->admin, fd, principal,
+                              peer, line_bytes);
+}
+
 static void broker_open_api(struct server *server)
 {
     const struct settings *settings = server->settings;
@@ -213,6 +221,7 @@ static void broker_open_api(struct server *server)
         .specify = settings_create_specify,
         .prepare_auto_create = broker_prepare_auto_create,
         .await_auto_create = broker_await_auto_create,
+        .serve_verb = broker_serve_verb,
         .arg = server,
         .settings = settings,
         .broker_settings = shown,
@@ -266,6 +275,7 @@ static void broker_open_admin(struct server *server)
         .loops_count = loops_count(server->loops),
         .note_config = broker_note_config,
         .reload = broker_reload,
+        .serve_kafka = broker_listen_adopt,
         .arg = server};
     if (admin_open(&server->admin_options, &server->admin, &why) != ERR_NONE) {
         trace(TRACE_WARN,

@@ -2,11 +2,13 @@
 #include "broker/broker_private.h"
 
 #include "api/report.h"
+#include "api/session.h"
 #include "base/mem.h"
 #include "base/trace.h"
 #include "run/open_files.h"
 
 #include <sys/resource.h>
+#include <unistd.h>
 
 enum {
     REQUESTS_RUNNING_MAX = 256,
@@ -91,8 +93,10 @@ static void broker_listen(struct server *server)
     const struct settings *settings = server->settings;
 
     server->http = admin_http_open(loops_at(server->loops, 0));
-    server->api_listeners =
-        mem_zalloc(settings->listener_count * sizeof(*server->api_listeners));
+    server->api_listeners = mem_zalloc((settings->listener_count + 1) *
+                                       sizeof(*server->api_listeners));
+    server->api_listeners[settings->listener_count] =
+        (struct api_listener){.name = ADMIN_SOCKET, .is_admin_socket = true};
     server->registered =
         mem_zalloc(settings->listener_count * sizeof(*server->registered));
     server->ports =
@@ -105,6 +109,22 @@ static void broker_listen(struct server *server)
         } else {
             broker_listen_kafka(server, i);
         }
+    }
+}
+
+void broker_listen_adopt(void *arg, int fd, const struct principal *principal)
+{
+    struct server *server = arg;
+    struct conn *conn;
+
+    if (!server->ready || server->admin_options.net == NULL) {
+        close(fd);
+        return;
+    }
+    conn = net_adopt(server->net, fd,
+                     (uint32_t)server->settings->listener_count, ADMIN_SOCKET);
+    if (conn != NULL) {
+        session_adopt(conn, principal);
     }
 }
 

@@ -129,6 +129,7 @@ static void broker_net_closed(void *arg)
 {
     struct server *server = arg;
 
+    server->admin_options.net = NULL;
     admin_http_close(server->http, broker_http_closed, server);
 }
 

@@ -2,6 +2,7 @@
  *
  * A verb reads its options (misuse: 2), connects, works, and ends with
  * cli_failed() (1) or ARGS_DONE (0). */
+#include "base/mem.h"
 #include "cli/cli_private.h"
 #include "cli/folder.h"
 #include "cli/print.h"
@@ -26,6 +27,18 @@ void cli_catch_signals(void)
     signal(SIGPIPE, SIG_IGN); /* a write says so */
 }
 
+/* The default port would ask for a login, and admin.sock does not. */
+static bool cli_connect_secured(struct client **out)
+{
+    char *folder = folder_of_secured();
+    struct why why;
+    bool is_open =
+        folder != NULL && folder_connect(folder, out, &why) == ERR_NONE;
+
+    mem_free(folder);
+    return is_open;
+}
+
 bool cli_connect(const struct args *args, struct client **out, int *code)
 {
     const char *server = args_value(args, "server");
@@ -46,7 +59,10 @@ bool cli_connect(const struct args *args, struct client **out, int *code)
         }
         return true;
     }
-    if (client_open(server == NULL ? "127.0.0.1:9092" : server, out, &why)) {
+    if (server == NULL && cli_connect_secured(out)) {
+        return true;
+    }
+    if (client_open(server == NULL ? CLI_DEFAULT_SERVER : server, out, &why)) {
         *code = args_misused(args->command, "--server: %s", why.text);
         return false;
     }

@@ -26,7 +26,7 @@
         "json", NULL, "print JSON, one object per line"                        \
     }
 
-/* Of commands that ask a broker on this machine: folder_find() reads them. */
+/* Of commands that send admin verbs: folder_find() reads them. */
 #define CLI_LOCAL                                                              \
     {"server", "HOST:PORT",                                                    \
      "a broker on this machine, or several with commas"},                      \

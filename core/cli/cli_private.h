@@ -6,6 +6,8 @@
 #include "base/args.h"
 #include "client/client.h"
 
+#define CLI_DEFAULT_SERVER "127.0.0.1:9092"
+
 /* From here on, signals set client_stop instead of ending the process. */
 void cli_catch_signals(void);
 

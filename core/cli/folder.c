@@ -6,10 +6,13 @@
 #include "admin/ask.h"
 #include "cli/cli_private.h"
 #include "client/client_topic.h"
+#include "client/verbs.h"
 #include "meta/db.h"
 #include "run/file.h"
+#include "settings/machine.h"
 #include "settings/settings.h"
 #include "wire/describe_log_dirs.h"
+#include <unistd.h>
 
 struct folder_match {
     struct str cluster_id;
@@ -63,7 +66,8 @@ static enum err folder_check(const char *folder, struct folder_match *match,
     }
     return why_set(why, ERR_NOT_FOUND,
                    "--server does not name a Tidemark broker on this machine: "
-                   "run this command on the machine of a broker");
+                   "run this command on the machine of a broker, or use a "
+                   "login: `tidemark profile add --help`");
 }
 
 char *folder_of_server(const char *servers, struct why *why)
@@ -103,8 +107,9 @@ static void folder_write_servers(const struct brokers *brokers, FILE *out)
     }
 }
 
-enum err folder_connect(const char *folder, struct client **out,
-                        struct why *why)
+/* For a broker whose version lacks the verb "connect". */
+static enum err folder_connect_listeners(const char *folder,
+                                         struct client **out, struct why *why)
 {
     char *path = mem_printf("%s/meta.db", folder);
     struct memtext servers;
@@ -120,17 +125,75 @@ enum err folder_connect(const char *folder, struct client **out,
     state_fini(&state);
     err = client_open(memtext_get(&servers).ptr, out, why);
     memtext_free(&servers);
+    return err;
+}
+
+enum err folder_connect(const char *folder, struct client **out,
+                        struct why *why)
+{
+    int fd = -1;
+    enum err err = ask_dial(folder, CLIENT_ANY, &fd, why);
+
+    if (err == ERR_UNSUPPORTED) {
+        err = folder_connect_listeners(folder, out, why);
+    } else if (!err) {
+        char *name = mem_printf("%s/" ADMIN_SOCKET, folder);
+
+        close(fd);
+        *out = client_open_route(
+            &(struct connection_route){ask_dial, mem_dupz(folder)},
+            str_of(name));
+        mem_free(name);
+    }
     if (!err) {
         client_set_stop(*out, &client_stop);
     }
     return err;
 }
 
+bool folder_is_secured(const char *folder)
+{
+    return ask(folder, STR_LIT("{\"verb\":\"connect\",\"if_secured\":true}"),
+               NULL, NULL, NULL) == ERR_NONE;
+}
+
+char *folder_of_secured(void)
+{
+    struct settings_input input = {.config_path = settings_default_path(),
+                                   .machine_bytes = machine_memory_bytes(""),
+                                   .only_finds_broker = true};
+    struct settings *settings;
+    char *folder = NULL;
+    char *report;
+
+    if (settings_load(&input, &settings, &report) == ERR_NONE) {
+        if (folder_is_secured(settings->node.data_dir)) {
+            folder = mem_dupz(settings->node.data_dir);
+        }
+        settings_free(settings);
+    }
+    mem_free(report);
+    return folder;
+}
+
+char *folder_of_profile(const struct profile *profile)
+{
+    verbs_set_credentials(&profile->credentials);
+    return mem_printf(ASK_REMOTE "%s", profile->servers);
+}
+
 char *folder_find(const struct args *args)
 {
+    const struct profile *profile;
     struct why why = {{0}};
     char *folder;
 
+    if (profile_choose_unless_config(args, &profile) != ARGS_DONE) {
+        return NULL;
+    }
+    if (profile != NULL) {
+        return folder_of_profile(profile);
+    }
     if (args_has(args, "data") || !args_has(args, "server")) {
         return folder_of_config(args);
     }

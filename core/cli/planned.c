@@ -2,6 +2,7 @@
 #include "cli/planned.h"
 
 #include "admin/ask.h"
+#include "admin/ask_files.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "cli/cli_private.h"
@@ -44,7 +45,8 @@ static struct disk *planned_open_disk(const struct plan_look *look,
     return &remote->disk;
 }
 
-const struct plan_asker planned_asker = {planned_ask, planned_open_disk};
+const struct plan_asker planned_asker = {planned_ask, planned_open_disk,
+                                         ask_open_meta};
 
 /* Whether the command is an apply that will ask on a terminal. */
 static bool planned_will_ask(const struct args *args)

@@ -1,6 +1,7 @@
 /* cluster_health.c - see cluster_health.h. */
 #include "cli_ops/cluster_health.h"
 
+#include "admin/ask.h"
 #include "cli/print.h"
 
 struct health {
@@ -94,7 +95,7 @@ static void health_check_quorum(struct health *h)
                 "the network to their peer ports; an empty broker has "
                 "no vote. If too many disks are lost, stop this broker "
                 "and run `tidemark cluster recover --data %s`",
-                view->folder));
+                ask_is_remote(view->folder) ? "FOLDER" : view->folder));
     }
 }
 

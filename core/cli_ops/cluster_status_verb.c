@@ -1,5 +1,6 @@
 /* cluster_status_verb.c - cluster status: brokers, partitions in trouble, and
  * remedies. */
+#include "admin/ask.h"
 #include "cli/print.h"
 #include "cli_ops/cluster_health.h"
 #include "cli_ops/cluster_job.h"
@@ -287,7 +288,8 @@ static enum err status_run(struct cluster_job *job)
         .view = &job->view, .arena = &job->view.arena, .is_json = job->is_json};
     enum err err = cluster_view_read(&job->view, &job->why);
 
-    if (!job->view.is_loaded && err == ERR_CLOSED) {
+    if (!job->view.is_loaded && err == ERR_CLOSED &&
+        !ask_is_remote(job->view.folder)) {
         return status_explain_silence(job);
     }
     if (!job->view.is_loaded) {

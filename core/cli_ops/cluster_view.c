@@ -2,6 +2,7 @@
 #include "cli_ops/cluster_view.h"
 
 #include "admin/ask.h"
+#include "admin/ask_files.h"
 #include "meta/db.h"
 #include <stdlib.h>
 
@@ -56,10 +57,9 @@ static void view_list_partitions(struct cluster_view *view)
 
 static enum err view_load(struct cluster_view *view, struct why *why)
 {
-    struct str path = arena_printf(&view->arena, "%s/meta.db", view->folder);
     struct topic_settings defaults;
     struct db *db = NULL;
-    enum err err = db_open_reader(path.ptr, &db, why);
+    enum err err = ask_open_meta(view->folder, &db, why);
 
     if (err) {
         return err;

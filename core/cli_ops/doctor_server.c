@@ -109,7 +109,7 @@ static const struct {
                      "use the port of a Kafka listener; 9092 is usual"},
     [DOCTOR_TLS] = {"the server speaks TLS",
                     "set security.protocol=SSL in clients, or use a port "
-                    "without TLS; this command cannot look any further"},
+                    "without TLS; with --profile this command looks further"},
     [DOCTOR_SSH] = {"an SSH server answers, not a Kafka broker",
                     "use the port of a Kafka listener; 9092 is usual"},
     [DOCTOR_STRANGER] = {"something else than a Kafka broker answers",
@@ -149,17 +149,36 @@ static bool place_ask(struct place *place, struct metadata_response *response)
     if (err) {
         place_problem(place, arena_str(x.arena, str_of(why.text)),
                       STR_LIT("the output of the broker says more; it may want "
-                              "a login, which this command does not have"));
+                              "a login, which --profile gives this command"));
     }
     return err == ERR_NONE;
+}
+
+/* Prepares the connection for TLS and a login. The certificate must match the
+ * host's name, so the connection cannot use the address that was found. */
+static void place_secure(struct place *place)
+{
+    struct connection *connection = &place->reach.connection;
+
+    connection_fini(connection);
+    connection_init(connection, place->host, place->port);
+    connection->stop = place->doctor->stop;
+    connection->credentials = place->doctor->credentials;
 }
 
 /* Looks at the place; true: a Kafka broker answers there. */
 static bool place_look(struct place *place, struct metadata_response *response)
 {
-    bool is_good = place_connect(place) && place_is_kafka(place) &&
-                   place_ask(place, response);
+    const struct credentials *credentials = place->doctor->credentials;
+    bool is_secure = credentials_use_sasl(credentials) ||
+                     (credentials != NULL && credentials->uses_tls);
+    bool is_good = place_connect(place);
 
+    if (is_good && is_secure) {
+        place_secure(place);
+    }
+    is_good = is_good && (is_secure || place_is_kafka(place)) &&
+              place_ask(place, response);
     doctor_reach_end(&place->reach);
     return is_good;
 }

@@ -1,5 +1,6 @@
 /* doctor_verb.c - doctor: prints what keeps clients from records, and what to
  * do about it. */
+#include "admin/ask.h"
 #include "base/mem.h"
 #include "cli/cli_private.h"
 #include "cli/folder.h"
@@ -9,7 +10,7 @@
 #include "client/client_topic.h"
 #include <stdio.h>
 
-enum { DOCTOR_ANSWER_MS = 3000 };
+enum { DOCTOR_ANSWER_MS = 3000, DOCTOR_CLUSTER_ID_BYTES = 64 };
 
 struct doctor_out {
     bool json;
@@ -93,7 +94,86 @@ static const char *doctor_choose_servers(struct doctor *doctor,
         address = doctor_read_address(doctor, folder);
         mem_free(folder);
     }
-    return str_is_null(address) ? "127.0.0.1:9092" : address.ptr;
+    return str_is_null(address) ? CLI_DEFAULT_SERVER : address.ptr;
+}
+
+static void doctor_take_cluster(void *arg, const struct jsontree *row,
+                                struct str text)
+{
+    struct str id = jsontree_member(row, "cluster_id")->text;
+
+    (void)text;
+    if (id.len > 0) {
+        (void)str_copy(id, arg, DOCTOR_CLUSTER_ID_BYTES);
+    }
+}
+
+/* The checks that ask a broker, not a listener. */
+static void doctor_check_place(struct doctor *doctor, char *place,
+                               struct str cluster)
+{
+    doctor_check_cluster(doctor, place, cluster);
+    if (doctor_check_groups(doctor, place, cluster)) {
+        doctor_check_partitioners(doctor, place);
+    }
+}
+
+/* On the machine of a broker whose listeners would ask for a login. False: the
+ * command does not name such a broker. */
+static bool doctor_run_secured(struct doctor *doctor, const struct args *args)
+{
+    char cluster[DOCTOR_CLUSTER_ID_BYTES] = "";
+    char *folder;
+    bool is_secured;
+
+    if (args_has(args, "server") ||
+        (args_has(args, "config") && !args_has(args, "data"))) {
+        return false;
+    }
+    folder =
+        args_has(args, "data") ? folder_of_config(args) : folder_of_secured();
+    is_secured = folder != NULL && folder_is_secured(folder) &&
+                 ask(folder, STR_LIT("{\"verb\":\"cluster.quorum\"}"),
+                     doctor_take_cluster, cluster, NULL) == ERR_NONE;
+    if (is_secured) {
+        doctor_tell(doctor, "server", DOCTOR_SKIPPED,
+                    STR_LIT("the listeners were not checked, because they "
+                            "need a login"),
+                    STR_LIT("run `tidemark doctor --profile NAME` on a "
+                            "client's machine"));
+        doctor_check_place(doctor, folder, str_of(cluster));
+    }
+    mem_free(folder);
+    return is_secured;
+}
+
+static void doctor_run_profile(struct doctor *doctor,
+                               const struct profile *profile)
+{
+    char *place = folder_of_profile(profile);
+    struct str cluster;
+
+    doctor->credentials = &profile->credentials;
+    cluster = doctor_servers(doctor, profile->servers);
+    if (!client_stop && !str_is_null(cluster)) {
+        doctor_check_place(doctor, place, cluster);
+    }
+    mem_free(place);
+}
+
+static void doctor_run_plain(struct doctor *doctor, const struct args *args)
+{
+    struct str cluster =
+        doctor_servers(doctor, doctor_choose_servers(doctor, args));
+    char *folder =
+        client_stop ? NULL : doctor_folder(args, !str_is_null(cluster));
+
+    if (folder != NULL && str_is_null(cluster)) {
+        doctor_find_server(doctor, folder);
+    } else if (folder != NULL) {
+        doctor_check_place(doctor, folder, cluster);
+    }
+    mem_free(folder);
 }
 
 int doctor_verb(const struct args *args)
@@ -105,27 +185,24 @@ int doctor_verb(const struct args *args)
                             .tell = doctor_print,
                             .arg = &out};
     struct client *client = NULL;
-    struct str cluster;
-    char *folder;
+    const struct profile *profile;
     struct why why = {{0}};
+    int code = profile_choose_unless_config(args, &profile);
 
+    if (code != ARGS_DONE) {
+        return code;
+    }
     if (args_has(args, "server") &&
         client_open(args_value(args, "server"), &client, &why)) {
         return args_misused(args->command, "--server: %s", why.text);
     }
     client_close(client); /* it has checked --server */
     cli_catch_signals();
-    cluster = doctor_servers(&doctor, doctor_choose_servers(&doctor, args));
-    folder = client_stop ? NULL : doctor_folder(args, !str_is_null(cluster));
-    if (folder != NULL && str_is_null(cluster)) {
-        doctor_find_server(&doctor, folder);
-    } else if (folder != NULL) {
-        doctor_check_cluster(&doctor, folder, cluster);
-        if (doctor_check_groups(&doctor, folder, cluster)) {
-            doctor_check_partitioners(&doctor, folder);
-        }
+    if (profile != NULL) {
+        doctor_run_profile(&doctor, profile);
+    } else if (!doctor_run_secured(&doctor, args)) {
+        doctor_run_plain(&doctor, args);
     }
-    mem_free(folder);
     arena_reset(&doctor.arena);
     return out.has_problem || client_stop ? ARGS_FAILED : ARGS_DONE;
 }

@@ -261,7 +261,6 @@ static enum err kit_read_group(struct client *client, struct str name,
 int kit_assignor_replay(struct kit *kit, const struct args *args,
                         struct client *client)
 {
-    const char *servers = args_value(args, "server");
     struct round round = {.is_cooperative = false};
     struct why why = {{0}};
     int code;
@@ -270,8 +269,7 @@ int kit_assignor_replay(struct kit *kit, const struct args *args,
                        &why)) {
         code = cli_failed(&why);
     } else {
-        live_group_add_join_times(servers == NULL ? "127.0.0.1:9092" : servers,
-                                  &round.seating);
+        live_group_add_join_times(args, &round.seating);
         code = kit_plan(kit, args, &round.seating);
     }
     if (code == ARGS_DONE && !args_has(args, "json")) {

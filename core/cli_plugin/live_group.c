@@ -3,6 +3,7 @@
 
 #include "admin/ask.h"
 #include "base/mem.h"
+#include "cli/cli_private.h"
 #include "cli/folder.h"
 #include "client/client_topic.h"
 #include "client/group_state.h"
@@ -225,15 +226,36 @@ static void live_group_take_member(void *arg, const struct jsontree *row,
     }
 }
 
-void live_group_add_join_times(const char *servers, struct seating *seating)
+/* The place of the broker that cli_connect() has chosen; NULL: unknown. */
+static char *live_group_find_place(const struct args *args)
+{
+    const char *servers = args_value(args, "server");
+    const struct profile *profile = NULL;
+    struct why why;
+    char *folder;
+
+    if (profile_choose(args, &profile) == ARGS_DONE && profile != NULL) {
+        return folder_of_profile(profile);
+    }
+    if (args_has(args, "data")) {
+        return folder_of_config(args);
+    }
+    folder = servers == NULL ? folder_of_secured() : NULL;
+    return folder != NULL
+               ? folder
+               : folder_of_server(
+                     servers == NULL ? CLI_DEFAULT_SERVER : servers, &why);
+}
+
+void live_group_add_join_times(const struct args *args, struct seating *seating)
 {
     struct why why = {{0}};
-    char *folder = folder_of_server(servers, &why);
+    char *folder = live_group_find_place(args);
 
     if (folder == NULL || ask(folder, STR_LIT("{\"verb\":\"live.members\"}"),
                               live_group_take_member, seating, &why)) {
-        fputs("note: member.joined_at is nil here, because only the broker's "
-              "own user and machine can read it\n",
+        fputs("note: member.joined_at is nil here, because reading it needs "
+              "the broker's own user and machine, or alter on the cluster\n",
               stderr);
     }
     mem_free(folder);

@@ -5,6 +5,7 @@
 #ifndef CLI_PLUGIN_LIVE_GROUP_H
 #define CLI_PLUGIN_LIVE_GROUP_H
 
+#include "base/args.h"
 #include "client/client.h"
 #include "tm/seating_core.h"
 #include "wire/describe_groups.h"
@@ -30,8 +31,8 @@ MUST_USE enum err live_group_survey(struct client *client,
                                     struct seating *seating,
                                     struct arena *arena, struct why *why);
 
-/* Sets when the members joined, if a broker of the list runs on this machine
- * and this user may ask it. */
-void live_group_add_join_times(const char *servers, struct seating *seating);
+/* Sets when the members joined, if this user may ask the command's broker. */
+void live_group_add_join_times(const struct args *args,
+                               struct seating *seating);
 
 #endif

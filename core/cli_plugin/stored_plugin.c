@@ -116,6 +116,7 @@ bool stored_plugin_open(const struct args *args, bool needs_broker,
     }
     must(settings_load(&input, &out->settings, &report) == ERR_NONE);
     mem_free(report);
+    needs_broker |= ask_is_remote(out->folder);
     err = ask_sync(out->folder, &why);
     if (!err ||
         (!needs_broker && (err == ERR_CLOSED || err == ERR_NOT_CONTROLLER))) {

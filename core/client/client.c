@@ -29,6 +29,7 @@ struct client {
     struct client_node *any;   /* CLIENT_ANY begins here */
     struct str id;             /* null: the default */
     const struct credentials *credentials; /* borrowed; NULL: none */
+    struct connection_route route;         /* dial NULL: TCP */
     bool has_choice; /* --server or the metadata has named several brokers */
 };
 
@@ -44,6 +45,8 @@ static void client_add(struct client *client, int32_t id, struct str host,
     node->id = id;
     connection_init(&node->connection, host, port);
     node->connection.stop = client->stop;
+    node->connection.route = client->route.dial != NULL ? &client->route : NULL;
+    node->connection.node = id;
     *last = node;
 }
 
@@ -115,6 +118,19 @@ enum err client_open(const char *servers, struct client **out, struct why *why)
     return err;
 }
 
+struct client *client_open_route(const struct connection_route *route,
+                                 struct str name)
+{
+    struct client *client = MEM_NEW(struct client);
+
+    client->route = *route;
+    client_add(client, CLIENT_ANY, name, 0);
+    client->any = client->nodes;
+    mem_free(client->any->connection.address);
+    client->any->connection.address = str_dup(name);
+    return client;
+}
+
 void client_close(struct client *client)
 {
     if (client == NULL) {
@@ -127,6 +143,7 @@ void client_close(struct client *client)
         connection_fini(&node->connection);
         mem_free(node);
     }
+    mem_free(client->route.place);
     mem_free(client);
 }
 
@@ -224,8 +241,8 @@ static enum err client_connect_any(struct client *client,
     return err;
 }
 
-static enum err client_connect(struct client *client, int32_t id,
-                               struct connection **out, struct why *why)
+enum err client_connect(struct client *client, int32_t id,
+                        struct connection **out, struct why *why)
 {
     if (id == CLIENT_ANY) {
         return client_connect_any(client, out, why);

@@ -23,6 +23,11 @@ MUST_USE enum err client_server(struct str text, struct str *host,
  * Errors: ERR_INVALID (not an address). */
 MUST_USE enum err client_open(const char *servers, struct client **out,
                               struct why *why);
+/* The same for a client that reaches all brokers by a route. route: copied, and
+ * its place, from mem_, is taken over. name: of the first broker, for messages.
+ */
+struct client *client_open_route(const struct connection_route *route,
+                                 struct str name);
 /* client: NULL is accepted. */
 void client_close(struct client *client);
 
@@ -35,6 +40,10 @@ void client_set_credentials(struct client *client,
 /* Replaces the client id "tidemark-cli". id: borrowed. */
 void client_set_id(struct client *client, struct str id);
 
+/* Connects where needed to a node of the last metadata, or to CLIENT_ANY.
+ * out: borrowed as long as the client. Errors: as for client_exchange(). */
+MUST_USE enum err client_connect(struct client *client, int32_t id,
+                                 struct connection **out, struct why *why);
 /* Connects where needed and begins a request to a node of the last metadata, or
  * to CLIENT_ANY. x: its arena is set.
  * Errors: those of exchange_connect() and exchange_begin(); ERR_CLOSED for a

@@ -166,6 +166,14 @@ enum err connection_dial(struct connection *connection, struct why *why)
     enum err err = ERR_CLOSED;
     int result;
 
+    if (connection->route != NULL) {
+        enum err routed = connection->route->dial(
+            connection->route->place, connection->node, &connection->fd, why);
+
+        if (routed != ERR_UNSUPPORTED) {
+            return routed;
+        }
+    }
     snprintf(service, sizeof(service), "%u", connection->port);
     result = getaddrinfo(connection->host, service, &hints, &found);
     if (result != 0) {

@@ -16,8 +16,18 @@ struct connection_range {
     int16_t max; /* min > max: the broker lacks it */
 };
 
+/* A way to brokers that is not TCP. */
+struct connection_route {
+    /* Gives a connected socket. node: -1 for any broker.
+     * Errors: ERR_UNSUPPORTED (use TCP for this node); any other is final. */
+    enum err (*dial)(const char *place, int32_t node, int *fd, struct why *why);
+    char *place;
+};
+
 struct connection {
-    char *host; /* from mem_ */
+    const struct connection_route *route; /* borrowed; NULL: TCP */
+    int32_t node;                         /* for the route */
+    char *host;                           /* from mem_ */
     uint16_t port;
     char *address;             /* "host:port", for messages; from mem_ */
     const volatile bool *stop; /* borrowed; NULL: never stops */

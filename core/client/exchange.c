@@ -18,6 +18,7 @@
 #include "client/exchange.h"
 #include "wire/api_versions.h"
 #include "wire/envelope.h"
+#include "wire/verb_request.h"
 #include <inttypes.h>
 
 enum err exchange_send(struct exchange *x, struct why *why)
@@ -98,7 +99,7 @@ enum err exchange_finish(struct exchange *x, struct why *why)
 /* Writes the frame's and the request's header, for x->api and x->version. */
 static void exchange_write_header(struct exchange *x)
 {
-    static int32_t last_id;
+    static _Thread_local int32_t last_id;
     struct request_header header = {
         .request_api_key = x->api->key,
         .request_api_version = x->version,
@@ -132,6 +133,14 @@ enum err exchange_begin(struct exchange *x, struct connection *connection,
     }
     exchange_write_header(x);
     return ERR_NONE;
+}
+
+void exchange_begin_verb(struct exchange *x, struct connection *connection)
+{
+    x->connection = connection;
+    x->api = &verb_request_info;
+    x->version = 0;
+    exchange_write_header(x);
 }
 
 /* One ApiVersions in the version of x. *again: the broker does not know that

@@ -30,6 +30,36 @@ enum err db_copy_file(struct disk *disk, const char *from, const char *to,
     return err;
 }
 
+enum err db_copy_to_memory(const char *from, struct str *out, struct why *why)
+{
+    enum { WRITE_VERSION_AT = 18, READ_VERSION_AT = 19, WITHOUT_WAL = 1 };
+    sqlite3_int64 count = 0;
+    unsigned char *bytes;
+    struct db *reader;
+    enum err err = db_open_reader(from, &reader, why);
+
+    if (err != ERR_NONE) {
+        return err;
+    }
+    bytes = sqlite3_serialize(reader->sql, "main", &count, 0);
+    db_abandon(reader);
+    if (bytes == NULL || count <= READ_VERSION_AT) {
+        sqlite3_free(bytes);
+        return why_set(why, ERR_TOO_LARGE,
+                       "could not copy \"%s\" into memory: run the command on "
+                       "the broker's machine",
+                       from);
+    }
+    bytes[WRITE_VERSION_AT] = bytes[READ_VERSION_AT] = WITHOUT_WAL;
+    *out = str_sub(bytes, (size_t)count);
+    return ERR_NONE;
+}
+
+void db_copy_free(struct str bytes)
+{
+    sqlite3_free((void *)(uintptr_t)bytes.ptr);
+}
+
 /* Loads the copy, so that damaged tables never leave this node. */
 static enum err db_copy_verify(struct db_copy *copy, struct db *made)
 {

@@ -30,6 +30,13 @@ void db_copy_out(struct db *db, struct db_copy *copy);
 MUST_USE enum err db_copy_file(struct disk *disk, const char *from,
                                const char *to, struct why *why);
 
+/* The same into memory, for db_copy_free(). Written to a file, the bytes are a
+ * database that needs no WAL. Errors: those of db_open_reader(), ERR_TOO_LARGE.
+ */
+MUST_USE enum err db_copy_to_memory(const char *from, struct str *out,
+                                    struct why *why);
+void db_copy_free(struct str bytes);
+
 /* Loads the file into state, which is fresh from state_init(). Then replaces
  * all tables in one synced transaction, so open readers go on. Nothing may be
  * applied or checkpointed until done.

@@ -22,6 +22,7 @@
 #include "run/loop.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -46,6 +47,7 @@ struct line_conn {
     struct line_server *server;
     struct list node;
     void *context; /* NULL: it was accepted */
+    void (*release)(void *context);
     struct env_timer timer;
     char *bytes; /* that came; from mem_ */
     size_t capacity;
@@ -93,8 +95,11 @@ static void line_conn_free_maybe(struct line_conn *conn)
 
     if (conn->is_closed && !conn->is_busy && conn->writes == 0) {
         list_remove(&conn->node);
-        server->accepted_count -= conn->context == NULL;
-        mem_free(conn->context);
+        if (conn->context == NULL) {
+            server->accepted_count--;
+        } else {
+            conn->release(conn->context);
+        }
         mem_free(conn->bytes);
         mem_free(conn);
         line_server_free_maybe(server);
@@ -249,6 +254,18 @@ static void line_conn_read(uv_stream_t *stream, ssize_t count,
     line_conn_next(conn);
 }
 
+int line_conn_detach(struct line_conn *conn)
+{
+    uv_os_fd_t fd;
+
+    if (uv_fileno((uv_handle_t *)&conn->pipe, &fd) != 0) {
+        return -1;
+    }
+    conn->has_ended = true;
+    conn->begin = conn->searched = conn->end;
+    return fcntl(fd, F_DUPFD_CLOEXEC, 0);
+}
+
 void line_conn_done(struct line_conn *conn)
 {
     must(conn->is_busy && !conn->is_answered && conn->part == NULL);
@@ -359,11 +376,13 @@ static void line_server_connected(uv_stream_t *stream, int status)
     line_conn_next(conn);
 }
 
-void line_server_adopt(struct line_server *server, int fd, void *context)
+void line_server_adopt(struct line_server *server, int fd, void *context,
+                       void (*release)(void *context))
 {
     struct line_conn *conn = line_conn_new(server, context);
 
     must(context != NULL && server->done == NULL);
+    conn->release = release;
     if (uv_pipe_open(&conn->pipe, fd) != 0) {
         close(fd);
         line_conn_close(conn);

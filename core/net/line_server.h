@@ -49,8 +49,9 @@ void line_server_close(struct line_server *server, void (*done)(void *arg),
 
 /* Serves a connected socket like an accepted one, and closes it in the end. It
  * does not count against LINE_SERVER_CONNECTIONS_MAX and may be silent for any
- * time. context: from mem_; it is freed with the connection. */
-void line_server_adopt(struct line_server *server, int fd, void *context);
+ * time. release(context) is called when the connection is freed. */
+void line_server_adopt(struct line_server *server, int fd, void *context,
+                       void (*release)(void *context));
 /* NULL for an accepted connection. */
 void *line_conn_context(const struct line_conn *conn);
 
@@ -62,6 +63,9 @@ bool line_conn_write(struct line_conn *conn, struct str text);
  * reader that takes nothing for LINE_SERVER_IDLE_MS loses its connection. */
 void line_conn_continue(struct line_conn *conn, void (*next)(void *arg),
                         void *arg);
+/* Gives the caller a descriptor of its own for the socket; -1: there is none
+ * left. The connection still sends this answer, but reads no further line. */
+int line_conn_detach(struct line_conn *conn);
 /* The line is answered. */
 void line_conn_done(struct line_conn *conn);
 

@@ -117,6 +117,28 @@ static void listener_deal_out(struct listener *listener, int fd,
     mail_send(net_loop->loop, &sent->mail);
 }
 
+struct conn *net_adopt(struct net *net, int fd, uint32_t listener,
+                       const char *peer)
+{
+    struct net_loop *here = &net->loops[0];
+    uint32_t before = here->count;
+    struct conn *conn;
+
+    if (net->closed != NULL) {
+        close(fd);
+        return NULL;
+    }
+    atomic_fetch_add_explicit(&net->connections, 1, memory_order_relaxed);
+    conn_start(here, fd, listener, NULL);
+    if (here->count == before) {
+        return NULL;
+    }
+    conn = container_of(here->conns.prev, struct conn, node);
+    conn->is_local = true;
+    (void)str_copy(str_of(peer), conn->peer, sizeof(conn->peer));
+    return conn;
+}
+
 /* Out of descriptors: takes the connection with the one kept in reserve, and
  * closes it, so that the client learns of it and the socket does not stay
  * readable for ever. */

@@ -32,7 +32,10 @@ enum err plan_look_open(struct plan_look *look, const char *folder,
         err = plan_running_read(look, settings, &defaults, why);
     }
     state_init(&look->state, &defaults);
-    err = err ? err : db_open_reader(path, &look->db, why);
+    if (err == ERR_NONE) {
+        err = asker != NULL ? asker->open_meta(folder, &look->db, why)
+                            : db_open_reader(path, &look->db, why);
+    }
     mem_free(path);
     if (err == ERR_NONE) {
         err = db_load(look->db, &look->state, why);

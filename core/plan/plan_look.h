@@ -24,6 +24,8 @@ struct plan_asker {
     /* The logs of another broker, under look->folder. In the arena. */
     struct disk *(*open_disk)(const struct plan_look *look, int64_t broker_id,
                               struct arena *arena);
+    /* As db_open_reader(), for the meta.db of look->folder. */
+    enum err (*open_meta)(const char *folder, struct db **out, struct why *why);
 };
 
 struct plan_look {

@@ -43,3 +43,18 @@ struct principal principal_anonymous(struct str peer)
     return (struct principal){.name = STR_LIT(PRINCIPAL_ANONYMOUS),
                               .address = principal_parse_address(peer)};
 }
+
+struct principal principal_copy(const struct principal *principal,
+                                struct arena *arena)
+{
+    struct principal copy = *principal;
+    struct str *roles =
+        arena_array(arena, (size_t)principal->roles_count, sizeof(*roles));
+
+    for (int32_t i = 0; i < principal->roles_count; i++) {
+        roles[i] = arena_str(arena, principal->roles[i]);
+    }
+    copy.name = arena_str(arena, principal->name);
+    copy.roles = roles;
+    return copy;
+}

@@ -4,6 +4,7 @@
 #ifndef SECURITY_PRINCIPAL_CORE_H
 #define SECURITY_PRINCIPAL_CORE_H
 
+#include "base/arena.h"
 #include "base/str.h"
 
 #define PRINCIPAL_ANONYMOUS "User:ANONYMOUS"
@@ -31,5 +32,8 @@ struct principal {
 struct principal_address principal_parse_address(struct str text);
 /* A client that has not logged in. peer: as for principal_parse_address(). */
 struct principal principal_anonymous(struct str peer);
+/* A copy whose texts are in the arena. */
+struct principal principal_copy(const struct principal *principal,
+                                struct arena *arena);
 
 #endif

@@ -280,7 +280,8 @@ struct settings_input {
      * compared, but their plugins must not be attached. */
     bool skips_plugin_checks;
     /* For commands that only look for the broker: ignores topics, groups,
-     * plugins, security, and missing variables that neither `node` nor the peers need. */
+     * plugins, security, and missing variables that neither `node` nor the
+     * peers need. */
     bool only_finds_broker;
     /* Only a broker and `config check` read secrets, so other commands work
      * without access to them. */
@@ -300,6 +301,8 @@ struct settings_input {
 MUST_USE enum err settings_load(const struct settings_input *input,
                                 struct settings **out, char **report);
 
+/* The file that settings_open() reads if none is named; NULL: there is none. */
+const char *settings_default_path(void);
 /* settings_load() for a command: reads the file that input names, else
  * ./config.lua where there is one, else that of the installed service.
  * Completes input. Prints to stderr what is wrong, with the outcome: "nothing

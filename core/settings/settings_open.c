@@ -35,6 +35,12 @@ static const char *settings_installed(void)
                : NULL;
 }
 
+const char *settings_default_path(void)
+{
+    return access("config.lua", F_OK) == 0 ? "config.lua"
+                                           : settings_installed();
+}
+
 enum err settings_open(struct settings_input *input, const char *outcome,
                        struct settings **out)
 {

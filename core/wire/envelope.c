@@ -2,8 +2,14 @@
 #include "wire/envelope.h"
 
 #include "base/must.h"
+#include "wire/verb_request.h"
 
 enum { FIXED_BYTES = 8 }; /* key, version, correlation id */
+
+static const struct api_info *envelope_find(int16_t key)
+{
+    return key == VERB_REQUEST_KEY ? &verb_request_info : api_find(key);
+}
 
 /* Of the header, not of the request. */
 static int16_t envelope_request_header_version(const struct api_info *api,
@@ -31,7 +37,7 @@ enum err envelope_read_request(struct reader *r, struct request_header *out)
     out->request_api_key = bytes_get_i16(r->at);
     out->request_api_version = bytes_get_i16(r->at + 2);
     out->correlation_id = bytes_get_i32(r->at + 4);
-    api = api_find(out->request_api_key);
+    api = envelope_find(out->request_api_key);
     if (api == NULL || out->request_api_version < 0) {
         return ERR_UNSUPPORTED;
     }
@@ -52,7 +58,7 @@ void envelope_write_response(struct writer *w, const struct api_info *api,
 void envelope_write_request(struct writer *w,
                             const struct request_header *header)
 {
-    const struct api_info *api = api_find(header->request_api_key);
+    const struct api_info *api = envelope_find(header->request_api_key);
 
     must(api != NULL);
     request_header_encode(

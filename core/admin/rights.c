@@ -1,0 +1,108 @@
+/* rights.c - the one place where verbs are allowed or denied.
+ *
+ * The ACLs decide in every mode. So with the mode "off" or "audit", a login
+ * alone gives no power over the cluster. */
+#include "admin/admin_private.h"
+
+#include "base/jsonwrite.h"
+#include "base/trace.h"
+
+enum { DENIED_LINES_A_SECOND = 5 };
+
+static const struct auth *rights_auth(const struct admin_call *call)
+{
+    return controller_state(call->options->controller)->auth;
+}
+
+/* The command that grants the right. access: NULL for a superuser's. */
+static struct str rights_remedy(struct admin_call *call,
+                                const struct access *access)
+{
+    if (access == NULL) {
+        return STR_LIT("use a superuser's profile, or run the command on a "
+                       "broker's machine");
+    }
+    return arena_printf(
+        &call->arena,
+        "`tidemark acl why %.*s` tells an administrator the remedy",
+        STR_ARG(call->principal->name));
+}
+
+/* Every denial ends here. access: NULL if only superusers may ask. */
+static void rights_deny(struct admin_call *call, const struct access *access)
+{
+    struct env *env = loop_env(controller_loop(call->options->controller));
+    struct str text =
+        access != NULL
+            ? access_denied_text(call->principal, access, &call->arena)
+            : arena_printf(&call->arena,
+                           "access denied: %.*s is not a superuser",
+                           STR_ARG(call->principal->name));
+    struct str remedy = rights_remedy(call, access);
+
+    trace_gated(&call->admin->denials, env_now_ms(env), DENIED_LINES_A_SECOND,
+                "%s from %.*s: %.*s", call->verb->name, STR_ARG(call->peer),
+                STR_ARG(text));
+    fputs("{\"error\":", call->out);
+    jsonwrite_text(call->out, arena_printf(&call->arena, "%.*s (for %s); %.*s",
+                                           STR_ARG(text), call->verb->name,
+                                           STR_ARG(remedy)));
+    fputs(",\"denied\":true}\n", call->out);
+    admin_end(call);
+}
+
+bool admin_allows(const struct admin_call *call, struct access access)
+{
+    return authorizer_decide(rights_auth(call), call->principal, &access)
+        .is_allowed;
+}
+
+bool admin_require(struct admin_call *call, struct access access)
+{
+    if (admin_allows(call, access)) {
+        return true;
+    }
+    rights_deny(call, &access);
+    return false;
+}
+
+static enum admin_right rights_without_job(enum admin_right right)
+{
+    return (enum admin_right)(right & ~(unsigned)ADMIN_OR_JOB);
+}
+
+bool rights_check_verb(struct admin_call *call)
+{
+    enum admin_right right = call->verb->right;
+
+    if (call->is_job && (right & ADMIN_OR_JOB) != 0) {
+        return true;
+    }
+    switch (rights_without_job(right)) {
+    case ADMIN_LOGIN:
+    case ADMIN_PER_ITEM:
+        return true;
+    case ADMIN_DESCRIBE_CLUSTER:
+        return admin_require(call, access_to_cluster(ACL_DESCRIBE));
+    case ADMIN_ALTER_CLUSTER:
+        return admin_require(call, access_to_cluster(ACL_ALTER));
+    default:
+        break;
+    }
+    if (authorizer_is_superuser(rights_auth(call), call->principal)) {
+        return true;
+    }
+    rights_deny(call, NULL);
+    return false;
+}
+
+const char *rights_name(enum admin_right right)
+{
+    static const char *const names[] = {[ADMIN_LOGIN] = "login",
+                                        [ADMIN_PER_ITEM] = "per_item",
+                                        [ADMIN_DESCRIBE_CLUSTER] = "describe",
+                                        [ADMIN_ALTER_CLUSTER] = "alter",
+                                        [ADMIN_SUPERUSER] = "superuser"};
+
+    return names[rights_without_job(right)];
+}

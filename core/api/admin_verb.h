@@ -1,0 +1,14 @@
+/* admin_verb.h - request 10000 (wire/verb_request.h). */
+#ifndef API_ADMIN_VERB_H
+#define API_ADMIN_VERB_H
+
+#include "api/api.h"
+
+/* The verb whose answer a connection is reading. */
+struct verb_answer;
+
+void handle_admin_verb(struct api_request *r);
+/* For the end of the connection. answer: NULL is accepted. */
+void verb_answer_free(struct verb_answer *answer);
+
+#endif
