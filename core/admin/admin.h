@@ -1,5 +1,5 @@
-/* admin.h - what people and programs of this machine may ask a broker, and tell
- * it to do: the socket admin.sock in its data folder.
+/* admin.h - the verbs that people and programs send to a broker: on the socket
+ * admin.sock in its data folder, or after a login by request 10000.
  *
  * A request is a line with a JSON object, {"verb":"plugin.list"}; the answer is
  * a line for each row, and then {"done":true} or {"error":"the reason"}. Only

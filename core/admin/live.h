@@ -34,11 +34,18 @@ void live_producers(struct admin_call *call);
 void live_problems(struct admin_call *call); /* problems.c */
 void log_files(struct admin_call *call);
 void log_render(struct admin_call *call);
-void cluster_accept_loss(struct admin_call *call); /* in problems_damage.c */
+void cluster_accept_loss(struct admin_call *call); /* in live_problems.c */
 
 /* Writes ,"name":text, then a number or a time; -1: null. before: the bytes up
  * to the value, such as ",\"topic\":". */
 void live_text(struct admin_call *call, const char *before, struct str text);
 void live_number(struct admin_call *call, const char *before, int64_t number);
+
+struct problems;
+
+/* problems_gather() for the broker of these options. */
+void live_gather_problems(struct problems *problems,
+                          const struct admin_options *options,
+                          struct arena *arena);
 
 #endif

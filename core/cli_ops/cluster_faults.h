@@ -1,5 +1,5 @@
 /* cluster_faults.h - asks each live broker for the problems that only it knows,
- * such as damaged files (admin/problems.h). */
+ * such as damaged files (problems/problems.h). */
 #ifndef CLI_OPS_CLUSTER_FAULTS_H
 #define CLI_OPS_CLUSTER_FAULTS_H
 

@@ -1,7 +1,7 @@
 /* metrics_broker.c - the process, its disk, its connections and requests. */
 #include "monitor/metrics_private.h"
 
-#include "admin/problems.h"
+#include "problems/problems.h"
 #include "base/must.h"
 #include "base/version.h"
 #include "replica/replica_manager.h"
@@ -164,7 +164,7 @@ bool metrics_gather_problems(struct metrics *m)
         m->broker[BROKER_REPAIRED_RANGES] = (double)counts.repaired_ranges;
         m->broker[BROKER_REPAIRED_BYTES] = (double)counts.repaired_bytes;
     }
-    problems_gather(&problems, m->options, &m->arena);
+    live_gather_problems(&problems, m->options, &m->arena);
     for (enum problem_kind kind = 0; kind < PROBLEM_KINDS; kind++) {
         struct str name = str_of(problem_kind_name(kind));
 

@@ -1,5 +1,5 @@
 /* problems_plugins.c - attached plugins that do not run on this broker. */
-#include "admin/problems.h"
+#include "problems/problems.h"
 
 #include "attach/plugin_manager.h"
 

@@ -1,48 +1,59 @@
-/* problems_damage.c - damaged and lost offsets, and cluster.accept_loss. */
-#include "admin/problems.h"
-
+/* live_problems.c - the verbs live.problems and cluster.accept_loss. */
 #include "admin/live.h"
+
+#include "problems/problems.h"
 #include "repair/repair.h"
 #include "replica/replica_manager.h"
 
-static void problems_add_damage(void *arg, const struct repair_finding *finding)
+void live_gather_problems(struct problems *problems,
+                          const struct admin_options *options,
+                          struct arena *arena)
 {
-    struct problems *problems = arg;
-    struct problem problem = {.kind = finding->verdict.state == REPAIR_LOST
-                                          ? PROBLEM_LOST
-                                          : PROBLEM_DAMAGED,
-                              .topic = finding->topic->name,
-                              .partition = finding->partition,
-                              .from = finding->damage.from,
-                              .to = finding->damage.to};
+    struct problems_options *parts = ARENA_NEW(arena, struct problems_options);
 
-    if (problems->counts[problem.kind] < PROBLEMS_LISTED_MAX) {
-        problem.text = repair_text_state(finding, problems->arena);
-        problem.remedy = repair_text_remedy(finding, problems->arena);
-    }
-    problems_add(problems, &problem);
+    *parts =
+        (struct problems_options){.data_folder = options->data_folder,
+                                  .controller = options->controller,
+                                  .replicas = options->replicas,
+                                  .replica_manager = options->replica_manager,
+                                  .scrub = options->scrub,
+                                  .repair = options->repair,
+                                  .plugins = options->plugins};
+    problems_gather(problems, parts, arena);
 }
 
-static void problems_add_lost_folder(void *arg, const struct replica_loss *loss)
+static bool problems_write_row(struct admin_call *call)
 {
-    problems_add(arg, &(struct problem){.kind = PROBLEM_LOST,
-                                        .topic = loss->topic->name,
-                                        .partition = loss->partition,
-                                        .to = loss->end_offset,
-                                        .text = loss->text,
-                                        .remedy = loss->remedy});
+    struct problems *problems = call->own;
+    const struct problem *p = problems->first;
+    bool has_offsets = p != NULL && p->to > p->from;
+
+    if (p == NULL) {
+        return false;
+    }
+    problems->first = p->next;
+    live_text(call, "{\"problem\":", str_of(problem_kind_name(p->kind)));
+    live_text(call, ",\"topic\":", p->topic);
+    live_number(call,
+                ",\"partition\":", str_is_null(p->topic) ? -1 : p->partition);
+    live_number(call, ",\"first_offset\":", has_offsets ? p->from : -1);
+    live_number(call, ",\"last_offset\":", has_offsets ? p->to - 1 : -1);
+    live_text(call, ",\"text\":", p->text);
+    live_text(call, ",\"remedy\":", p->remedy);
+    live_number(call, ",\"of_kind\":", problems->counts[p->kind]);
+    fprintf(call->out, ",\"fatal\":%s}",
+            problem_kind_is_fatal(p->kind) ? "true" : "false");
+    admin_end_row(call);
+    return true;
 }
 
-void problems_find_damage(struct problems *problems)
+void live_problems(struct admin_call *call)
 {
-    if (problems->options->replica_manager != NULL) {
-        replica_manager_list_losses(problems->options->replica_manager,
-                                    problems->arena, problems_add_lost_folder,
-                                    problems);
-    }
-    if (problems->options->repair != NULL) {
-        repair_list(problems->options->repair, problems_add_damage, problems);
-    }
+    struct problems *problems = ARENA_NEW(&call->arena, struct problems);
+
+    live_gather_problems(problems, call->options, &call->arena);
+    call->own = problems;
+    admin_rows(call, problems_write_row, admin_done);
 }
 
 /* In the arena of the call. */

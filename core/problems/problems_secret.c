@@ -1,5 +1,5 @@
 /* problems_secret.c - a change of the cluster's secret that is not finished. */
-#include "admin/problems.h"
+#include "problems/problems.h"
 
 #include "cluster/controller.h"
 #include "rpc/mesh.h"

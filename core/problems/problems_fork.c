@@ -1,6 +1,6 @@
 /* problems_fork.c - replicas whose committed records differ from the
  * leader's. The metadata lists them, so every broker reports the same. */
-#include "admin/problems.h"
+#include "problems/problems.h"
 
 static struct str conflict_text(struct arena *arena, const struct topic *topic,
                                 int32_t index)

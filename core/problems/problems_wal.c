@@ -1,11 +1,11 @@
 /* problems_wal.c - reports a reader that keeps the WAL of meta.db growing. */
-#include "admin/problems.h"
+#include "problems/problems.h"
 
 #include "base/units.h"
 
 void problems_find_held_wal(struct problems *problems)
 {
-    const struct admin_options *options = problems->options;
+    const struct problems_options *options = problems->options;
     struct arena *arena = problems->arena;
     struct db_wal wal = controller_db_wal(options->controller);
 

@@ -1,7 +1,7 @@
 /* problems_folder.c - reports replaced disks that partitions wait for, the
  * copies of partitions that no replica may lead, and brokers whose metadata
  * contradicts this broker's. */
-#include "admin/problems.h"
+#include "problems/problems.h"
 
 #include "cluster/membership.h"
 #include "log/log.h"

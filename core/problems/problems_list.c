@@ -1,5 +1,5 @@
 /* problems_list.c - the list that the sources of problems fill. */
-#include "admin/problems.h"
+#include "problems/problems.h"
 
 void problems_add(struct problems *problems, const struct problem *problem)
 {

@@ -1,12 +1,12 @@
 /* problems_scrub.c - reports damaged metadata, and copies that differ. */
-#include "admin/problems.h"
+#include "problems/problems.h"
 
 #include "scrub/scrub.h"
 #include <inttypes.h>
 
 void problems_find_damaged_metadata(struct problems *problems)
 {
-    const struct admin_options *options = problems->options;
+    const struct problems_options *options = problems->options;
     struct scrub_fault fault = scrub_metadata_fault(options->scrub);
 
     if (fault.text == NULL) {
@@ -24,7 +24,7 @@ void problems_find_damaged_metadata(struct problems *problems)
 
 void problems_find_conflicts(struct problems *problems)
 {
-    const struct admin_options *options = problems->options;
+    const struct problems_options *options = problems->options;
     const struct state *state = controller_state(options->controller);
 
     for (const struct scrub_conflict *c = scrub_conflicts(options->scrub);

@@ -3,10 +3,27 @@
  * One list feeds the verb live.problems, and through it `cluster status` and
  * `doctor`, and the metric tidemark_problems. A source is a line in the table
  * of problems.c. Control loop; a source takes some milliseconds at most. */
-#ifndef ADMIN_PROBLEMS_H
-#define ADMIN_PROBLEMS_H
+#ifndef PROBLEMS_PROBLEMS_H
+#define PROBLEMS_PROBLEMS_H
 
-#include "admin/admin.h"
+#include "cluster/controller.h"
+#include "replica/replicas.h"
+
+struct plugin_manager;
+struct repair;
+struct replica_manager;
+struct scrub;
+
+/* The parts of the broker that the sources ask; all borrowed. */
+struct problems_options {
+    const char *data_folder;
+    struct controller *controller;
+    struct replicas *replicas;
+    struct replica_manager *replica_manager;
+    struct scrub *scrub;
+    struct repair *repair;
+    struct plugin_manager *plugins;
+};
 
 enum { PROBLEMS_LISTED_MAX = 1000 }; /* of each kind; all are counted */
 
@@ -38,7 +55,7 @@ struct problem {
 };
 
 struct problems {
-    const struct admin_options *options;
+    const struct problems_options *options;
     struct arena *arena;
     int64_t counts[PROBLEM_KINDS];
     struct problem *first; /* private from here on */
@@ -47,11 +64,14 @@ struct problems {
 
 /* Asks all sources. */
 void problems_gather(struct problems *problems,
-                     const struct admin_options *options, struct arena *arena);
+                     const struct problems_options *options,
+                     struct arena *arena);
 /* For a source. The struct is copied. */
 void problems_add(struct problems *problems, const struct problem *problem);
 /* "lost" */
 const char *problem_kind_name(enum problem_kind kind);
+/* Whether `cluster status` exits with 1. */
+bool problem_kind_is_fatal(enum problem_kind kind);
 
 /* The sources, each in a file problems_*.c. */
 void problems_find_conflicts(struct problems *problems);
