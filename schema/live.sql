@@ -32,7 +32,10 @@ create temp table connections (
     listener text,
     opened_at integer,
     requests integer,
-    last_request_at integer
+    last_request_at integer,
+    principal text,
+    mechanism text,
+    tls integer
 );
 
 create temp table producers (

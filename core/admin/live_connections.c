@@ -30,6 +30,9 @@ static void live_connections_write(struct admin_call *call,
     live_number(call, ",\"opened_at\":", connection->opened_at_ms);
     live_number(call, ",\"requests\":", (int64_t)connection->requests);
     live_number(call, ",\"last_request_at\":", connection->last_request_at_ms);
+    live_text(call, ",\"principal\":", connection->principal);
+    live_text(call, ",\"mechanism\":", str_of(connection->mechanism));
+    live_number(call, ",\"tls\":", connection->is_tls);
     fputc('}', call->out);
     admin_end_row(call);
 }

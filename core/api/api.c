@@ -38,6 +38,7 @@ struct api *api_open(const struct api_options *options)
     api->producer_ids = producer_ids_open(options->controller, options->node_id,
                                           options->producer_id_block);
     api->handover = handover_open(options->controller);
+    api->logins = sessions_open(options);
     return api;
 }
 
@@ -52,6 +53,7 @@ void api_free(struct api *api)
     mem_free(api->gates);
     producer_ids_close(api->producer_ids);
     handover_close(api->handover);
+    sessions_close(api->logins);
     mem_free(api);
 }
 

@@ -28,6 +28,7 @@ struct fetch_sessions;
 struct handover;
 struct principal;
 struct route;
+struct sessions;
 struct settings;
 
 /* What handlers need of the broker; made by broker/, constant while it runs. */
@@ -63,6 +64,7 @@ struct api_options {
     const struct api_setting *broker_settings;
     size_t broker_settings_count;
     uint32_t producer_id_block;    /* ids that one command sets aside */
+    int64_t reauth_ms;             /* a login lasts so long; 0: for ever */
     int64_t slow_request_ms;       /* told of from so long on; 0: never */
     struct request_counts *counts; /* one for each loop; borrowed */
 };
@@ -91,6 +93,7 @@ struct api {
     struct fetch_sessions **sessions; /* one a loop */
     struct producer_ids *producer_ids;
     struct handover *handover;
+    struct sessions *logins; /* session.h */
     struct api_gates *gates;           /* one a loop */
     struct authorize_loop **authorize; /* one a loop */
 };

@@ -5,6 +5,7 @@
 #include "api/dispatch.h"
 
 #include "api/admin_verb.h"
+#include "api/session.h"
 #include "base/bytes.h"
 #include "wire/envelope.h"
 #include "wire/verb_request.h"
@@ -44,6 +45,7 @@ static const struct dispatch_entry entries[] = {
     {API_LIST_GROUPS,
      handle_list_groups,
      {.group = ACL_DESCRIBE, .or_cluster = ACL_DESCRIBE}},
+    {API_SASL_HANDSHAKE, handle_sasl_handshake, {.needs_none = true}},
     {API_API_VERSIONS, handle_api_versions, {.needs_none = true}},
     {API_CREATE_TOPICS,
      handle_create_topics,
@@ -74,6 +76,7 @@ static const struct dispatch_entry entries[] = {
     {API_DESCRIBE_LOG_DIRS,
      handle_describe_log_dirs,
      {.cluster = ACL_DESCRIBE}},
+    {API_SASL_AUTHENTICATE, handle_sasl_authenticate, {.needs_none = true}},
     {API_CREATE_PARTITIONS, handle_create_partitions, {.topic = ACL_ALTER}},
     {API_DELETE_GROUPS, handle_delete_groups, {.group = ACL_DELETE}},
     {API_ELECT_LEADERS, handle_elect_leaders, {.cluster = ACL_ALTER}},
@@ -89,6 +92,12 @@ static const struct dispatch_entry entries[] = {
     {API_OFFSET_DELETE,
      handle_offset_delete,
      {.group = ACL_DELETE, .topic = ACL_READ}},
+    {API_DESCRIBE_USER_SCRAM_CREDENTIALS,
+     handle_describe_user_scram_credentials,
+     {.cluster = ACL_DESCRIBE, .is_always_enforced = true}},
+    {API_ALTER_USER_SCRAM_CREDENTIALS,
+     handle_alter_user_scram_credentials,
+     {.cluster = ACL_ALTER, .is_always_enforced = true}},
     {API_DESCRIBE_QUORUM, handle_describe_quorum, {.cluster = ACL_DESCRIBE}},
     {API_DESCRIBE_CLUSTER, handle_describe_cluster, {.needs_none = true}},
     {API_DESCRIBE_PRODUCERS, handle_describe_producers, {.topic = ACL_READ}},
@@ -136,6 +145,9 @@ void dispatch_request(void *arg, struct request *request)
     r->request = request;
     r->arena = &request->arena;
     r->counts = &api->options.counts[loop_index(conn_loop(request->conn))];
+    if (session_take_bare_message(r)) {
+        return;
+    }
     reader_init(&r->body, request->frame, request->bytes);
     err = envelope_read_request(&r->body, &header);
     r->key = header.request_api_key;
@@ -143,6 +155,9 @@ void dispatch_request(void *arg, struct request *request)
     r->correlation_id = header.correlation_id;
     r->client_id = header.client_id;
     conn_set_client_id(request->conn, header.client_id);
+    if (!session_admit(r)) {
+        return;
+    }
     r->body.arena_bytes_max = DECODED_BYTES_MAX;
     if (api->options.slow_request_ms > 0) {
         flow_measure(&r->flow, ARENA_NEW(r->arena, struct flow_times));

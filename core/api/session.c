@@ -1,57 +1,197 @@
-/* session.c - see session.h. */
-#include "api/session.h"
+/* session.c - the life of a session, and the gate before a login. */
+#include "api/session_private.h"
 
 #include "api/admin_verb.h"
 #include "base/mem.h"
-#include "net/conn_login.h"
 
-struct session {
-    struct verb_answer *verb_answer;
-    struct principal principal;
-    struct arena arena; /* of the principal's texts */
-};
+enum { LAST_ANSWER_MS = 100 };
+
+void session_drop_login(struct session *session)
+{
+    if (session->login != NULL) {
+        exchange_end(&session->login->exchange);
+        mem_free(session->login);
+        session->login = NULL;
+    }
+}
 
 static void session_free(void *arg)
 {
     struct session *session = arg;
 
     verb_answer_free(session->verb_answer);
-    arena_reset(&session->arena);
+    session_drop_login(session);
+    env_timer_stop(session_env(session), &session->timer);
+    list_remove(&session->node);
+    arena_reset(&session->roles);
+    mem_free(session->name);
     mem_free(session);
 }
 
-static struct session *session_of(struct conn *conn)
+static struct session *session_new(struct conn *conn, enum session_state state)
 {
-    struct session *session = conn_session(conn);
+    struct session *session = MEM_NEW(struct session);
 
-    if (session == NULL) {
-        session = MEM_NEW(struct session);
-        session->principal = principal_anonymous(str_of(conn_peer(conn)));
-        conn_set_session(conn, session, session_free);
-    }
+    session->conn = conn;
+    session->state = state;
+    session->expires_ms = INT64_MAX;
+    session->principal = principal_anonymous(str_of(conn_peer(conn)));
+    session->mechanism = MECHANISM_COUNT;
+    list_init(&session->node);
+    conn_set_session(conn, session, session_free);
     return session;
 }
 
-const struct principal *api_principal(const struct api_request *r)
+void session_set_principal(struct session *session, struct str name,
+                           const struct str *roles, int32_t roles_count)
 {
-    return &session_of(r->request->conn)->principal;
+    struct str *copies = NULL;
+
+    if (session->name == NULL) {
+        session->name = str_dup(name);
+        session->principal.name = str_of(session->name);
+    }
+    arena_reset(&session->roles);
+    if (roles_count > 0) {
+        copies =
+            arena_array(&session->roles, (size_t)roles_count, sizeof(*copies));
+    }
+    for (int32_t i = 0; i < roles_count; i++) {
+        copies[i] = arena_str(&session->roles, roles[i]);
+    }
+    session->principal.roles = copies;
+    session->principal.roles_count = roles_count;
+    session->principal.has_logged_in = true;
 }
 
 void session_adopt(struct conn *conn, const struct principal *principal)
 {
-    struct session *session = session_of(conn);
-    struct str *roles = arena_array(
-        &session->arena, (size_t)principal->roles_count, sizeof(*roles));
+    struct session *session = session_new(conn, SESSION_OPEN);
 
-    for (int32_t i = 0; i < principal->roles_count; i++) {
-        roles[i] = arena_str(&session->arena, principal->roles[i]);
+    session_set_principal(session, principal->name, principal->roles,
+                          principal->roles_count);
+    session->principal.address = principal->address;
+    session->principal.has_logged_in = principal->has_logged_in;
+    session->principal.is_admin_socket = principal->is_admin_socket;
+    conn_set_login(conn, session->principal.name, NULL);
+}
+
+/* The TLS handshake has verified the certificate. */
+static void session_use_certificate(const struct api_request *r,
+                                    struct session *session)
+{
+    struct str user = conn_certificate_principal(session->conn);
+
+    if (user.len == 0) {
+        session->state = SESSION_ENDED;
+        login_report_failure(r, MECHANISM_COUNT, STR_NULL,
+                             "its certificate names no user");
+        return;
     }
-    session->principal = *principal;
-    session->principal.name = arena_str(&session->arena, principal->name);
-    session->principal.roles = roles;
+    session_set_principal(
+        session, arena_printf(r->arena, "User:%.*s", STR_ARG(user)), NULL, 0);
+    session->state = SESSION_OPEN;
+    login_report_success(r, MECHANISM_COUNT);
+}
+
+static struct session *session_start(const struct api_request *r)
+{
+    const struct api_listener *listener = api_listener(r);
+    struct session *session = session_new(r->request->conn, SESSION_NEW);
+
+    if (listener->mechanisms != 0) {
+        return session;
+    }
+    if (listener->has_login) {
+        session_use_certificate(r, session);
+    } else {
+        session->state = SESSION_OPEN;
+        conn_set_login(session->conn, session->principal.name, NULL);
+    }
+    return session;
+}
+
+struct session *session_of(const struct api_request *r)
+{
+    struct session *session = conn_session(r->request->conn);
+
+    return session != NULL ? session : session_start(r);
+}
+
+const struct principal *api_principal(const struct api_request *r)
+{
+    return &session_of(r)->principal;
+}
+
+static void session_close(struct env_timer *timer)
+{
+    conn_drop(container_of(timer, struct session, timer)->conn);
+}
+
+void session_end(struct session *session)
+{
+    session->state = SESSION_ENDED;
+    list_remove(&session->node);
+    session->timer.fire = session_close;
+    env_timer_set(session_env(session), &session->timer, LAST_ANSWER_MS);
+}
+
+bool session_take_bare_message(struct api_request *r)
+{
+    const struct session *session = conn_session(r->request->conn);
+
+    if (session == NULL || session->state != SESSION_EXCHANGING ||
+        !session->login->is_bare) {
+        return false;
+    }
+    r->key = API_SASL_AUTHENTICATE;
+    sasl_authenticate_step(r, str_sub(r->request->frame, r->request->bytes));
+    return true;
+}
+
+static void session_tell_refusal(struct api_request *r,
+                                 const struct session *session)
+{
+    const struct api_listener *listener = api_listener(r);
+
+    if (session->state == SESSION_OPEN || session->state == SESSION_RENEWING) {
+        api_tell_closed(r, "came after the login had expired; the client must "
+                           "log in again in time (KIP-368), or connect again");
+    } else if (session->state == SESSION_EXCHANGING) {
+        api_tell_closed(r, "came before the login was complete");
+    } else if (session->state == SESSION_NEW) {
+        api_tell_closed(
+            r, arena_printf(r->arena,
+                            "came without a login, which listener %s requires: "
+                            "in the client, set security.protocol=%s, "
+                            "sasl.mechanism (%s) and the credentials",
+                            listener->name,
+                            listener->has_tls ? "SASL_SSL" : "SASL_PLAINTEXT",
+                            login_report_mechanisms(r))
+                   .ptr);
+    }
+}
+
+bool session_admit(struct api_request *r)
+{
+    const struct session *session = session_of(r);
+
+    if ((session->state == SESSION_OPEN ||
+         session->state == SESSION_RENEWING) &&
+        r->request->begun_ms < session->expires_ms) {
+        return true;
+    }
+    if (session->state != SESSION_ENDED &&
+        (r->key == API_API_VERSIONS || r->key == API_SASL_HANDSHAKE ||
+         r->key == API_SASL_AUTHENTICATE)) {
+        return true;
+    }
+    session_tell_refusal(r, session);
+    api_close(r);
+    return false;
 }
 
 struct verb_answer **session_verb_answer(const struct api_request *r)
 {
-    return &session_of(r->request->conn)->verb_answer;
+    return &session_of(r)->verb_answer;
 }

@@ -18,4 +18,17 @@ void session_adopt(struct conn *conn, const struct principal *principal);
 /* Where request 10000 keeps its state; it is freed with the connection. */
 struct verb_answer **session_verb_answer(const struct api_request *r);
 
+/* After SaslHandshake 0, frames are bare SASL messages without a header. True:
+ * this frame was one, and the request is void. */
+MUST_USE bool session_take_bare_message(struct api_request *r);
+/* The gate, once the header is read. Without a valid login only ApiVersions and
+ * the two SASL requests pass. False: the connection was closed, and the request
+ * is void. */
+MUST_USE bool session_admit(struct api_request *r);
+
+/* The state that the sessions of a broker share. Control loop. */
+struct sessions *sessions_open(const struct api_options *options);
+/* No connection may be left. */
+void sessions_close(struct sessions *sessions);
+
 #endif

@@ -24,6 +24,13 @@ static inline const char *mechanism_name(enum mechanism mechanism)
     return names[mechanism];
 }
 
+/* The same for reports of logins, where MECHANISM_COUNT is a certificate. */
+static inline const char *mechanism_login_name(enum mechanism mechanism)
+{
+    return mechanism == MECHANISM_COUNT ? "certificate"
+                                        : mechanism_name(mechanism);
+}
+
 /* MECHANISM_COUNT: the name is unknown. */
 static inline enum mechanism mechanism_find(struct str name)
 {

@@ -56,6 +56,16 @@ void scram_keys_of_password(enum scram_mechanism mechanism, struct str password,
     explicit_bzero(salted, sizeof(salted));
 }
 
+struct str scram_secret(const struct scram_keys *keys, struct arena *arena)
+{
+    size_t bytes = scram_key_bytes(keys->mechanism);
+    uint8_t *secret = arena_raw(arena, 2 * bytes);
+
+    memcpy(secret, keys->stored_key, bytes);
+    memcpy(secret + bytes, keys->server_key, bytes);
+    return str_sub(secret, 2 * bytes);
+}
+
 bool scram_keys_eq(const struct scram_keys *a, const struct scram_keys *b)
 {
     return a->mechanism == b->mechanism &&

@@ -56,6 +56,8 @@ void scram_keys_of_password(enum scram_mechanism mechanism, struct str password,
 void scram_keys_of_salted(enum scram_mechanism mechanism, struct str salted,
                           struct str salt, int32_t iterations,
                           struct scram_keys *out);
+/* StoredKey, then ServerKey: the part of the keys that must stay secret. */
+struct str scram_secret(const struct scram_keys *keys, struct arena *arena);
 /* Whether both come from one password, salt and number of iterations. The time
  * does not depend on where the keys differ. */
 bool scram_keys_eq(const struct scram_keys *a, const struct scram_keys *b);

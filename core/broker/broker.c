@@ -228,6 +228,7 @@ static void broker_open_api(struct server *server)
         .broker_settings_count = shown_count,
         .producer_id_block = PRODUCER_ID_BLOCK,
         .counts = server->counts,
+        .reauth_ms = settings->security.reauth_ms,
         .slow_request_ms = settings->limits.slow_request_ms};
 
     server->api = api_open(&options);

@@ -203,12 +203,29 @@ static void metrics_gather_errors(struct metrics *m, int key, struct str name)
     }
 }
 
+static void metrics_gather_logins(struct metrics *m)
+{
+    for (enum mechanism at = 0; at <= MECHANISM_COUNT; at++) {
+        struct str name = str_of(mechanism_login_name(at));
+        double counts[] = {
+            metrics_sum(m, offsetof(struct request_counts, logins[at])),
+            metrics_sum(m, offsetof(struct request_counts, failed_logins[at]))};
+
+        if (counts[0] + counts[1] > 0) {
+            memcpy(metrics_add(m, METRICS_LOGINS,
+                               METRICS_LABELS(m, NULL, {"mechanism", name})),
+                   counts, sizeof(counts));
+        }
+    }
+}
+
 bool metrics_gather_requests(struct metrics *m)
 {
     m->broker[BROKER_DENIED] =
         metrics_sum(m, offsetof(struct request_counts, denied));
     m->broker[BROKER_WOULD_DENY] =
         metrics_sum(m, offsetof(struct request_counts, would_deny));
+    metrics_gather_logins(m);
     for (int key = 0; key <= API_KEY_MAX; key++) {
         double count =
             metrics_sum(m, offsetof(struct request_counts, requests[key]));

@@ -17,6 +17,7 @@ enum metrics_set {
     METRICS_PROBLEMS, /* a row for each kind */
     METRICS_REQUESTS, /* a row for each kind of request */
     METRICS_ERRORS,   /* and for each error that it was answered with */
+    METRICS_LOGINS,   /* a row for each mechanism that was used */
     METRICS_TOPICS,
     METRICS_GROUPS, /* a row for each topic that a group reads */
     METRICS_PLUGINS,

@@ -145,6 +145,11 @@ static const struct metric errors[] = {
      NULL},
 };
 
+static const struct metric logins[] = {
+    {"tidemark_logins_total", "counter", "Logins that succeeded.", NULL},
+    {"tidemark_logins_failed_total", "counter", "Logins that failed.", NULL},
+};
+
 static const struct metric topics[TOPIC_VALUES] = {
     [TOPIC_PARTITIONS] = {"tidemark_topic_partitions", "gauge",
                           "Partitions of the topic.", NULL},
@@ -251,6 +256,7 @@ const struct metrics_table metrics_tables[METRICS_SETS] = {
     [METRICS_PROBLEMS] = TABLE(problems),
     [METRICS_REQUESTS] = TABLE(requests),
     [METRICS_ERRORS] = TABLE(errors),
+    [METRICS_LOGINS] = TABLE(logins),
     [METRICS_TOPICS] = TABLE(topics),
     [METRICS_GROUPS] = TABLE(groups),
     [METRICS_PLUGINS] = TABLE(plugins),

@@ -64,6 +64,9 @@ static void conn_describe(const struct conn *conn, struct arena *arena,
         .peer = arena_str(arena, str_of(conn->peer)).ptr,
         .listener = conn->listener,
         .opened_at_ms = conn->opened_at_ms,
+        .principal = arena_str(arena, conn->principal),
+        .mechanism = conn->mechanism,
+        .is_tls = conn_is_tls(conn),
         .requests = conn->request_count,
         .last_request_at_ms = conn_last_request_at_ms(conn)};
 }

@@ -21,3 +21,20 @@ uint64_t conn_id(const struct conn *conn)
 {
     return conn->id;
 }
+
+void conn_set_login(struct conn *conn, struct str principal,
+                    const char *mechanism)
+{
+    conn->principal = principal;
+    conn->mechanism = mechanism;
+}
+
+bool conn_is_open(const struct conn *conn)
+{
+    return !conn->closing;
+}
+
+void conn_drop(struct conn *conn)
+{
+    conn_close(conn);
+}

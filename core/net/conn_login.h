@@ -11,5 +11,14 @@ void conn_set_session(struct conn *conn, void *session,
 void *conn_session(const struct conn *conn);
 /* Of no other connection in this run. */
 uint64_t conn_id(const struct conn *conn);
+/* For reports. Both are borrowed as long as the connection; mechanism may be
+ * NULL. */
+void conn_set_login(struct conn *conn, struct str principal,
+                    const char *mechanism);
+/* False once it is being closed. */
+bool conn_is_open(const struct conn *conn);
+/* Closes it now, also while requests wait: their gone() is called. It is freed
+ * in a later turn. */
+void conn_drop(struct conn *conn);
 
 #endif

@@ -72,6 +72,9 @@ struct net_connection {
     int64_t opened_at_ms;
     uint64_t requests;          /* that have come */
     int64_t last_request_at_ms; /* -1: none has come */
+    struct str principal;       /* null: not known yet */
+    const char *mechanism;      /* of its login; NULL: none */
+    bool is_tls;
 };
 
 enum { NET_PAGE_CONNECTIONS = 256 };

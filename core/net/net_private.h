@@ -103,6 +103,8 @@ struct conn {
     void (*free_state)(void *state);
     void *session; /* the handler's */
     void (*free_session)(void *session);
+    struct str principal; /* the session's, as the next */
+    const char *mechanism;
     struct str client_id; /* owned, as these; null: not told */
     struct str software;
     struct str software_version;

@@ -26,6 +26,7 @@
  *    not end before. */
 #include "run/env.h"
 #include "base/must.h"
+#include "run/login_work.h"
 #include "run/loop_private.h"
 
 #include <errno.h>
@@ -224,6 +225,11 @@ static void loop_compute(struct env *env, struct work *work)
     struct loop *loop = loop_of(env);
 
     loop_submit(loop, loop->loops->computers, work);
+}
+
+void login_work_submit(struct loop *loop, struct work *work)
+{
+    loop_submit(loop, loop->loops->logins, work);
 }
 
 /* ---- fences ---- */

@@ -200,6 +200,7 @@ static void loops_join(struct loops *loops, unsigned threads)
     }
     work_pool_close(loops->pool);
     work_pool_close(loops->computers);
+    work_pool_close(loops->logins);
 }
 
 static void loops_free(struct loops *loops)
@@ -226,6 +227,7 @@ enum err loops_open(unsigned count, unsigned work_threads, struct loops **out,
     signal(SIGPIPE, SIG_IGN);
     loops->pool = work_pool_open("disk", work_threads);
     loops->computers = work_pool_open("plugin", count);
+    loops->logins = work_pool_open("login", (count + 1) / 2);
     while (loops->count < count) {
         status = loop_init(&loops->at[loops->count], loops, loops->count);
         if (status != 0) {

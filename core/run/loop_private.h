@@ -48,6 +48,7 @@ struct loops {
     unsigned count;
     struct work_pool *pool;      /* of threads that wait for disks */
     struct work_pool *computers; /* of threads that compute */
+    struct work_pool *logins;    /* see login_work.h */
     atomic_bool is_stopping;
     bool is_joined;
     bool has_signals;

@@ -7,6 +7,7 @@
 
 #include "base/counter.h"
 #include "base/errors.h"
+#include "base/mechanism.h"
 #include "wire/apis.h"
 
 enum { REQUEST_COUNTS_CODES = ERR_WIRE_MAX + 2 }; /* the first is -1 */
@@ -18,6 +19,9 @@ struct request_counts {
     struct counter errors[API_KEY_MAX + 1][REQUEST_COUNTS_CODES];
     struct counter denied;     /* checks of a right that failed */
     struct counter would_deny; /* the same, but the mode "audit" allowed them */
+    /* By mechanism; the last are those with a client certificate. */
+    struct counter logins[MECHANISM_COUNT + 1];
+    struct counter failed_logins[MECHANISM_COUNT + 1];
 };
 
 #endif

@@ -1,0 +1,54 @@
+/* login_report.c - the one place where the result of a login is counted and
+ * logged. */
+#include "api/session_private.h"
+
+enum {
+    FAILURE_LINES_A_SECOND = 10, /* of one loop */
+    USER_BYTES_SHOWN = 100,
+};
+
+void login_report_success(const struct api_request *r, enum mechanism mechanism)
+{
+    const struct session *session = session_of(r);
+
+    counter_add(&r->counts->logins[mechanism], 1);
+    conn_set_login(session->conn, session->principal.name,
+                   mechanism_login_name(mechanism));
+    trace(TRACE_DEBUG, "%s logged in from %s (%s)", session->name,
+          conn_peer(session->conn), mechanism_login_name(mechanism));
+}
+
+void login_report_failure(const struct api_request *r, enum mechanism mechanism,
+                          struct str user, const char *reason)
+{
+    const char *who = "";
+
+    if (user.len > 0) {
+        user.len = MIN(user.len, (size_t)USER_BYTES_SHOWN);
+        who = arena_printf(r->arena, " of \"%.*s\"", STR_ARG(user)).ptr;
+    }
+    counter_add(&r->counts->failed_logins[mechanism], 1);
+    trace_gated(&sessions_loop_of(r)->failures,
+                env_now_ms(loop_env(conn_loop(r->request->conn))),
+                FAILURE_LINES_A_SECOND, "login%s from %s failed (%s): %s", who,
+                conn_peer(r->request->conn), mechanism_login_name(mechanism),
+                reason);
+}
+
+const char *login_report_mechanisms(const struct api_request *r)
+{
+    uint32_t left = api_listener(r)->mechanisms;
+    struct str text = STR_LIT("");
+
+    for (enum mechanism at = 0; at < MECHANISM_COUNT; at++) {
+        if ((left & MECHANISM_BIT(at)) != 0) {
+            const char *between = left == MECHANISM_BIT(at) ? " or " : ", ";
+
+            left &= ~MECHANISM_BIT(at);
+            text = arena_printf(r->arena, "%s%s%s", text.ptr,
+                                text.len == 0 ? "" : between,
+                                mechanism_name(at));
+        }
+    }
+    return text.ptr;
+}
