@@ -92,6 +92,7 @@ class Client:
     groups: bool = False       # its driver has the verb `groups`
     configs: bool = True       # its driver changes topics that live
     asks: tuple = ()           # what of a cluster its admin client can ask
+    environment: tuple = ()    # (name, value) pairs for its driver
 
     @functools.cached_property
     def version(self):
@@ -105,7 +106,8 @@ class Client:
         return subprocess.Popen(
             [*self.command, *map(str, args)], stdout=subprocess.PIPE,
             text=True, env={**os.environ, "IT_BUILD": str(BUILD),
-                            "NODE_COMPILE_CACHE": f"{BUILD}/node/cache"},
+                            "NODE_COMPILE_CACHE": f"{BUILD}/node/cache",
+                            **dict(self.environment)},
             **options)
 
     def run(self, *args, data=None, seconds=120):

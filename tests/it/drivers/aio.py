@@ -4,10 +4,30 @@ import signal
 import sys
 
 import aiokafka
+from aiokafka.abc import AbstractTokenProvider
 from aiokafka.admin import AIOKafkaAdminClient, NewPartitions, NewTopic
 from aiokafka.admin.config_resource import ConfigResource, ConfigResourceType
+from aiokafka.helpers import create_ssl_context
 
 import lines
+
+
+class FixedToken(AbstractTokenProvider):
+    def __init__(self, token):
+        self.fixed = token
+
+    async def token(self):
+        return self.fixed
+
+
+def connection(bootstrap):
+    """The login has the settings of kafka-python; only the CA differs."""
+    settings = {**lines.login(), "bootstrap_servers": bootstrap}
+    if ca := settings.pop("ssl_cafile", None):
+        settings["ssl_context"] = create_ssl_context(cafile=ca)
+    if token := settings.pop("token", None):
+        settings["sasl_oauth_token_provider"] = FixedToken(token)
+    return settings
 
 
 def version():
@@ -26,7 +46,7 @@ async def run_produce(bootstrap, topic, options):
     if "linger_ms" in options:
         settings["linger_ms"] = int(options["linger_ms"])
     producer = aiokafka.AIOKafkaProducer(
-        bootstrap_servers=bootstrap, **settings)
+        **connection(bootstrap), **settings)
     await producer.start()
     try:
         futures = [await producer.send(topic, value, key, partition,
@@ -42,7 +62,7 @@ async def run_produce(bootstrap, topic, options):
 
 async def run_consume(bootstrap, topic, count, options):
     consumer = aiokafka.AIOKafkaConsumer(
-        topic, bootstrap_servers=bootstrap, auto_offset_reset="earliest")
+        topic, **connection(bootstrap), auto_offset_reset="earliest")
     await consumer.start()
     try:
         for _ in range(int(count)):
@@ -58,7 +78,7 @@ async def run_group(bootstrap, topic, group, options):
              "heartbeat_ms": ("heartbeat_interval_ms", int),
              "instance": ("group_instance_id", str)}
     consumer = aiokafka.AIOKafkaConsumer(
-        topic, group_id=group, bootstrap_servers=bootstrap,
+        topic, group_id=group, **connection(bootstrap),
         auto_offset_reset="earliest", enable_auto_commit=False,
         **{n: kind(options[k]) for k, (n, kind) in names.items()
            if k in options})
@@ -84,7 +104,7 @@ async def run_group(bootstrap, topic, group, options):
 
 
 async def run_offsets(bootstrap, topic, partition, timestamp):
-    consumer = aiokafka.AIOKafkaConsumer(bootstrap_servers=bootstrap)
+    consumer = aiokafka.AIOKafkaConsumer(**connection(bootstrap))
     await consumer.start()
     try:
         tp = aiokafka.TopicPartition(topic, int(partition))
@@ -100,7 +120,7 @@ async def run_offsets(bootstrap, topic, partition, timestamp):
 
 
 async def run_admin(bootstrap, what, topic=None, partitions="1", value=None):
-    client = AIOKafkaAdminClient(bootstrap_servers=bootstrap)
+    client = AIOKafkaAdminClient(**connection(bootstrap))
     await client.start()
     try:
         if what == "create":

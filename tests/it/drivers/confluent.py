@@ -1,5 +1,6 @@
 """The driver of confluent-kafka, which is librdkafka (see README.md)."""
 import sys
+import time
 
 import confluent_kafka as ck
 from confluent_kafka.admin import (
@@ -15,6 +16,13 @@ def check(message):
     return message
 
 
+def connection(bootstrap):
+    settings = {**lines.login(), "bootstrap.servers": bootstrap}
+    if token := settings.pop("token", None):
+        settings["oauth_cb"] = lambda _: (token, time.time() + 3600)
+    return settings
+
+
 def version():
     lines.say(ck.__version__)
 
@@ -26,7 +34,7 @@ def produce(bootstrap, topic, options):
     options.pop("offsets", None)  # it always prints them
     values = {"idempotent": {"0": "false", "1": "true"}}
     producer = ck.Producer({
-        "bootstrap.servers": bootstrap,
+        **connection(bootstrap),
         **{names[k]: values.get(k, {}).get(v, v) for k, v in options.items()}})
     done, errors = {}, []
 
@@ -53,7 +61,7 @@ def produce(bootstrap, topic, options):
 
 def consume(bootstrap, topic, count, options):
     consumer = ck.Consumer({
-        "bootstrap.servers": bootstrap, "group.id": "reader-" + topic,
+        **connection(bootstrap), "group.id": "reader-" + topic,
         "enable.auto.commit": False})
     parts = consumer.list_topics(topic, 10).topics[topic].partitions
     consumer.assign([ck.TopicPartition(topic, p, ck.OFFSET_BEGINNING)
@@ -71,7 +79,7 @@ def consume(bootstrap, topic, count, options):
 
 
 def group(bootstrap, topic, group, options):
-    settings = {"bootstrap.servers": bootstrap, "group.id": group,
+    settings = {**connection(bootstrap), "group.id": group,
                 "auto.offset.reset": "earliest", "enable.auto.commit": False}
     names = {"session_ms": "session.timeout.ms",
              "heartbeat_ms": "heartbeat.interval.ms",
@@ -104,7 +112,7 @@ def group(bootstrap, topic, group, options):
 
 
 def offsets(bootstrap, topic, partition, timestamp):
-    consumer = ck.Consumer({"bootstrap.servers": bootstrap, "group.id": "-"})
+    consumer = ck.Consumer({**connection(bootstrap), "group.id": "-"})
     tp = ck.TopicPartition(topic, int(partition))
     low, high = consumer.get_watermark_offsets(tp, 10)
     lines.say("beginning", low)
@@ -118,7 +126,7 @@ def offsets(bootstrap, topic, partition, timestamp):
 
 
 def admin(bootstrap, what, topic=None, partitions="1", value=None):
-    client = AdminClient({"bootstrap.servers": bootstrap})
+    client = AdminClient(connection(bootstrap))
     if what == "create":
         client.create_topics([NewTopic(topic, int(partitions), 1)])[
             topic].result()
@@ -144,7 +152,7 @@ def admin(bootstrap, what, topic=None, partitions="1", value=None):
 
 
 def groups(bootstrap, what, group=None, topic=None, offset=None):
-    client = AdminClient({"bootstrap.servers": bootstrap})
+    client = AdminClient(connection(bootstrap))
     if what == "describe":
         shown = client.describe_consumer_groups([group])[group].result()
         lines.say(shown.state.name, len(shown.members))
@@ -165,7 +173,7 @@ def groups(bootstrap, what, group=None, topic=None, offset=None):
 
 
 def cluster(bootstrap, topic, offset):
-    client = AdminClient({"bootstrap.servers": bootstrap})
+    client = AdminClient(connection(bootstrap))
     lines.say("controller", client.describe_cluster().result().controller.id)
     upto = ck.TopicPartition(topic, 0, int(offset))
     trimmed = client.delete_records([upto])[upto].result()

@@ -19,6 +19,27 @@ PATIENT = ({"api_version_auto_timeout_ms": 20000}
            if kafka.__version__.startswith("2.") else {})
 
 
+def token_provider(token):
+    """The base class is in another module in each version."""
+    if kafka.__version__.startswith("2."):
+        from kafka.oauth import AbstractTokenProvider
+    else:
+        from kafka.net.sasl.oauth import AbstractTokenProvider
+
+    class Fixed(AbstractTokenProvider):
+        def token(self):
+            return token
+
+    return Fixed()
+
+
+def connection(bootstrap):
+    settings = {**lines.login(), "bootstrap_servers": bootstrap}
+    if token := settings.pop("token", None):
+        settings["sasl_oauth_token_provider"] = token_provider(token)
+    return settings
+
+
 def set_up(options, names):
     """The client's settings for those of our options that are given."""
     return {name: kind(options[ours]) for ours, (name, kind) in names.items()
@@ -34,7 +55,7 @@ def produce(bootstrap, topic, options):
         # It has no idempotence.
         options.pop("idempotent", None)
     producer = kafka.KafkaProducer(
-        bootstrap_servers=bootstrap, **PATIENT,
+        **connection(bootstrap), **PATIENT,
         **set_up(options, {
             "codec": ("compression_type", str),
             "acks": ("acks", lambda a: a if a == "all" else int(a)),
@@ -56,7 +77,7 @@ def subscribed(bootstrap, topic, **settings):
     it asks for metadata, and it never completes the rejoin that late metadata
     causes if a poll times out meanwhile."""
     consumer = kafka.KafkaConsumer(
-        topic, bootstrap_servers=bootstrap, auto_offset_reset="earliest",
+        topic, **connection(bootstrap), auto_offset_reset="earliest",
         **PATIENT, **settings)
     if not kafka.__version__.startswith("2."):
         consumer.partitions_for_topic(topic)
@@ -99,7 +120,7 @@ def group(bootstrap, topic, group, options):
 
 
 def offsets(bootstrap, topic, partition, timestamp):
-    consumer = kafka.KafkaConsumer(bootstrap_servers=bootstrap, **PATIENT)
+    consumer = kafka.KafkaConsumer(**connection(bootstrap), **PATIENT)
     tp = kafka.TopicPartition(topic, int(partition))
     consumer.assign([tp])
     lines.say("beginning", consumer.beginning_offsets([tp])[tp])
@@ -123,7 +144,7 @@ def configs(client, topic):
 
 
 def admin(bootstrap, what, topic=None, partitions="1", value=None):
-    client = kafka.KafkaAdminClient(bootstrap_servers=bootstrap, **PATIENT)
+    client = kafka.KafkaAdminClient(**connection(bootstrap), **PATIENT)
     if what == "create":
         client.create_topics([NewTopic(topic, int(partitions), 1)])
     elif what == "delete":
@@ -144,7 +165,7 @@ def admin(bootstrap, what, topic=None, partitions="1", value=None):
 
 def groups(bootstrap, what, group=None, topic=None, offset=None):
     """Of version 3."""
-    client = kafka.KafkaAdminClient(bootstrap_servers=bootstrap)
+    client = kafka.KafkaAdminClient(**connection(bootstrap))
     if what == "describe":
         shown = client.describe_groups([group])[group]
         lines.say(shown["group_state"], len(shown["members"]))
@@ -166,7 +187,7 @@ def groups(bootstrap, what, group=None, topic=None, offset=None):
 
 
 def cluster(bootstrap, topic, offset):
-    client = kafka.KafkaAdminClient(bootstrap_servers=bootstrap)
+    client = kafka.KafkaAdminClient(**connection(bootstrap))
     first = kafka.TopicPartition(topic, 0)
     lines.say("controller", client.describe_cluster()["controller_id"])
     trimmed = client.delete_records({first: int(offset)})

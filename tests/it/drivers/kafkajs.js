@@ -19,8 +19,18 @@ const lines = require('./lines.js')
 CompressionCodecs[CompressionTypes.Snappy] = SnappyCodec
 CompressionCodecs[CompressionTypes.LZ4] = new LZ4Codec().codec
 
-const connect = bootstrap =>
-  new Kafka({ brokers: [bootstrap], logLevel: logLevel.ERROR })
+const security = login => login && {
+  ssl: { ca: [login.ca] },
+  sasl: {
+    mechanism: login.mechanism.toLowerCase(),
+    username: login.user,
+    password: login.password,
+    oauthBearerProvider: async () => ({ value: login.token })
+  }
+}
+
+const connect = bootstrap => new Kafka(
+  { brokers: [bootstrap], logLevel: logLevel.ERROR, ...security(lines.login()) })
 
 async function version () {
   lines.say(load('kafkajs/package.json').version)

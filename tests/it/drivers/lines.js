@@ -7,6 +7,13 @@ const pack = data => data == null ? '-' : Buffer.from(data).toString('base64')
 const unpack = field => field === '-' ? null : Buffer.from(field, 'base64')
 const say = (...fields) => fs.writeSync(1, fields.join('\t') + '\n')
 
+// The file IT_LOGIN with the text of its CA; undefined: no TLS and no login.
+function login () {
+  if (!process.env.IT_LOGIN) return undefined
+  const read = JSON.parse(fs.readFileSync(process.env.IT_LOGIN, 'utf8'))
+  return { ...read, ca: fs.readFileSync(read.ca, 'utf8') }
+}
+
 // headers: [name, value] pairs.
 const packHeaders = headers =>
   headers.map(([n, v]) => pack(n) + ':' + pack(v)).join(',')
@@ -54,4 +61,4 @@ function main (driver) {
     })
 }
 
-module.exports = { main, pack, recordOut, recordsIn, say, sendAll }
+module.exports = { login, main, pack, recordOut, recordsIn, say, sendAll }

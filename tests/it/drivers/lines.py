@@ -1,10 +1,20 @@
 """The line format of the drivers (README.md), for those in Python."""
 import base64
+import json
+import os
 import signal
 import sys
 import threading
 
 TALKING = threading.Lock()
+
+
+def login():
+    """The client's settings for TLS and a login: the file IT_LOGIN."""
+    if "IT_LOGIN" not in os.environ:
+        return {}
+    with open(os.environ["IT_LOGIN"], encoding="utf-8") as file:
+        return json.load(file)
 
 
 def pack(data):

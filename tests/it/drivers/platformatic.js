@@ -9,8 +9,15 @@ const home = path.join(
   process.env.IT_BUILD, 'node', 'node_modules', '@platformatic', 'kafka')
 const library = import(pathToFileURL(path.join(home, 'dist', 'index.js')))
 
+const security = login => login && {
+  tls: { ca: [login.ca] },
+  sasl: login.token
+    ? { mechanism: login.mechanism, token: login.token }
+    : { mechanism: login.mechanism, username: login.user, password: login.password }
+}
+
 const connection = bootstrap =>
-  ({ clientId: 'it', bootstrapBrokers: [bootstrap] })
+  ({ clientId: 'it', bootstrapBrokers: [bootstrap], ...security(lines.login()) })
 
 async function version () {
   lines.say(require(path.join(home, 'package.json')).version)
