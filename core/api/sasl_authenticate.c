@@ -13,7 +13,7 @@
 #include "wire/sasl_authenticate.h"
 
 /* Before the first login, net/ has a lower limit. */
-enum { MESSAGE_BYTES_MAX = 64 << 10 };
+enum { AUTH_BYTES_MAX = 64 << 10 };
 
 static void
 sasl_authenticate_answer(struct api_request *r,
@@ -200,7 +200,7 @@ void handle_sasl_authenticate(struct api_request *r)
                                  "SaslHandshake must come first");
         return;
     }
-    if (body.auth_bytes.len > MESSAGE_BYTES_MAX) {
+    if (body.auth_bytes.len > AUTH_BYTES_MAX) {
         api_malformed(r);
         return;
     }
