@@ -1,7 +1,7 @@
 /* sasl_authenticate.c - the SaslAuthenticate request (api key 36), and the bare
  * messages that follow SaslHandshake 0.
  *
- * Each message is a step of the session's exchange. A failure is answered after
+ * Each message is a step of the session's attempt. A failure is answered after
  * a delay, and then the connection is closed. A bare message cannot carry an
  * error, so its client sees only the close.
  *
@@ -43,11 +43,11 @@ static void sasl_authenticate_reply(struct login *login, int64_t lifetime_ms)
     struct api_request *r = login->r;
     bool is_bare = login->is_bare;
     struct sasl_authenticate_response response = {
-        .auth_bytes = arena_str(r->arena, login->exchange.reply),
+        .auth_bytes = arena_str(r->arena, login->attempt.reply),
         .session_lifetime_ms = lifetime_ms};
 
     login->r = NULL;
-    if (login->exchange.verdict == EXCHANGE_SUCCEEDED) {
+    if (login->attempt.verdict == ATTEMPT_SUCCEEDED) {
         session_drop_login(login->session);
     }
     if (is_bare) {
@@ -80,8 +80,8 @@ static void sasl_authenticate_delayed(struct env_timer *timer)
     sasl_authenticate_refuse(
         r, ERR_SASL_AUTHENTICATION_FAILED,
         arena_printf(r->arena, "Authentication failed with %s: %s",
-                     mechanism_name(login->exchange.mechanism),
-                     login->exchange.told)
+                     mechanism_name(login->attempt.mechanism),
+                     login->attempt.told)
             .ptr);
 }
 
@@ -91,7 +91,7 @@ static void sasl_authenticate_gone(struct request *request)
     struct login *login = session_of(r)->login;
 
     if (login->delay.fire == NULL) {
-        exchange_abandon(&login->exchange);
+        attempt_abandon(&login->attempt);
     } else {
         env_timer_stop(session_env(login->session), &login->delay);
         api_close(r);
@@ -102,45 +102,45 @@ static void sasl_authenticate_gone(struct request *request)
  * again then, whereas most give up after SASL_AUTHENTICATION_FAILED. */
 static void sasl_authenticate_fail(struct login *login)
 {
-    const struct exchange *exchange = &login->exchange;
+    const struct attempt *attempt = &login->attempt;
     struct api_request *r = login->r;
     struct env *env = session_env(login->session);
 
-    login_report_failure(r, exchange->mechanism, exchange->user,
-                         exchange->reason.text);
-    if (exchange->verdict == EXCHANGE_UNAVAILABLE ||
+    login_report_failure(r, attempt->mechanism, attempt->user,
+                         attempt->reason.text);
+    if (attempt->verdict == ATTEMPT_UNAVAILABLE ||
         !conn_is_open(r->request->conn)) {
         api_close(r);
         return;
     }
     login->delay.fire = sasl_authenticate_delayed;
     env_timer_set(env, &login->delay,
-                  delays_fail(&sessions_loop_of(r)->delays, exchange->user,
-                              exchange->address, env_now_ms(env)));
+                  delays_fail(&sessions_loop_of(r)->delays, attempt->user,
+                              attempt->address, env_now_ms(env)));
 }
 
 static void sasl_authenticate_succeed(struct login *login, struct str name)
 {
-    const struct exchange *exchange = &login->exchange;
+    const struct attempt *attempt = &login->attempt;
     struct session *session = login->session;
     struct api_request *r = login->r;
     int64_t lifetime_ms = r->api->options.reauth_ms;
 
-    if (exchange->lifetime_ms > 0 &&
-        (lifetime_ms == 0 || exchange->lifetime_ms < lifetime_ms)) {
-        lifetime_ms = exchange->lifetime_ms;
+    if (attempt->lifetime_ms > 0 &&
+        (lifetime_ms == 0 || attempt->lifetime_ms < lifetime_ms)) {
+        lifetime_ms = attempt->lifetime_ms;
     }
-    session_set_principal(session, name, exchange->roles,
-                          exchange->roles_count);
+    session_set_principal(session, name, attempt->roles,
+                          attempt->roles_count);
     authorize_forget(r);
     session->state = SESSION_OPEN;
-    session->mechanism = exchange->mechanism;
-    session->password = exchange->password;
+    session->mechanism = attempt->mechanism;
+    session->password = attempt->password;
     session->expires_ms = lifetime_ms == 0
                               ? INT64_MAX
                               : env_now_ms(session_env(session)) + lifetime_ms;
     conn_admit(session->conn);
-    login_report_success(r, exchange->mechanism);
+    login_report_success(r, attempt->mechanism);
     r->request->gone = NULL;
     if (session->password.number != 0) {
         sessions_watch(sessions_loop_of(r), session);
@@ -148,24 +148,24 @@ static void sasl_authenticate_succeed(struct login *login, struct str name)
     sasl_authenticate_reply(login, lifetime_ms);
 }
 
-static void sasl_authenticate_stepped(struct exchange *exchange)
+static void sasl_authenticate_stepped(struct attempt *attempt)
 {
-    struct login *login = container_of(exchange, struct login, exchange);
+    struct login *login = container_of(attempt, struct login, attempt);
     const struct session *session = login->session;
     struct str name;
 
-    if (exchange->verdict == EXCHANGE_CONTINUES) {
+    if (attempt->verdict == ATTEMPT_CONTINUES) {
         sasl_authenticate_reply(login, 0);
         return;
     }
-    if (exchange->verdict != EXCHANGE_SUCCEEDED) {
+    if (attempt->verdict != ATTEMPT_SUCCEEDED) {
         sasl_authenticate_fail(login);
         return;
     }
-    name = arena_printf(login->r->arena, "User:%.*s", STR_ARG(exchange->user));
+    name = arena_printf(login->r->arena, "User:%.*s", STR_ARG(attempt->user));
     if (session->name != NULL && !str_eq(name, session->principal.name)) {
-        exchange->told = "a connection cannot change its user";
-        why_set(&exchange->reason, ERR_SASL_AUTHENTICATION_FAILED,
+        attempt->told = "a connection cannot change its user";
+        why_set(&attempt->reason, ERR_SASL_AUTHENTICATION_FAILED,
                 "the connection belongs to %s", session->name);
         sasl_authenticate_fail(login);
     } else if (!conn_is_open(session->conn)) {
@@ -182,8 +182,8 @@ void sasl_authenticate_step(struct api_request *r, struct str message)
     conn_run_alone(r->request); /* a bare message may look like a Produce */
     r->request->gone = sasl_authenticate_gone;
     login->r = r;
-    login->exchange.done = sasl_authenticate_stepped;
-    exchange_step(&login->exchange, message);
+    login->attempt.done = sasl_authenticate_stepped;
+    attempt_step(&login->attempt, message);
 }
 
 void handle_sasl_authenticate(struct api_request *r)

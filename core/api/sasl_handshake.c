@@ -65,11 +65,11 @@ static void sasl_handshake_start(struct api_request *r, struct session *session,
 
     login->session = session;
     login->is_bare = r->version == 0;
-    login->exchange.mechanism = mechanism;
-    login->exchange.controller = r->api->options.controller;
-    login->exchange.checks = &sessions_loop_of(r)->checks;
-    login->exchange.address = session_address(session);
-    login->exchange.arena.budget = r->arena->budget;
+    login->attempt.mechanism = mechanism;
+    login->attempt.controller = r->api->options.controller;
+    login->attempt.checks = &sessions_loop_of(r)->checks;
+    login->attempt.address = session_address(session);
+    login->attempt.arena.budget = r->arena->budget;
     session->login = login;
     session->state =
         session->state == SESSION_NEW ? SESSION_EXCHANGING : SESSION_RENEWING;

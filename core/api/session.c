@@ -9,7 +9,7 @@ enum { LAST_ANSWER_MS = 100 };
 void session_drop_login(struct session *session)
 {
     if (session->login != NULL) {
-        exchange_end(&session->login->exchange);
+        attempt_end(&session->login->attempt);
         mem_free(session->login);
         session->login = NULL;
     }

@@ -11,7 +11,7 @@
 #include "api/session.h"
 #include "net/conn_login.h"
 #include "sasl/delays_core.h"
-#include "sasl/exchange.h"
+#include "sasl/attempt.h"
 
 enum session_state {
     SESSION_NEW,
@@ -33,7 +33,7 @@ struct sessions_loop {
 
 /* A login under way. */
 struct login {
-    struct exchange exchange;
+    struct attempt attempt;
     struct session *session;
     struct api_request *r; /* the one that waits; NULL between messages */
     bool is_bare;          /* after SaslHandshake 0 */

@@ -1,33 +1,33 @@
-/* exchange.h - the server's side of one SASL login: messages of the client go
+/* attempt.h - the server's side of one SASL login: messages of the client go
  * in, replies and a verdict come out. It knows nothing of Kafka's requests.
- * An exchange belongs to one loop. */
-#ifndef SASL_EXCHANGE_H
-#define SASL_EXCHANGE_H
+ * An attempt belongs to one loop. */
+#ifndef SASL_ATTEMPT_H
+#define SASL_ATTEMPT_H
 
 #include "base/mechanism.h"
 #include "cluster/controller.h"
 #include "sasl/checks.h"
 #include "sasl/passwords.h"
 
-enum exchange_verdict {
-    EXCHANGE_CONTINUES, /* the client gets the reply, and sends more */
-    EXCHANGE_SUCCEEDED, /* it gets the reply too */
-    EXCHANGE_FAILED,
+enum attempt_verdict {
+    ATTEMPT_CONTINUES, /* the client gets the reply, and sends more */
+    ATTEMPT_SUCCEEDED, /* it gets the reply too */
+    ATTEMPT_FAILED,
     /* The broker cannot decide now. The client should connect again. */
-    EXCHANGE_UNAVAILABLE,
+    ATTEMPT_UNAVAILABLE,
 };
 
-/* Caller's memory. Zero all that is not set; exchange_end() frees the rest. */
-struct exchange {
+/* Caller's memory. Zero all that is not set; attempt_end() frees the rest. */
+struct attempt {
     enum mechanism mechanism;
     struct controller *controller;
     struct checks *checks; /* of this loop */
     struct str address;    /* the client's, without the port */
-    /* Called once for each step, perhaps inside exchange_step(). It may end the
-     * exchange. */
-    void (*done)(struct exchange *exchange);
+    /* Called once for each step, perhaps inside attempt_step(). It may end the
+     * attempt. */
+    void (*done)(struct attempt *attempt);
 
-    enum exchange_verdict verdict; /* out, with texts in the arena */
+    enum attempt_verdict verdict; /* out, with texts in the arena */
     struct str reply;
     struct str user; /* without "User:"; after a failure unproved, or null */
     const struct str *roles; /* of a token */
@@ -43,10 +43,10 @@ struct exchange {
 };
 
 /* The client's next message; borrowed until done. */
-void exchange_step(struct exchange *exchange, struct str message);
+void attempt_step(struct attempt *attempt, struct str message);
 /* The client has left during a step, which then ends sooner. */
-void exchange_abandon(struct exchange *exchange);
+void attempt_abandon(struct attempt *attempt);
 /* No step may be running. */
-void exchange_end(struct exchange *exchange);
+void attempt_end(struct attempt *attempt);
 
 #endif
