@@ -24,7 +24,6 @@ from wire import Connection
 SCRAMS = {"SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
 NUMBERS = {"SCRAM-SHA-256": 1, "SCRAM-SHA-512": 2}
 MECHANISMS = (*SCRAMS, "PLAIN")
-SECURE = {"listeners.1.tls": "auto", "listeners.1.sasl": "true"}
 BOSS = "boss"  # a superuser of each broker
 PASSWORD = "open sesame 123"  # of each user, unless a test gives another
 
@@ -236,7 +235,7 @@ def running(**settings):
     """A Secure with the superuser BOSS. Settings are those of start_broker."""
     from conftest import Broker  # only tests/it has this one
 
-    broker = Broker({**SECURE, **settings})
+    broker = Broker({"SECURE": "1", **settings})
     try:
         started = Secure(broker)
         started.add_user(BOSS, "--superuser")
