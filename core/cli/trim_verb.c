@@ -180,12 +180,13 @@ static void trim_answer(struct trim *trim, int32_t i,
         trim_tell(trim, i, part->low_watermark);
         return;
     }
-    (void)why_set(&why, err, "partition \"%.*s-%" PRId32 "\": %s",
+    (void)why_set(&why, err, "partition \"%.*s-%" PRId32 "\": %s%s",
                   STR_ARG(trim->topic->name), part->partition_index,
                   err == ERR_POLICY_VIOLATION
                       ? "records of a topic with cleanup.policy=compact can "
                         "only be replaced; set compact,delete to trim it"
-                      : err_text(err));
+                      : err_text(err),
+                  client_remedy(err));
     trim->code = cli_failed(&why);
 }
 

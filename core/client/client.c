@@ -47,6 +47,7 @@ static void client_add(struct client *client, int32_t id, struct str host,
     node->connection.stop = client->stop;
     node->connection.route = client->route.dial != NULL ? &client->route : NULL;
     node->connection.node = id;
+    node->connection.may_probe = id == CLIENT_ANY && client->route.dial == NULL;
     *last = node;
 }
 
@@ -188,6 +189,16 @@ enum err client_error(int16_t code)
     return (enum err)code;
 }
 
+const char *client_remedy(enum err err)
+{
+    return err == ERR_TOPIC_AUTHORIZATION_FAILED ||
+                   err == ERR_GROUP_AUTHORIZATION_FAILED ||
+                   err == ERR_CLUSTER_AUTHORIZATION_FAILED
+               ? "; an administrator can see the missing right with `tidemark "
+                 "acl why`"
+               : "";
+}
+
 void client_try_another(struct client *client)
 {
     if (!client->has_choice) {
@@ -233,7 +244,9 @@ static enum err client_connect_any(struct client *client,
 
     do {
         err = client_dial(client, client->any, out, why);
-        if (err == ERR_NONE || err == ERR_CANCELLED) {
+        /* A wrong password is wrong for all brokers. */
+        if (err == ERR_NONE || err == ERR_CANCELLED ||
+            err == ERR_SASL_AUTHENTICATION_FAILED) {
             break;
         }
         client_try_another(client);
@@ -358,8 +371,10 @@ enum err client_coordinator(struct client *client, struct str group,
     }
     if (!err && response.error_code != 0) {
         err = client_error(response.error_code);
-        err = why_set(why, err, "group \"%.*s\" has no coordinator: %s",
-                      STR_ARG(group), err_text(err));
+        err = why_set(
+            why, err, "group \"%.*s\"%s: %s%s", STR_ARG(group),
+            err == ERR_GROUP_AUTHORIZATION_FAILED ? "" : " has no coordinator",
+            err_text(err), client_remedy(err));
     }
     if (!err) {
         client_learn(client, response.node_id, response.host, response.port);

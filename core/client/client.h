@@ -75,6 +75,10 @@ MUST_USE enum err client_coordinator(struct client *client, struct str group,
  * ERR_UNKNOWN_SERVER_ERROR. */
 enum err client_error(int16_t code);
 
+/* The end of a message about this error: "; " and the remedy if the broker has
+ * denied a right, otherwise nothing. */
+const char *client_remedy(enum err err);
+
 /* Makes CLIENT_ANY begin with the next broker: this one may be cut off. */
 void client_try_another(struct client *client);
 /* Whether there are several brokers, and a failover may mend this error. */

@@ -20,11 +20,11 @@ enum err client_topic_error(enum err err, struct str topic, struct str detail,
             STR_LIT("a partition has no leader: see `tidemark cluster status`");
     }
     if (detail.len > 0) {
-        return why_set(why, err, "topic \"%.*s\": %.*s", STR_ARG(topic),
-                       STR_ARG(detail));
+        return why_set(why, err, "topic \"%.*s\": %.*s%s", STR_ARG(topic),
+                       STR_ARG(detail), client_remedy(err));
     }
-    return why_set(why, err, "topic \"%.*s\": %s (%s)", STR_ARG(topic),
-                   err_text(err), err_name(err));
+    return why_set(why, err, "topic \"%.*s\": %s (%s)%s", STR_ARG(topic),
+                   err_text(err), err_name(err), client_remedy(err));
 }
 
 enum err client_topic_unknown(struct client *client, struct str topic,

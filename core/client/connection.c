@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "client/connection.h"
+#include "net/tls_client.h"
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
@@ -52,6 +53,8 @@ void connection_fini(struct connection *connection)
 
 void connection_close(struct connection *connection)
 {
+    tls_free(connection->tls);
+    connection->tls = NULL;
     if (connection->fd >= 0) {
         close(connection->fd);
         connection->fd = -1;
@@ -61,7 +64,12 @@ void connection_close(struct connection *connection)
 bool connection_is_open(const struct connection *connection)
 {
     struct pollfd poller = {.fd = connection->fd, .events = POLLIN};
+    size_t count;
+    char byte;
 
+    if (connection->tls != NULL) { /* TLS has messages of its own */
+        return tls_read(connection->tls, &byte, 1, &count) == TLS_WANT_READ;
+    }
     return connection->fd >= 0 && poll(&poller, 1, 0) == 0;
 }
 
@@ -205,9 +213,119 @@ static enum err connection_lost(struct connection *connection, enum err err,
                    connection->address);
 }
 
+static enum err connection_tls_failed(struct connection *connection,
+                                      struct why *why)
+{
+    const char *profile = connection->credentials->profile;
+    struct why reason = {{0}};
+
+    tls_explain(connection->tls, &reason);
+    return connection_lost(connection,
+                           why_set(why, ERR_DENIED,
+                                   "TLS with %s failed (profile \"%s\"): %s",
+                                   connection->address,
+                                   profile == NULL ? "" : profile, reason.text),
+                           why);
+}
+
+/* Does what a call of TLS asks for. ERR_NONE: it is done, or can go on. */
+static enum err connection_tls_follow(struct connection *connection,
+                                      enum tls_status status,
+                                      int64_t deadline_ms, struct why *why)
+{
+    enum err err;
+
+    if (status == TLS_DONE) {
+        return ERR_NONE;
+    }
+    if (status == TLS_FAILED) {
+        return connection_tls_failed(connection, why);
+    }
+    if (status == TLS_CLOSED) {
+        return connection_lost(connection, ERR_NONE, why);
+    }
+    err =
+        connection_wait(connection, status == TLS_WANT_READ ? POLLIN : POLLOUT,
+                        deadline_ms, why);
+    return err ? connection_lost(connection, err, why) : ERR_NONE;
+}
+
+enum err connection_start_tls(struct connection *connection, struct why *why)
+{
+    const struct credentials *credentials = connection->credentials;
+    const struct tls_client_options options = {.ca = credentials->ca_file,
+                                               .cert = credentials->cert_file,
+                                               .key = credentials->key_file};
+    int64_t deadline_ms = connection_now_ms() + CONNECTION_DIAL_MS;
+    enum tls_status status = TLS_WANT_WRITE;
+    struct tls_client *client;
+    /* For each connection, so that a renewed certificate is used. */
+    enum err err = tls_client_new(&options, &client, why);
+
+    if (err) {
+        return connection_lost(connection, err, why);
+    }
+    connection->tls =
+        tls_client_connect(client, connection->fd, connection->host);
+    tls_client_free(client);
+    while (!err && status != TLS_DONE) {
+        status = tls_handshake(connection->tls);
+        err = connection_tls_follow(connection, status, deadline_ms, why);
+    }
+    return err;
+}
+
+static enum err connection_tls_write(struct connection *connection,
+                                     struct str out, int64_t deadline_ms,
+                                     struct why *why)
+{
+    enum tls_status status = TLS_DONE;
+    enum err err = ERR_NONE;
+
+    while (!err && (out.len > 0 || status != TLS_DONE)) {
+        size_t count = MIN(out.len, (size_t)TLS_WRITE_BYTES_MAX);
+
+        if (status == TLS_DONE) {
+            status = tls_write(connection->tls, out.ptr, count);
+            out = str_sub(out.ptr + count, out.len - count);
+        } else {
+            status = tls_flush(connection->tls);
+        }
+        if (status == TLS_CLOSED) { /* an alert may say why */
+            char byte;
+
+            status = tls_read(connection->tls, &byte, 1, &count) == TLS_FAILED
+                         ? TLS_FAILED
+                         : TLS_CLOSED;
+        }
+        err = connection_tls_follow(connection, status, deadline_ms, why);
+    }
+    return err;
+}
+
+static enum err connection_tls_read(struct connection *connection, uint8_t *at,
+                                    size_t bytes, int64_t deadline_ms,
+                                    struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    while (!err && bytes > 0) {
+        size_t count = 0;
+        enum tls_status status = tls_read(connection->tls, at, bytes, &count);
+
+        at += count;
+        bytes -= count;
+        err = connection_tls_follow(connection, status, deadline_ms, why);
+    }
+    return err;
+}
+
 enum err connection_write(struct connection *connection, struct str out,
                           int64_t deadline_ms, struct why *why)
 {
+    if (connection->tls != NULL) {
+        return connection_tls_write(connection, out, deadline_ms, why);
+    }
     while (out.len > 0) {
         ssize_t count = send(connection->fd, out.ptr, out.len, MSG_NOSIGNAL);
 
@@ -232,6 +350,9 @@ enum err connection_read(struct connection *connection, void *into,
 {
     uint8_t *at = into;
 
+    if (connection->tls != NULL) {
+        return connection_tls_read(connection, at, bytes, deadline_ms, why);
+    }
     while (bytes > 0) {
         ssize_t count = read(connection->fd, at, bytes);
 

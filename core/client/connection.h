@@ -1,4 +1,4 @@
-/* connection.h - one TCP connection to a broker, with deadlines.
+/* connection.h - one connection to a broker, with deadlines and perhaps TLS.
  *
  * The socket does not block; waiting happens in poll(), so that deadlines and
  * Ctrl-C (the flag at stop) are obeyed. Closed by every failure. */
@@ -10,6 +10,8 @@
 #include "client/credentials.h"
 
 enum { CONNECTION_APIS_MAX = 128, CONNECTION_DIAL_MS = 10000 };
+
+struct tls;
 
 struct connection_range {
     int16_t min;
@@ -33,9 +35,13 @@ struct connection {
     const volatile bool *stop; /* borrowed; NULL: never stops */
     struct str client_id;      /* borrowed; null: "tidemark-cli" */
     const struct credentials *credentials; /* borrowed; NULL: none */
-    int silence_ms; /* the longest wait for a byte; 0: only deadlines count */
-    int fd;         /* -1: closed */
-    int error;      /* errno of the last connect() that failed */
+    int silence_ms;  /* the longest wait for a byte; 0: only deadlines count */
+    int fd;          /* -1: closed */
+    int error;       /* errno of the last connect() that failed */
+    struct tls *tls; /* NULL: closed, or without TLS */
+    bool may_probe;  /* it has served no request yet: see mismatch.h */
+    uint32_t mechanisms;  /* that the broker offers; 0: not known */
+    int64_t login_due_ms; /* when to log in again; 0: never */
     struct connection_range apis[CONNECTION_APIS_MAX]; /* by the exchange */
 };
 
@@ -48,12 +54,18 @@ void connection_fini(struct connection *connection);
  *         ERR_TIMEOUT, ERR_CANCELLED. */
 MUST_USE enum err connection_dial(struct connection *connection,
                                   struct why *why);
+/* Does the TLS handshake of its credentials, after connection_dial().
+ * Errors: ERR_DENIED (a certificate is refused), ERR_INVALID (a file of the
+ *         credentials), ERR_CLOSED, ERR_TIMEOUT, ERR_CANCELLED. */
+MUST_USE enum err connection_start_tls(struct connection *connection,
+                                       struct why *why);
 /* Whether it can be used: between requests a broker says nothing, so what can
  * be read is its end. */
 bool connection_is_open(const struct connection *connection);
 /* A closed one is accepted. */
 void connection_close(struct connection *connection);
-/* Errors: ERR_CLOSED, ERR_TIMEOUT, ERR_CANCELLED. */
+/* Errors: ERR_CLOSED, ERR_TIMEOUT, ERR_CANCELLED; ERR_DENIED (TLS 1.3 refuses
+ * a client certificate after the handshake). */
 MUST_USE enum err connection_write(struct connection *connection,
                                    struct str out, int64_t deadline_ms,
                                    struct why *why);

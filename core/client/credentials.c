@@ -9,6 +9,11 @@
 
 enum { CREDENTIALS_FILE_BYTES_MAX = 64 << 10 }; /* tokens can be long */
 
+bool credentials_use_tls(const struct credentials *credentials)
+{
+    return credentials != NULL && credentials->uses_tls;
+}
+
 bool credentials_use_sasl(const struct credentials *credentials)
 {
     return credentials != NULL &&

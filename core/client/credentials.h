@@ -22,7 +22,8 @@ struct credentials {
     const char *token_file; /* OAUTHBEARER; read again for each login */
 };
 
-/* Whether they log in with SASL. credentials: NULL is accepted. */
+/* Whether they use TLS, or log in with SASL. credentials: NULL is accepted. */
+bool credentials_use_tls(const struct credentials *credentials);
 bool credentials_use_sasl(const struct credentials *credentials);
 
 /* Reads a password or a token from a file or a pipe; "-" is standard input.

@@ -1,7 +1,7 @@
 /* exchange.c - one request over a connection, and its answer.
  *
- * 1. exchange_connect() dials and asks for the versions, where that was not
- * done.
+ * 1. exchange_connect() dials, starts TLS, asks for the versions and logs in,
+ *    unless that was done.
  * 2. exchange_begin() chooses the version and writes both headers.
  * 3. The caller writes the body.
  * 4. exchange_run() closes the frame, sends it, reads the frame of the answer
@@ -16,10 +16,14 @@
 #include "base/must.h"
 #include "base/version.h"
 #include "client/exchange.h"
+#include "client/login.h"
+#include "client/mismatch.h"
 #include "wire/api_versions.h"
 #include "wire/envelope.h"
 #include "wire/verb_request.h"
 #include <inttypes.h>
+
+enum { EXCHANGE_TLS_ALERT = 21 }; /* the first byte of that record */
 
 enum err exchange_send(struct exchange *x, struct why *why)
 {
@@ -49,6 +53,10 @@ static enum err exchange_receive(struct exchange *x, struct why *why)
         return err;
     }
     bytes = bytes_get_i32(size);
+    if (x->connection->tls == NULL && size[0] == EXCHANGE_TLS_ALERT &&
+        size[1] == 3 && x->connection->may_probe) {
+        return why_set(why, ERR_CLOSED, "%s uses TLS", x->connection->address);
+    }
     if (bytes < 4 || bytes > EXCHANGE_FRAME_BYTES_MAX) {
         return why_set(why, ERR_MALFORMED,
                        "%s does not speak Kafka's protocol without TLS (a "
@@ -75,6 +83,7 @@ static enum err exchange_receive(struct exchange *x, struct why *why)
 
 enum err exchange_run(struct exchange *x, struct why *why)
 {
+    bool is_first = x->api->key == API_API_VERSIONS;
     enum err err = exchange_send(x, why);
 
     if (!err) {
@@ -82,6 +91,14 @@ enum err exchange_run(struct exchange *x, struct why *why)
     }
     if (err) {
         connection_close(x->connection);
+    }
+    if (err == ERR_CLOSED) {
+        return mismatch_explain(x->connection,
+                                is_first ? MISMATCH_VERSIONS : MISMATCH_REQUEST,
+                                why);
+    }
+    if (!err && !is_first) {
+        x->connection->may_probe = false;
     }
     return err;
 }
@@ -205,17 +222,42 @@ static enum err exchange_versions(struct connection *connection,
     return err;
 }
 
-enum err exchange_connect(struct connection *connection, struct why *why)
+static enum err exchange_open(struct connection *connection, struct why *why)
 {
     enum err err;
 
-    if (connection_is_open(connection)) {
-        return ERR_NONE;
-    }
     connection_close(connection);
     err = connection_dial(connection, why);
+    if (!err && credentials_use_tls(connection->credentials)) {
+        err = connection_start_tls(connection, why);
+        if (err == ERR_CLOSED) {
+            return mismatch_explain(connection, MISMATCH_HANDSHAKE, why);
+        }
+    }
     if (!err) {
         err = exchange_versions(connection, why);
+    }
+    if (!err && credentials_use_sasl(connection->credentials)) {
+        err = login_run(connection, why);
+    }
+    return err;
+}
+
+enum err exchange_connect(struct connection *connection, struct why *why)
+{
+    enum err err = ERR_CLOSED;
+
+    if (connection_is_open(connection)) {
+        err = connection->login_due_ms == 0 ||
+                      connection_now_ms() < connection->login_due_ms
+                  ? ERR_NONE
+                  : login_run(connection, why);
+    }
+    if (err == ERR_CLOSED) {
+        err = exchange_open(connection, why);
+    }
+    if (err == ERR_UNSUPPORTED_SASL_MECHANISM) {
+        err = exchange_open(connection, why);
     }
     if (err) {
         connection_close(connection);

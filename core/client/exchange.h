@@ -34,8 +34,10 @@ struct exchange {
     enum err err; /* of EXCHANGE_ASK */
 };
 
-/* Connects where it is not connected, and asks for the versions.
- * Errors: those of connection_dial(), ERR_MALFORMED (that is no Kafka). */
+/* Connects if it is not connected: starts TLS, asks for the versions and logs
+ * in, as its credentials say. It logs in again shortly before a login ends.
+ * Errors: those of connection_dial(), connection_start_tls(), login_run() and
+ *         mismatch_explain(); ERR_MALFORMED (that is not Kafka). */
 MUST_USE enum err exchange_connect(struct connection *connection,
                                    struct why *why);
 /* Begins a request over a connection that is connected, in the newest version
@@ -48,7 +50,7 @@ MUST_USE enum err exchange_begin(struct exchange *x,
 /* The same for request 10000, which no broker advertises. */
 void exchange_begin_verb(struct exchange *x, struct connection *connection);
 /* Sends and waits for the answer; reader then stands behind its header.
- * Errors: ERR_CLOSED, ERR_TIMEOUT, ERR_CANCELLED, ERR_MALFORMED. */
+ * Errors: ERR_CLOSED, ERR_TIMEOUT, ERR_CANCELLED, ERR_MALFORMED, ERR_DENIED. */
 MUST_USE enum err exchange_run(struct exchange *x, struct why *why);
 /* Writes a request of the message NAME, runs it, reads the answer to its end.
  * response: what it holds is in the arena or in the frame, which is there, too.

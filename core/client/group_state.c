@@ -106,8 +106,9 @@ static void group_take_error(struct group_query *query, int16_t code,
     enum err err = client_error(code);
 
     if (err && !query->err) {
-        query->err = why_set(why, err, "%s \"%.*s\": %s", what,
-                             STR_ARG(query->name), err_text(err));
+        query->err =
+            why_set(why, err, "%s \"%.*s\": %s%s", what, STR_ARG(query->name),
+                    err_text(err), client_remedy(err));
     }
 }
 

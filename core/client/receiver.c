@@ -234,9 +234,9 @@ static enum err receiver_partition(struct receiver *receiver,
     if (err == ERR_OFFSET_OUT_OF_RANGE) {
         return receiver_out_of_range(receiver, part, why);
     }
-    (void)why_set(why, err, "\"%.*s-%" PRId32 "\": %s (%s)",
+    (void)why_set(why, err, "\"%.*s-%" PRId32 "\": %s (%s)%s",
                   STR_ARG(receiver->topic), part->index, err_text(err),
-                  err_name(err));
+                  err_name(err), client_remedy(err));
     if (err_is_retriable(err)) {
         receiver->stale = true;
         receiver->refused = err;

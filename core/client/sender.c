@@ -433,9 +433,10 @@ static enum err sender_failed(const struct sender *sender,
     if (detail.len == 0) {
         detail = str_of(err_text(err));
     }
-    return why_set(why, err, "partition \"%.*s-%d\" refused the records: %.*s",
-                   STR_ARG(sender->options.topic), part->index,
-                   STR_ARG(detail));
+    return why_set(why, err,
+                   "partition \"%.*s-%d\" refused the records: %.*s%s",
+                   STR_ARG(sender->options.topic), part->index, STR_ARG(detail),
+                   client_remedy(err));
 }
 
 /* Reads a broker's answer for each batch. After a retriable error the batch
