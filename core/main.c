@@ -9,6 +9,7 @@
 #include "cli_ops/ops_commands.h"
 #include "cli_plugin/dlq_verb.h"
 #include "cli_plugin/plugin_verb.h"
+#include "cli_security/security_commands.h"
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -40,8 +41,8 @@ static void main_hold_streams(void)
 int main(int argc, char **argv)
 {
     const struct args_group groups[] = {serve_commands, cli_commands,
-                                        ops_commands, plugin_commands,
-                                        dlq_commands};
+                                        ops_commands,   plugin_commands,
+                                        dlq_commands,   security_commands};
     const struct help help = {.groups = groups,
                               .count = ARRAY_COUNT(groups),
                               .version = "tidemark " BROKER_VERSION};

@@ -12,7 +12,6 @@
 #include "cli/group_show.h"
 #include "help/help.h"
 #include "cli/print.h"
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -303,20 +302,12 @@ static bool group_change_agree(struct group_change *change, int *code)
  * Any client can choose the name, so the shell must not run a part of it. */
 static void group_change_print_operand(struct str name)
 {
-    bool is_word = name.len > 0;
-
     if (escape_safe_bytes(name) < name.len) {
         fputs("GROUP", stdout);
         return;
     }
-    for (size_t i = 0; i < name.len; i++) {
-        is_word = is_word && (isalnum((uint8_t)name.ptr[i]) ||
-                              strchr("._-:/", name.ptr[i]) != NULL);
-    }
     fputs(name.len > 0 && name.ptr[0] == '-' ? "-- " : "", stdout);
-    fputs(is_word ? "" : "'", stdout);
-    help_print_quoted(name);
-    fputs(is_word ? "" : "'", stdout);
+    help_print_word(name);
 }
 
 /* It is done: says so, and how to take it back. */

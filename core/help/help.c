@@ -1,6 +1,7 @@
 /* help.c - see help.h. */
 #include "help/help.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 bool help_print(const struct help *help, const char *option)
@@ -58,4 +59,17 @@ void help_print_quoted(struct str text)
             putchar(text.ptr[i] == '\n' ? ' ' : text.ptr[i]);
         }
     }
+}
+
+void help_print_word(struct str text)
+{
+    bool is_plain = text.len > 0;
+
+    for (size_t i = 0; i < text.len; i++) {
+        is_plain = is_plain && (isalnum((uint8_t)text.ptr[i]) ||
+                                strchr("._-:/", text.ptr[i]) != NULL);
+    }
+    fputs(is_plain ? "" : "'", stdout);
+    help_print_quoted(text);
+    fputs(is_plain ? "" : "'", stdout);
 }

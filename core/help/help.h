@@ -29,6 +29,8 @@ struct str help_noun(const struct args_command *command);
 bool help_is_first(const struct help *help, size_t number);
 /* Prints what belongs between single quotes of a shell, on one line. */
 void help_print_quoted(struct str text);
+/* Prints one word of a shell command, in quotes if it needs them. */
+void help_print_word(struct str text);
 
 /* The pages. */
 void help_print_man(const struct help *help);

@@ -1,0 +1,274 @@
+/* security_lists.c - the verbs that read users, ACLs and quotas.
+ *
+ * Each catches up with the controller, and then reads one struct auth, so a
+ * long answer shows one moment. No row contains a key. */
+#include "admin/security_verbs.h"
+
+#include "admin/live.h"
+#include "auth/auth_json.h"
+#include "base/base64.h"
+#include "security/authorizer_core.h"
+
+/* In the arena of the call. */
+struct security_list {
+    struct admin_call *call;
+    struct controller_barrier barrier;
+    bool (*row)(struct admin_call *call);
+    const struct auth *auth; /* a reference */
+    int32_t place;           /* of the next item */
+};
+
+static void list_end(struct admin_call *call)
+{
+    const struct security_list *list = call->own;
+
+    auth_unref(list->auth);
+    admin_done(call);
+}
+
+static void list_caught_up(struct controller_barrier *barrier)
+{
+    struct security_list *list =
+        container_of(barrier, struct security_list, barrier);
+
+    list->auth = auth_ref(controller_state(barrier->controller)->auth);
+    fprintf(list->call->out, "{\"mode\":\"%s\",\"stale\":%s}",
+            auth_mode_name(authorizer_mode(list->auth)),
+            barrier->err != ERR_NONE ? "true" : "false");
+    admin_end_row(list->call);
+    admin_rows(list->call, list->row, list_end);
+}
+
+static void list_start(struct admin_call *call,
+                       bool (*row)(struct admin_call *call))
+{
+    struct security_list *list = ARENA_NEW(&call->arena, struct security_list);
+
+    call->own = list;
+    list->call = call;
+    list->row = row;
+    list->barrier.controller = call->options->controller;
+    list->barrier.done = list_caught_up;
+    controller_catch_up(&list->barrier);
+}
+
+static bool list_end_row(struct admin_call *call,
+                         const struct auth_origin *origin)
+{
+    auth_json_write_origin(call->out, origin);
+    fputc('}', call->out);
+    admin_end_row(call);
+    return true;
+}
+
+static void list_write_passwords(struct admin_call *call,
+                                 const struct auth_user *user, bool has_salts)
+{
+    int64_t now_ms =
+        env_wall_ms(loop_env(controller_loop(call->options->controller)));
+    const char *comma = "";
+
+    fputs(",\"passwords\":[", call->out);
+    for (int i = 1; i <= AUTH_MECHANISMS; i++) {
+        const struct auth_password *password =
+            auth_find_password(user, (enum auth_mechanism)i);
+
+        if (password == NULL) {
+            continue;
+        }
+        fprintf(call->out, "%s{\"mechanism\":\"%s\",\"iterations\":%d", comma,
+                auth_mechanism_name((enum auth_mechanism)i),
+                (int)password->iterations);
+        live_number(call, ",\"old_valid_until\":",
+                    password->old_id != 0 && password->old_end_ms > now_ms
+                        ? password->old_end_ms
+                        : -1);
+        if (has_salts) {
+            live_text(call,
+                      ",\"salt\":", base64_text(password->salt, &call->arena));
+        }
+        auth_json_write_origin(call->out, &password->origin);
+        fputc('}', call->out);
+        comma = ",";
+    }
+    fputc(']', call->out);
+}
+
+/* user: NULL for a superuser that has neither password nor roles. */
+static bool list_write_user(struct admin_call *call, struct str name,
+                            const struct auth_user *user,
+                            const struct auth_superuser *superuser)
+{
+    live_text(call, "{\"user\":", name);
+    fprintf(call->out, ",\"superuser\":%s,\"roles\":[",
+            superuser != NULL ? "true" : "false");
+    for (int32_t i = 0; user != NULL && i < user->roles_count; i++) {
+        live_text(call, i == 0 ? "" : ",", user->roles[i]);
+    }
+    fputc(']', call->out);
+    list_write_passwords(call, user, admin_member(call, "name") != NULL);
+    return list_end_row(call,
+                        user != NULL ? &user->origin : &superuser->origin);
+}
+
+static const struct auth_superuser *list_find_superuser(const struct auth *auth,
+                                                        struct str name)
+{
+    char principal[ACL_TEXT_BYTES_MAX + 8];
+
+    snprintf(principal, sizeof(principal), "User:%.*s", STR_ARG(name));
+    return auth_find_superuser(auth, str_of(principal));
+}
+
+static bool list_named_user_row(struct admin_call *call)
+{
+    struct security_list *list = call->own;
+    struct str name = admin_text(call, "name");
+    const struct auth_user *user = auth_find_user(list->auth, name);
+    const struct auth_superuser *superuser =
+        list_find_superuser(list->auth, name);
+
+    return list->place++ == 0 && (user != NULL || superuser != NULL) &&
+           list_write_user(call, name, user, superuser);
+}
+
+/* The users, then the other superusers. A role keeps its "Role:". */
+static bool list_user_row(struct admin_call *call)
+{
+    struct security_list *list = call->own;
+    const struct auth_user *user = auth_user_at(list->auth, list->place);
+    int32_t users_count = auth_count(list->auth, AUTH_USERS);
+    const struct auth_superuser *superuser;
+
+    if (user != NULL) {
+        list->place++;
+        return list_write_user(call, user->name, user,
+                               list_find_superuser(list->auth, user->name));
+    }
+    while ((superuser = auth_superuser_at(
+                list->auth, list->place++ - users_count)) != NULL) {
+        struct str name = superuser->principal;
+        bool is_user = name.len > 5 && memcmp(name.ptr, "User:", 5) == 0;
+
+        name = is_user ? str_sub(name.ptr + 5, name.len - 5) : name;
+        if (!is_user || auth_find_user(list->auth, name) == NULL) {
+            return list_write_user(call, name, NULL, superuser);
+        }
+    }
+    return false;
+}
+
+void security_list_users(struct admin_call *call)
+{
+    list_start(call, admin_text(call, "name").len > 0 ? list_named_user_row
+                                                      : list_user_row);
+}
+
+static bool list_acl_row(struct admin_call *call)
+{
+    struct security_list *list = call->own;
+    struct str principal = admin_text(call, "principal");
+    const struct acl *acl;
+
+    while ((acl = auth_acl_at(list->auth, list->place++)) != NULL) {
+        if (str_is_null(principal) || str_eq(principal, acl->principal)) {
+            fputc('{', call->out);
+            auth_json_write_acl(call->out, acl);
+            return list_end_row(call, &acl->origin);
+        }
+    }
+    return false;
+}
+
+void security_list_acls(struct admin_call *call)
+{
+    list_start(call, list_acl_row);
+}
+
+static bool list_quota_row(struct admin_call *call)
+{
+    struct security_list *list = call->own;
+    const struct auth_quota *quota = auth_quota_at(list->auth, list->place++);
+
+    if (quota == NULL) {
+        return false;
+    }
+    live_text(call, "{\"user\":", quota->user);
+    live_text(call, ",\"client_id\":", quota->client_id);
+    live_number(call,
+                ",\"produce\":", quota->produce > 0 ? quota->produce : -1);
+    live_number(call,
+                ",\"consume\":", quota->consume > 0 ? quota->consume : -1);
+    return list_end_row(call, &quota->origin);
+}
+
+void security_list_quotas(struct admin_call *call)
+{
+    list_start(call, list_quota_row);
+}
+
+static struct principal list_read_principal(struct admin_call *call,
+                                            const struct acl *asked)
+{
+    const struct jsontree *list = jsontree_member(call->request, "roles");
+    struct str *roles =
+        arena_array(&call->arena, AUTH_ROLES_MAX, sizeof(*roles));
+    struct principal principal = {
+        .name = asked->principal,
+        .roles = roles,
+        .address = principal_parse_address(
+            str_is_null(asked->host) ? STR_LIT("") : asked->host),
+        .has_logged_in = true};
+
+    for (const struct jsontree *at = list->first;
+         at != NULL && principal.roles_count < AUTH_ROLES_MAX; at = at->next) {
+        if (at->kind == JSONTREE_TEXT) {
+            roles[principal.roles_count++] = at->text;
+        }
+    }
+    return principal;
+}
+
+static bool list_verdict_row(struct admin_call *call)
+{
+    struct security_list *list = call->own;
+    struct acl asked = auth_json_read_acl(call->request);
+    struct access access = {asked.operation, asked.resource, asked.name};
+    struct principal principal;
+    struct verdict verdict;
+
+    if (list->place++ > 0) {
+        return false;
+    }
+    principal = list_read_principal(call, &asked);
+    verdict = authorizer_decide(list->auth, &principal, &access);
+    fprintf(call->out, "{\"allowed\":%s",
+            verdict.is_allowed ? "true" : "false");
+    live_text(call,
+              ",\"reason\":", verdict_text(&verdict, &access, &call->arena));
+    live_text(call, ",\"mode\":",
+              str_of(auth_mode_name(authorizer_mode(list->auth))));
+    fputs(verdict.acl == NULL ? ",\"acl\":null" : ",\"acl\":{", call->out);
+    if (verdict.acl != NULL) {
+        auth_json_write_acl(call->out, verdict.acl);
+        auth_json_write_origin(call->out, &verdict.acl->origin);
+        fputc('}', call->out);
+    }
+    fputc('}', call->out);
+    admin_end_row(call);
+    return true;
+}
+
+void security_check_acl(struct admin_call *call)
+{
+    struct acl asked = auth_json_read_acl(call->request);
+
+    if (asked.principal.len == 0 || asked.name.len == 0 ||
+        asked.operation <= ACL_OPERATION_ANY ||
+        asked.resource <= ACL_RESOURCE_ANY) {
+        admin_fail(call, "expected \"principal\", \"operation\", "
+                         "\"resource_type\" and \"resource\"");
+        return;
+    }
+    list_start(call, list_verdict_row);
+}

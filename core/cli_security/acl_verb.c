@@ -1,0 +1,388 @@
+/* acl_verb.c - `tidemark acl allow`, `deny`, `remove`, `list` and `check`. */
+#include "cli_security/security_commands.h"
+
+#include "auth/auth_json.h"
+#include "base/jsonwrite.h"
+#include "base/memtext.h"
+#include "cli/cli_private.h"
+#include "cli_security/security_job.h"
+#include "security/principal_core.h"
+
+#include <ctype.h>
+
+/* The operands and options of a command. */
+struct acl_job {
+    struct security_job job;
+    struct str principal; /* null: not given */
+    struct str host;      /* the same */
+    enum acl_operation *operations;
+    size_t operations_count;
+    struct acl *resources; /* resource, pattern and name of each */
+    size_t resources_count;
+};
+
+/* "shop" is short for "User:shop". */
+static struct str acl_read_principal(struct acl_job *acl, const char *text)
+{
+    struct str principal =
+        strchr(text, ':') != NULL
+            ? str_of(text)
+            : arena_printf(acl->job.args->arena, "User:%s", text);
+    struct why why = {{0}};
+
+    if (acl_check_principal(principal, &why)) {
+        security_job_misused(&acl->job, "%s", why.text);
+    }
+    return principal;
+}
+
+/* Also accepts "describe-configs" and Kafka's "DescribeConfigs". */
+static enum acl_operation acl_find_operation(const char *text)
+{
+    for (int i = ACL_ALL; i <= ACL_TWO_PHASE_COMMIT; i++) {
+        const char *name = acl_operation_name((enum acl_operation)i);
+        const char *at = text;
+
+        while (*name != '\0' &&
+               (*name == '_' || *name == tolower((unsigned char)*at))) {
+            at += *name != '_' || *at == '_' || *at == '-' ? 1 : 0;
+            name++;
+        }
+        if (*name == '\0' && *at == '\0') {
+            return (enum acl_operation)i;
+        }
+    }
+    return ACL_OPERATION_UNKNOWN;
+}
+
+static void acl_read_operations(struct acl_job *acl)
+{
+    const struct args *args = acl->job.args;
+
+    acl->operations =
+        arena_array(args->arena, args->operand_count, sizeof(*acl->operations));
+    for (size_t i = 1; i < args->operand_count; i++) {
+        enum acl_operation operation = acl_find_operation(args->operands[i]);
+
+        if (operation == ACL_OPERATION_UNKNOWN) {
+            security_job_misused(
+                &acl->job,
+                "\"%s\" is not an operation: use read, write, create, delete, "
+                "alter, describe, describe_configs, alter_configs or all",
+                args->operands[i]);
+        }
+        acl->operations[acl->operations_count++] = operation;
+    }
+}
+
+static void acl_read_resources(struct acl_job *acl)
+{
+    static const struct {
+        const char *option;
+        enum acl_resource resource;
+    } kinds[] = {{"topic", ACL_TOPIC},
+                 {"group", ACL_GROUP},
+                 {"transactional-id", ACL_TRANSACTIONAL_ID},
+                 {"cluster", ACL_CLUSTER}};
+    const struct args *args = acl->job.args;
+
+    acl->resources =
+        arena_array(args->arena, args->given_count, sizeof(*acl->resources));
+    for (size_t k = 0; k < ARRAY_COUNT(kinds); k++) {
+        size_t count;
+        const char *const *names = args_values(args, kinds[k].option, &count);
+
+        for (size_t i = 0; i < count; i++) {
+            struct acl *resource = &acl->resources[acl->resources_count++];
+
+            resource->resource = kinds[k].resource;
+            security_job_name_acl(&acl->job, resource,
+                                  names[i] == NULL ? ACL_CLUSTER_NAME
+                                                   : names[i]);
+        }
+    }
+}
+
+static struct acl_job acl_read(const struct args *args)
+{
+    struct acl_job acl = {.job.args = args};
+
+    if (args->operand_count > 0) {
+        acl.principal = acl_read_principal(&acl, args->operands[0]);
+    }
+    acl_read_operations(&acl);
+    acl_read_resources(&acl);
+    return acl;
+}
+
+static void acl_warn_mode(const struct security_job *job)
+{
+    if (job->code == ARGS_DONE && job->mode == AUTH_MODE_OFF) {
+        print_warning("security.mode is \"off\", so Kafka clients are allowed "
+                      "everything");
+    } else if (job->code == ARGS_DONE && job->mode == AUTH_MODE_AUDIT) {
+        print_warning("security.mode is \"audit\", so denied requests of Kafka "
+                      "clients are only recorded");
+    }
+}
+
+/* Prints the ACLs of the batch. result: "added" or "removed". */
+static void acl_print_changes(const struct security_job *job,
+                              const char *result)
+{
+    for (size_t i = 0; i < job->changes_count; i++) {
+        const struct acl *acl = &job->changes[i].acl;
+
+        if (security_job_prints_json(job)) {
+            putchar('{');
+            auth_json_write_acl(stdout, acl);
+            printf(",\"%s\":true}\n", result);
+        } else if (security_job_prints_text(job)) {
+            printf("%s: %.*s\n", result,
+                   STR_ARG(acl_text(acl, job->args->arena)));
+        }
+    }
+    fflush(stdout); /* before any warning */
+}
+
+/* Kafka stores such ACLs too, but they would never match. */
+static void acl_check_useful(struct acl_job *acl)
+{
+    struct acl_network network;
+
+    if (acl->resources_count == 0) {
+        security_job_misused(&acl->job, "name a resource: --topic, --group, "
+                                        "--transactional-id or --cluster");
+    }
+    if (strncmp(acl->principal.ptr, "User:", 5) != 0 &&
+        strncmp(acl->principal.ptr, "Role:", 5) != 0) {
+        security_job_misused(&acl->job, "\"%s\" is not User:NAME or Role:NAME",
+                             acl->principal.ptr);
+    }
+    if (!str_is_null(acl->host) && !acl_network_parse(acl->host, &network)) {
+        security_job_misused(
+            &acl->job,
+            "--host: expected an IP address or a network, such "
+            "as 10.0.0.0/8, got \"%s\"",
+            acl->host.ptr);
+    }
+}
+
+static int acl_add(const struct args *args, enum acl_permission permission)
+{
+    struct acl_job acl = acl_read(args);
+
+    acl.host = str_of(args_value(args, "host"));
+    acl_check_useful(&acl);
+    for (size_t r = 0; r < acl.resources_count; r++) {
+        struct auth_change change = {.kind = AUTH_ADD_ACL,
+                                     .acl = acl.resources[r]};
+
+        change.acl.principal = acl.principal;
+        change.acl.host = str_is_null(acl.host) ? STR_LIT("*") : acl.host;
+        change.acl.permission = permission;
+        for (size_t o = 0; o < acl.operations_count; o++) {
+            change.acl.operation = acl.operations[o];
+            security_job_add(&acl.job, &change);
+        }
+    }
+    (void)security_job_list(&acl.job, "acl.list", "principal",
+                            STR_LIT("")); /* the mode */
+    security_job_send(&acl.job);
+    acl_print_changes(&acl.job, "added");
+    acl_warn_mode(&acl.job);
+    return security_job_end(&acl.job);
+}
+
+int acl_verb_allow(const struct args *args)
+{
+    return acl_add(args, ACL_ALLOW);
+}
+
+int acl_verb_deny(const struct args *args)
+{
+    return acl_add(args, ACL_DENY);
+}
+
+/* Whether the ACL fits the host, operations and resources, as far as they are
+ * given. by_name: a plain name also selects the prefixes that match it. */
+static bool acl_is_selected(const struct acl_job *acl, const struct acl *stored,
+                            bool by_name)
+{
+    bool has_operation = acl->operations_count == 0;
+    bool has_resource = acl->resources_count == 0;
+
+    for (size_t i = 0; i < acl->operations_count; i++) {
+        has_operation |= stored->operation == acl->operations[i];
+    }
+    for (size_t i = 0; i < acl->resources_count; i++) {
+        struct acl filter = acl->resources[i];
+
+        filter.operation = ACL_OPERATION_ANY;
+        filter.permission = ACL_PERMISSION_ANY;
+        filter.pattern = by_name ? ACL_PATTERN_MATCH : filter.pattern;
+        has_resource |= acl_matches(stored, &filter);
+    }
+    return has_operation && has_resource &&
+           (str_is_null(acl->host) || str_eq(acl->host, stored->host));
+}
+
+static void acl_confirm_removal(struct security_job *job)
+{
+    struct memtext question;
+    FILE *out = memtext_open(&question);
+
+    for (size_t i = 0; i < job->changes_count; i++) {
+        fprintf(out, "  %.*s\n",
+                STR_ARG(acl_text(&job->changes[i].acl, job->args->arena)));
+    }
+    fputs(job->changes_count == 1 ? "Remove this ACL?" : "Remove these ACLs?",
+          out);
+    security_job_confirm(job, memtext_get(&question).ptr);
+    memtext_free(&question);
+}
+
+/* Removing a denial grants a right, so a command removes only one kind: the
+ * denials if --deny is given, or if it names nothing but denials. */
+static enum acl_permission acl_removed_kind(const struct acl_job *acl,
+                                            const struct security_row *rows)
+{
+    if (args_has(acl->job.args, "deny")) {
+        return ACL_DENY;
+    }
+    for (const struct security_row *row = rows; row != NULL; row = row->next) {
+        struct acl stored = auth_json_read_acl(row->tree);
+
+        if (stored.permission == ACL_ALLOW &&
+            acl_is_selected(acl, &stored, false)) {
+            return ACL_ALLOW;
+        }
+    }
+    return acl->operations_count > 0 && acl->resources_count > 0 ? ACL_DENY
+                                                                 : ACL_ALLOW;
+}
+
+int acl_verb_remove(const struct args *args)
+{
+    struct acl_job acl = acl_read(args);
+    const struct security_row *rows =
+        security_job_list(&acl.job, "acl.list", "principal", acl.principal);
+    enum acl_permission permission;
+
+    acl.host = str_of(args_value(args, "host"));
+    permission = acl_removed_kind(&acl, rows);
+    for (const struct security_row *row = rows; row != NULL; row = row->next) {
+        struct auth_change change = {.kind = AUTH_REMOVE_ACL,
+                                     .acl = auth_json_read_acl(row->tree)};
+
+        if (change.acl.permission == permission &&
+            acl_is_selected(&acl, &change.acl, false)) {
+            security_row_warn_declared(row->tree, "this ACL", args->arena);
+            security_job_add(&acl.job, &change);
+        }
+    }
+    if (acl.job.changes_count == 0) {
+        security_job_fail(&acl.job,
+                          "no ACL matches: see `tidemark acl list %s`",
+                          acl.principal.ptr);
+    }
+    acl_confirm_removal(&acl.job);
+    security_job_send(&acl.job);
+    acl_print_changes(&acl.job, "removed");
+    return security_job_end(&acl.job);
+}
+
+int acl_verb_list(const struct args *args)
+{
+    struct acl_job acl = acl_read(args);
+    struct print_table table = {.arena = args->arena,
+                                .titles = {"PRINCIPAL", "PERMISSION",
+                                           "OPERATION", "TYPE", "RESOURCE",
+                                           "HOST", "SOURCE"},
+                                .columns = 7};
+
+    for (const struct security_row *row = security_job_list(
+             &acl.job, "acl.list", "principal", acl.principal);
+         row != NULL; row = row->next) {
+        struct acl stored = auth_json_read_acl(row->tree);
+        struct str cells[] = {stored.principal,
+                              str_of(acl_permission_name(stored.permission)),
+                              str_of(acl_operation_name(stored.operation)),
+                              str_of(acl_resource_name(stored.resource)),
+                              acl_name_text(&stored, args->arena),
+                              stored.host,
+                              security_row_source(row->tree, args->arena)};
+
+        if (acl_is_selected(&acl, &stored, true)) {
+            security_job_show_row(&acl.job, &table, row, cells);
+        }
+    }
+    security_job_show_table(&acl.job, &table, "no ACLs");
+    acl_warn_mode(&acl.job);
+    return security_job_end(&acl.job);
+}
+
+static const struct security_row *acl_ask_verdict(struct acl_job *acl)
+{
+    struct acl asked = acl->resources[0];
+    const struct security_row *row;
+    struct memtext request;
+    FILE *out = memtext_open(&request);
+    size_t count;
+    const char *const *roles = args_values(acl->job.args, "role", &count);
+
+    asked.name = acl_name_text(&asked, acl->job.args->arena);
+    asked.principal = acl->principal;
+    asked.host = acl->host;
+    asked.operation = acl->operations[0];
+    fputs("{\"verb\":\"acl.check\",", out);
+    auth_json_write_acl(out, &asked);
+    fputs(",\"roles\":[", out);
+    for (size_t i = 0; i < count; i++) {
+        fputs(i == 0 ? "" : ",", out);
+        jsonwrite_text(out, str_of(roles[i]));
+    }
+    fputs("]}", out);
+    row = security_job_ask(&acl->job, memtext_get(&request));
+    memtext_free(&request);
+    return row;
+}
+
+int acl_verb_check(const struct args *args)
+{
+    struct acl_job acl = acl_read(args);
+    const struct security_row *row = NULL;
+    bool is_allowed;
+
+    acl.host = str_of(args_value(args, "host"));
+    acl_check_useful(&acl);
+    if (acl.resources_count > 1) {
+        security_job_misused(&acl.job, "name only one resource");
+    }
+    if (!str_is_null(acl.host) && !principal_parse_address(acl.host).is_known) {
+        security_job_misused(&acl.job,
+                             "--host: expected one IP address, got \"%s\"",
+                             acl.host.ptr);
+    }
+    row = acl.job.code == ARGS_DONE ? acl_ask_verdict(&acl) : NULL;
+    is_allowed =
+        row != NULL && jsontree_member(row->tree, "allowed")->whole != 0;
+    if (row != NULL && security_job_prints_json(&acl.job)) {
+        printf("%s\n", row->text.ptr);
+    } else if (row != NULL) {
+        struct str place =
+            security_row_place(jsontree_member(row->tree, "acl"), args->arena);
+
+        printf("%s: %.*s%s\n", is_allowed ? "allowed" : "denied",
+               STR_ARG(jsontree_member(row->tree, "reason")->text),
+               place.len == 0
+                   ? ""
+                   : arena_printf(args->arena, " (%.*s)", STR_ARG(place)).ptr);
+    }
+    fflush(stdout);
+    acl_warn_mode(&acl.job);
+    if (acl.job.code == ARGS_DONE && !is_allowed) {
+        acl.job.code = ARGS_FAILED;
+    }
+    return security_job_end(&acl.job);
+}

@@ -1,0 +1,147 @@
+/* quota_verb.c - `tidemark quota set`, `remove` and `list`. */
+#include "cli_security/security_commands.h"
+
+#include "base/units.h"
+#include "cli_security/security_job.h"
+
+#include <inttypes.h>
+
+static struct auth_change quota_read_entity(struct security_job *job)
+{
+    struct auth_change change = {
+        .kind = AUTH_SET_QUOTA,
+        .quota = {.user = str_of(args_value(job->args, "user")),
+                  .client_id = str_of(args_value(job->args, "client-id"))}};
+    struct str *user = &change.quota.user;
+
+    if (user->len > 5 && memcmp(user->ptr, "User:", 5) == 0) {
+        *user = str_of(user->ptr + 5);
+    }
+    if (str_is_null(*user) && str_is_null(change.quota.client_id)) {
+        security_job_misused(job, "give --user, --client-id or both");
+    }
+    return change;
+}
+
+static int64_t quota_read_rate(struct security_job *job, const char *option)
+{
+    const char *text = args_value(job->args, option);
+    int64_t bytes = AUTH_RATE_KEEP;
+
+    if (text != NULL && (!units_size(str_of(text), &bytes) || bytes < 1)) {
+        security_job_misused(job,
+                             "--%s: expected bytes a second above 0, such as "
+                             "10MiB, got \"%s\"",
+                             option, text);
+    }
+    return bytes;
+}
+
+/* NULL: there is no such quota. */
+static const struct security_row *quota_find(struct security_job *job,
+                                             const struct auth_quota *quota)
+{
+    const struct security_row *row =
+        security_job_list(job, "quota.list", NULL, STR_NULL);
+
+    while (row != NULL &&
+           !(str_eq(jsontree_member(row->tree, "user")->text, quota->user) &&
+             str_eq(jsontree_member(row->tree, "client_id")->text,
+                    quota->client_id))) {
+        row = row->next;
+    }
+    return row;
+}
+
+/* result: "set" or "removed". */
+static int quota_send(struct security_job *job,
+                      const struct auth_change *change,
+                      const struct security_row *old, const char *result)
+{
+    security_job_add(job, change);
+    security_job_send(job);
+    if (security_job_prints_json(job)) {
+        fputs("{\"user\":", stdout);
+        print_json_text(stdout, change->quota.user);
+        fputs(",\"client_id\":", stdout);
+        print_json_text(stdout, change->quota.client_id);
+        printf(",\"%s\":true}\n", result);
+    } else if (security_job_prints_text(job)) {
+        printf("%.*s\n", STR_ARG(auth_change_text(change, job->args->arena)));
+    }
+    if (job->code == ARGS_DONE && old != NULL) {
+        security_row_warn_declared(old->tree, "this quota", job->args->arena);
+    }
+    return security_job_end(job);
+}
+
+int quota_verb_set(const struct args *args)
+{
+    struct security_job job = {.args = args};
+    struct auth_change change = quota_read_entity(&job);
+
+    change.quota.produce = quota_read_rate(&job, "produce");
+    change.quota.consume = quota_read_rate(&job, "consume");
+    if (!args_has(args, "produce") && !args_has(args, "consume")) {
+        security_job_misused(&job, "give --produce, --consume or both");
+    }
+    return quota_send(&job, &change, quota_find(&job, &change.quota), "set");
+}
+
+int quota_verb_remove(const struct args *args)
+{
+    struct security_job job = {.args = args};
+    struct auth_change change = quota_read_entity(&job);
+    const struct security_row *old = quota_find(&job, &change.quota);
+
+    if (args_has(args, "produce") != args_has(args, "consume")) {
+        change.quota.produce = args_has(args, "produce") ? 0 : AUTH_RATE_KEEP;
+        change.quota.consume = args_has(args, "consume") ? 0 : AUTH_RATE_KEEP;
+    }
+    if (old == NULL) {
+        security_job_fail(&job,
+                          "there is no such quota: see `tidemark quota list`");
+    }
+    return quota_send(&job, &change, old, "removed");
+}
+
+static struct str quota_name_cell(const struct jsontree *row, const char *name)
+{
+    struct str text = jsontree_member(row, name)->text;
+
+    return str_is_null(text) ? STR_LIT("-") : text;
+}
+
+static struct str quota_rate_cell(const struct jsontree *row, const char *name,
+                                  struct arena *arena)
+{
+    int64_t bytes = jsontree_number(row, name);
+
+    return bytes <= 0
+               ? STR_LIT("-")
+               : arena_printf(arena, "%s/s", units_size_text(arena, bytes));
+}
+
+int quota_verb_list(const struct args *args)
+{
+    struct security_job job = {.args = args};
+    struct print_table table = {
+        .arena = args->arena,
+        .titles = {"USER", "CLIENT ID", "PRODUCE", "CONSUME", "SOURCE"},
+        .columns = 5};
+
+    for (const struct security_row *row =
+             security_job_list(&job, "quota.list", NULL, STR_NULL);
+         row != NULL; row = row->next) {
+        struct str cells[] = {
+            quota_name_cell(row->tree, "user"),
+            quota_name_cell(row->tree, "client_id"),
+            quota_rate_cell(row->tree, "produce", args->arena),
+            quota_rate_cell(row->tree, "consume", args->arena),
+            security_row_source(row->tree, args->arena)};
+
+        security_job_show_row(&job, &table, row, cells);
+    }
+    security_job_show_table(&job, &table, "no quotas");
+    return security_job_end(&job);
+}

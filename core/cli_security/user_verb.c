@@ -1,0 +1,496 @@
+/* user_verb.c - `tidemark user add`, `passwd`, `alter`, `delete` and `list`.
+ *
+ * The password is salted here, so the broker gets only its keys. */
+#include "cli_security/security_commands.h"
+
+#include "admin/security_verbs.h"
+#include "auth/auth_json.h"
+#include "base/base64.h"
+#include "base/must.h"
+#include "base/scram.h"
+#include "base/units.h"
+#include "cli/print.h"
+#include "cli_security/client_settings.h"
+#include "client/credentials.h"
+
+#include <sys/random.h>
+
+enum { USER_PASSWORD_LETTERS = 26 }; /* 130 bits */
+
+struct user_job {
+    struct security_job job;
+    struct arena *arena;
+    struct str name;
+    struct str principal;
+    const struct jsontree *stored; /* its row of user.list; NULL: it is new */
+    const char *password;
+    bool is_random;
+};
+
+/* Accepts "User:shop" too, as `acl` writes it. */
+static void user_select(struct user_job *user, const char *operand)
+{
+    const struct security_row *row;
+
+    user->arena = user->job.args->arena;
+    user->name = str_of(operand + (strncmp(operand, "User:", 5) == 0 ? 5 : 0));
+    user->principal = arena_printf(user->arena, "User:%s", user->name.ptr);
+    if (user->name.len == 0) {
+        security_job_misused(&user->job, "the name of the user is empty");
+    }
+    row = security_job_list(&user->job, "user.list", "name", user->name);
+    user->stored = row == NULL ? NULL : row->tree;
+}
+
+static void user_select_stored(struct user_job *user, const char *operand)
+{
+    user_select(user, operand);
+    if (user->stored == NULL) {
+        security_job_fail(
+            &user->job, "user \"%s\" does not exist: see `tidemark user list`",
+            user->name.ptr);
+    }
+}
+
+/* Only letters and digits, so that no config file or shell needs escapes. */
+static const char *user_random_password(struct arena *arena)
+{
+    static const char letters[] = "abcdefghijkmnpqrstuvwxyz23456789";
+    char *out = arena_alloc(arena, USER_PASSWORD_LETTERS + 1);
+
+    must(getrandom(out, USER_PASSWORD_LETTERS, 0) == USER_PASSWORD_LETTERS);
+    for (size_t i = 0; i < USER_PASSWORD_LETTERS; i++) {
+        out[i] = letters[(uint8_t)out[i] % (sizeof(letters) - 1)];
+    }
+    return out;
+}
+
+/* The stored password of the mechanism; NULL: there is none. */
+static const struct jsontree *user_find_password(const struct user_job *user,
+                                                 enum scram_mechanism mechanism)
+{
+    const struct jsontree *at =
+        user->stored == NULL
+            ? NULL
+            : jsontree_member(user->stored, "passwords")->first;
+
+    while (at != NULL && !str_eq(jsontree_member(at, "mechanism")->text,
+                                 str_of(scram_name(mechanism)))) {
+        at = at->next;
+    }
+    return at;
+}
+
+/* SCRAM names one salt before the client's proof, so two valid passwords must
+ * share it. */
+static void user_add_keys(struct user_job *user, enum scram_mechanism mechanism)
+{
+    const struct jsontree *old =
+        user->job.keep_old_ms > 0 ? user_find_password(user, mechanism) : NULL;
+    size_t bytes = scram_key_bytes(mechanism);
+    char *secret = arena_raw(user->arena, 2 * bytes);
+    char *salt = arena_raw(user->arena, SCRAM_SALT_BYTES);
+    struct auth_change change = {
+        .kind = AUTH_SET_PASSWORD,
+        .name = user->name,
+        .password = {.mechanism = (enum auth_mechanism)mechanism,
+                     .iterations = SCRAM_ITERATIONS,
+                     .salt = str_sub(salt, SCRAM_SALT_BYTES)},
+        .secret = str_sub(secret, 2 * bytes)};
+    struct scram_keys keys;
+
+    must(getrandom(salt, SCRAM_SALT_BYTES, 0) == SCRAM_SALT_BYTES);
+    if (old != NULL) {
+        int64_t iterations = jsontree_number(old, "iterations");
+
+        if (iterations < 1 || iterations > SCRAM_ITERATIONS_MAX ||
+            !base64_read(jsontree_member(old, "salt")->text, user->arena,
+                         &change.password.salt) ||
+            change.password.salt.len > SCRAM_SALT_BYTES_MAX) {
+            security_job_fail(&user->job, "the old password has an unusual "
+                                          "salt: leave out --keep-old");
+            return;
+        }
+        change.password.iterations = (int32_t)iterations;
+        change.password.old_end_ms = 1; /* the broker sets the time */
+    }
+    scram_keys_of_password(mechanism, str_of(user->password),
+                           change.password.salt, change.password.iterations,
+                           &keys);
+    memcpy(secret, keys.stored_key, bytes);
+    memcpy(secret + bytes, keys.server_key, bytes);
+    security_job_add(&user->job, &change);
+}
+
+static void user_add_password(struct user_job *user)
+{
+    const char *path = args_value(user->job.args, "password-file");
+    struct why why = {{0}};
+
+    user->is_random = path == NULL;
+    if (user->job.code != ARGS_DONE) {
+        return;
+    }
+    if (user->is_random) {
+        user->password = user_random_password(user->arena);
+    } else if (credentials_read_secret(path, user->arena, &user->password,
+                                       &why)) {
+        security_job_fail(&user->job, "--password-file: %s", why.text);
+        return;
+    }
+    user_add_keys(user, SCRAM_SHA_256);
+    user_add_keys(user, SCRAM_SHA_512);
+}
+
+static void user_change_roles(struct user_job *user, const char *option,
+                              enum auth_change_kind kind)
+{
+    size_t count;
+    const char *const *roles = args_values(user->job.args, option, &count);
+
+    for (size_t i = 0; i < count; i++) {
+        size_t skipped = strncmp(roles[i], "Role:", 5) == 0 ? 5 : 0;
+
+        security_job_add(&user->job, &(struct auth_change){
+                                         .kind = kind,
+                                         .name = user->name,
+                                         .role = str_of(roles[i] + skipped)});
+    }
+}
+
+static void user_change_superuser(struct user_job *user,
+                                  enum auth_change_kind kind)
+{
+    security_job_add(&user->job, &(struct auth_change){
+                                     .kind = kind, .name = user->principal});
+}
+
+static void user_allow(struct user_job *user, const char *option,
+                       enum acl_operation operation, enum acl_resource resource)
+{
+    size_t count;
+    const char *const *names = args_values(user->job.args, option, &count);
+    struct auth_change change = {.kind = AUTH_ADD_ACL,
+                                 .acl = {.resource = resource,
+                                         .principal = user->principal,
+                                         .host = STR_LIT("*"),
+                                         .operation = operation,
+                                         .permission = ACL_ALLOW}};
+
+    for (size_t i = 0; i < count; i++) {
+        security_job_name_acl(&user->job, &change.acl, names[i]);
+        security_job_add(&user->job, &change);
+    }
+}
+
+/* A line for each change of rights in the batch. */
+static void user_print_rights(const struct user_job *user)
+{
+    for (size_t i = 0; i < user->job.changes_count; i++) {
+        const struct auth_change *change = &user->job.changes[i];
+
+        if (change->kind == AUTH_ADD_ACL) {
+            printf("  %.*s\n", STR_ARG(acl_text(&change->acl, user->arena)));
+        } else if (change->kind != AUTH_ADD_USER &&
+                   change->kind != AUTH_REMOVE_USER &&
+                   change->kind != AUTH_SET_PASSWORD) {
+            printf("  %.*s\n", STR_ARG(auth_change_text(change, user->arena)));
+        }
+    }
+}
+
+/* Begins the JSON object of a result. */
+static void user_print_json(const struct user_job *user, const char *result)
+{
+    fputs("{\"user\":", stdout);
+    print_json_text(stdout, user->name);
+    printf(",\"%s\":true", result);
+}
+
+/* A password from a file is not printed. */
+static void user_print_login(const struct user_job *user, const char *result,
+                             struct client_settings *settings)
+{
+    settings->user = user->name.ptr;
+    settings->password = user->is_random ? user->password : "PASSWORD";
+    if (security_job_prints_json(&user->job)) {
+        user_print_json(user, result);
+        fputs(",\"password\":", stdout);
+        print_json_text(stdout,
+                        str_of(user->is_random ? user->password : NULL));
+        client_settings_print_json(settings, user->arena);
+        puts("}");
+    }
+    if (security_job_prints_text(&user->job) && user->is_random) {
+        printf("\npassword: %s\nSave it now: it cannot be shown again.\n",
+               user->password);
+    }
+    if (security_job_prints_text(&user->job) && settings->server != NULL) {
+        client_settings_print(settings, user->arena);
+    }
+    fflush(stdout); /* before any warning */
+    if (user->job.code == ARGS_DONE && user->password != NULL &&
+        settings->server == NULL) {
+        print_warning("no listener of this broker accepts a password yet: "
+                      "start it with `tidemark serve --secure`, or give a "
+                      "listener `sasl = true`");
+    }
+}
+
+static void user_print_hints(const struct user_job *user)
+{
+    const struct args *args = user->job.args;
+    bool has_other = args_has(args, "superuser") || args_has(args, "role");
+    const char *problem = NULL;
+    const char *remedy = NULL;
+
+    if (args_has(args, "read") && !args_has(args, "group")) {
+        problem = "most consumers also need a group";
+        remedy = "read --group GROUP";
+    } else if (!args_has(args, "read") && !args_has(args, "write")) {
+        problem = "the user has no right on a topic yet";
+        remedy = "write --topic TOPIC";
+    }
+    if (user->job.code == ARGS_DONE && problem != NULL && !has_other) {
+        fprintf(stderr, "hint: %s: tidemark acl allow %s %s\n", problem,
+                user->principal.ptr, remedy);
+    }
+}
+
+static void user_check_new(struct user_job *user)
+{
+    if (str_eq(user->name, STR_LIT("*")) ||
+        str_eq(user->principal, STR_LIT(PRINCIPAL_ANONYMOUS))) {
+        security_job_misused(&user->job,
+                             "%s stands for other clients too: choose another "
+                             "name, or use `tidemark acl allow`",
+                             user->principal.ptr);
+    }
+    if (args_has(user->job.args, "no-password") &&
+        args_has(user->job.args, "password-file")) {
+        security_job_misused(&user->job, "give --no-password or "
+                                         "--password-file, not both");
+    }
+    if (user->stored != NULL &&
+        (jsontree_member(user->stored, "passwords")->first != NULL ||
+         jsontree_member(user->stored, "roles")->first != NULL)) {
+        security_job_fail(&user->job,
+                          "user \"%s\" exists already: change it with "
+                          "`tidemark user passwd`, `user alter` or `acl allow`",
+                          user->name.ptr);
+    }
+}
+
+int user_verb_add(const struct args *args)
+{
+    struct user_job user = {.job.args = args};
+    struct client_settings settings = {0};
+
+    user_select(&user, args->operands[0]);
+    user_check_new(&user);
+    security_job_add(&user.job,
+                     &(struct auth_change){.kind = AUTH_ADD_USER,
+                                           .condition = user.stored == NULL
+                                                            ? AUTH_MUST_BE_NEW
+                                                            : AUTH_ALWAYS,
+                                           .name = user.name});
+    user_change_roles(&user, "role", AUTH_ADD_ROLE);
+    if (args_has(args, "superuser")) {
+        user_change_superuser(&user, AUTH_ADD_SUPERUSER);
+    }
+    user_allow(&user, "write", ACL_WRITE, ACL_TOPIC);
+    user_allow(&user, "read", ACL_READ, ACL_TOPIC);
+    user_allow(&user, "group", ACL_READ, ACL_GROUP);
+    if (!args_has(args, "no-password")) {
+        user_add_password(&user);
+        client_settings_ask(&user.job, &settings);
+    }
+    security_job_send(&user.job);
+    if (security_job_prints_text(&user.job)) {
+        printf("added user \"%s\"\n", user.name.ptr);
+        user_print_rights(&user);
+    }
+    user_print_login(&user, "added", &settings);
+    user_print_hints(&user);
+    return security_job_end(&user.job);
+}
+
+int user_verb_passwd(const struct args *args)
+{
+    const char *keep = args_value(args, "keep-old");
+    struct user_job user = {.job.args = args};
+    struct client_settings settings = {0};
+    const struct jsontree *old;
+
+    if (keep != NULL && (!units_duration(str_of(keep), &user.job.keep_old_ms) ||
+                         user.job.keep_old_ms < 0 ||
+                         user.job.keep_old_ms > SECURITY_KEEP_OLD_MS_MAX)) {
+        return args_misused(args->command,
+                            "--keep-old: expected a duration up to 366d, such "
+                            "as 1d, got \"%s\"",
+                            keep);
+    }
+    user_select_stored(&user, args->operands[0]);
+    user_add_password(&user);
+    client_settings_ask(&user.job, &settings);
+    security_job_send(&user.job);
+    if (security_job_prints_text(&user.job)) {
+        printf("changed the password of user \"%s\"", user.name.ptr);
+        if (user.job.keep_old_ms > 0) {
+            printf("; the old one stays valid for %s", keep);
+        }
+        putchar('\n');
+    }
+    user_print_login(&user, "changed", &settings);
+    old = user_find_password(&user, SCRAM_SHA_512);
+    if (user.job.code == ARGS_DONE && old != NULL) {
+        security_row_warn_declared(old, "the password", user.arena);
+    }
+    return security_job_end(&user.job);
+}
+
+int user_verb_alter(const struct args *args)
+{
+    struct user_job user = {.job.args = args};
+
+    if (args_has(args, "superuser") && args_has(args, "no-superuser")) {
+        return args_misused(args->command,
+                            "give --superuser or --no-superuser, not both");
+    }
+    user_select_stored(&user, args->operands[0]);
+    user_change_roles(&user, "role", AUTH_ADD_ROLE);
+    user_change_roles(&user, "remove-role", AUTH_REMOVE_ROLE);
+    if (args_has(args, "superuser") || args_has(args, "no-superuser")) {
+        user_change_superuser(&user, args_has(args, "superuser")
+                                         ? AUTH_ADD_SUPERUSER
+                                         : AUTH_REMOVE_SUPERUSER);
+    }
+    if (user.job.changes_count == 0) {
+        security_job_misused(&user.job, "give --role, --remove-role, "
+                                        "--superuser or --no-superuser");
+    }
+    if (security_job_send(&user.job) == 0 && user.job.code == ARGS_DONE) {
+        print_warning("the user was like that already");
+    }
+    if (security_job_prints_text(&user.job)) {
+        printf("altered user \"%s\"\n", user.name.ptr);
+        user_print_rights(&user);
+    } else if (security_job_prints_json(&user.job)) {
+        user_print_json(&user, "altered");
+        puts("}");
+    }
+    return security_job_end(&user.job);
+}
+
+static int user_delete_one(const struct args *args, const char *operand)
+{
+    struct user_job user = {.job.args = args};
+
+    user_select_stored(&user, operand);
+    security_job_add(&user.job, &(struct auth_change){.kind = AUTH_REMOVE_USER,
+                                                      .name = user.name});
+    if (user.stored != NULL &&
+        jsontree_member(user.stored, "superuser")->whole) {
+        user_change_superuser(&user, AUTH_REMOVE_SUPERUSER);
+    }
+    for (const struct security_row *row = security_job_list(
+             &user.job, "acl.list", "principal", user.principal);
+         row != NULL; row = row->next) {
+        struct auth_change change = {.kind = AUTH_REMOVE_ACL,
+                                     .acl = auth_json_read_acl(row->tree)};
+
+        if (change.acl.permission == ACL_ALLOW) {
+            security_job_add(&user.job, &change);
+        }
+    }
+    security_job_confirm(&user.job,
+                         arena_printf(user.arena,
+                                      "Delete user \"%s\" and its rights?",
+                                      user.name.ptr)
+                             .ptr);
+    security_job_send(&user.job);
+    if (security_job_prints_text(&user.job)) {
+        printf("deleted user \"%s\"\n", user.name.ptr);
+        user_print_rights(&user);
+    } else if (security_job_prints_json(&user.job)) {
+        user_print_json(&user, "deleted");
+        puts("}");
+    }
+    if (user.job.code == ARGS_DONE && user.stored != NULL) {
+        security_row_warn_declared(user.stored, "the user", user.arena);
+    }
+    return security_job_end(&user.job);
+}
+
+int user_verb_delete(const struct args *args)
+{
+    int code = ARGS_DONE;
+
+    for (size_t i = 0; i < args->operand_count; i++) {
+        int one = user_delete_one(args, args->operands[i]);
+
+        code = MAX(code, one);
+    }
+    return code;
+}
+
+static struct str user_roles_text(const struct jsontree *row,
+                                  struct arena *arena)
+{
+    struct str text = STR_LIT("-");
+    const struct jsontree *first = jsontree_member(row, "roles")->first;
+
+    for (const struct jsontree *at = first; at != NULL; at = at->next) {
+        text = at == first ? at->text
+                           : arena_printf(arena, "%.*s,%.*s", STR_ARG(text),
+                                          STR_ARG(at->text));
+    }
+    return text;
+}
+
+static struct str user_password_text(const struct jsontree *row,
+                                     struct arena *arena)
+{
+    const struct jsontree *first = jsontree_member(row, "passwords")->first;
+    char time[PRINT_TIME_BYTES];
+
+    if (first == NULL) {
+        return STR_LIT("no");
+    }
+    if (jsontree_number(first, "old_valid_until") > 0) {
+        return arena_printf(
+            arena, "yes; the old one until %s",
+            print_time(jsontree_number(first, "old_valid_until"), time));
+    }
+    return first->next != NULL
+               ? STR_LIT("yes")
+               : arena_printf(
+                     arena, "only %.*s",
+                     STR_ARG(jsontree_member(first, "mechanism")->text));
+}
+
+int user_verb_list(const struct args *args)
+{
+    struct security_job job = {.args = args};
+    struct print_table table = {
+        .arena = args->arena,
+        .titles = {"USER", "SUPERUSER", "ROLES", "PASSWORD", "SOURCE"},
+        .columns = 5};
+    const struct security_row *rows =
+        security_job_list(&job, "user.list", NULL, STR_NULL);
+
+    for (const struct security_row *row = rows; row != NULL; row = row->next) {
+        struct str cells[] = {
+            jsontree_member(row->tree, "user")->text,
+            str_of(jsontree_member(row->tree, "superuser")->whole ? "yes"
+                                                                  : "no"),
+            user_roles_text(row->tree, args->arena),
+            user_password_text(row->tree, args->arena),
+            security_row_source(row->tree, args->arena)};
+
+        security_job_show_row(&job, &table, row, cells);
+    }
+    security_job_show_table(&job, &table,
+                            "no users: add one with `tidemark user add`");
+    return security_job_end(&job);
+}
