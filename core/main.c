@@ -10,6 +10,7 @@
 #include "cli_plugin/dlq_verb.h"
 #include "cli_plugin/plugin_verb.h"
 #include "cli_security/security_commands.h"
+#include "job/job.h"
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -50,6 +51,9 @@ int main(int argc, char **argv)
     main_hold_streams();
     streams_open();
     main_seed_maps();
+    if (job_is_meant(argc, argv)) {
+        return job_main();
+    }
     if (argc == 3 && strcmp(argv[1], "help") == 0 &&
         help_print(&help, argv[2])) {
         return args_output(ARGS_DONE);

@@ -58,6 +58,8 @@ struct admin_options {
     uint64_t reserve_bytes; /* of the volume: less is free when it is full */
     const struct request_counts *counts; /* one for each loop */
     unsigned loops_count;
+    /* The secrets that the broker's config gives to plugins; for this turn. */
+    const struct settings_secret *(*plugin_secrets)(void *arg);
     /* Before an apply: makes the broker note the edits of its own config, so
      * that they count as older than the apply. done: perhaps at once. */
     void (*note_config)(void *arg, void (*done)(void *done_arg),

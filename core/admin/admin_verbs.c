@@ -5,6 +5,7 @@
 #include "admin/admin_verbs.h"
 
 #include "admin/admin_private.h"
+#include "admin/jobs.h"
 #include "admin/security_verbs.h"
 #include "base/jsonwrite.h"
 
@@ -34,4 +35,5 @@ const struct admin_verb *const admin_verbs[] = {
     admin_help_verbs,  admin_live_verbs,     admin_verify_verbs,
     admin_group_verbs, admin_backup_verbs,   admin_plugin_verbs,
     admin_steps_verbs, admin_cluster_verbs,  admin_connect_verbs,
-    admin_copy_verbs,  admin_security_verbs, NULL};
+    admin_copy_verbs,  admin_security_verbs, admin_job_verbs,
+    NULL};

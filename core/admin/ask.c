@@ -30,6 +30,13 @@ struct ask {
     bool is_done;
 };
 
+static int ask_job_socket = -1;
+
+void ask_use_socket(int fd)
+{
+    ask_job_socket = fd;
+}
+
 /* NULL: the user has no name, as in some containers. */
 static const char *ask_user_name(void)
 {
@@ -87,9 +94,15 @@ static enum err ask_connect(struct ask *ask, const char *folder,
                             struct why *why)
 {
     struct local_address address;
-    enum err err = local_address_open(folder, ADMIN_SOCKET, &address, why);
+    enum err err;
     int error = 0;
 
+    if (ask_job_socket >= 0) {
+        ask->fd = fcntl(ask_job_socket, F_DUPFD_CLOEXEC, 0);
+        must(ask->fd >= 0);
+        return ERR_NONE;
+    }
+    err = local_address_open(folder, ADMIN_SOCKET, &address, why);
     if (err) {
         return err;
     }

@@ -53,6 +53,10 @@ MUST_USE enum err ask(const char *place, struct str request,
 MUST_USE enum err ask_dial(const char *folder, int32_t node, int *fd,
                            struct why *why);
 
+/* For a job: from now on, this process asks through its socket, which has the
+ * rights of the job's caller, and never through admin.sock. */
+void ask_use_socket(int fd);
+
 /* Adds the members "user" and "host" to a request that changes something; a
  * comma comes first. Behind sudo or doas, the user is the one who called it. */
 void ask_write_author(FILE *request);

@@ -72,6 +72,26 @@ static void log_render_done(struct work *work)
     admin_rows(job->call, log_render_row, log_render_end);
 }
 
+/* admin.sock has no user, and gets what a client without a login gets. */
+static struct plugin_context log_render_context(struct admin_call *call,
+                                                struct str topic)
+{
+    const struct principal *principal = call->principal;
+    struct plugin_context context = {.topic = topic,
+                                     .client_id = STR_LIT("tidemark-sql"),
+                                     .principal = STR_LIT(PRINCIPAL_ANONYMOUS),
+                                     .host = STR_LIT(""),
+                                     .listener = STR_LIT("")};
+
+    if (!principal->is_admin_socket) {
+        context.principal = principal->name;
+        context.roles_count =
+            authorizer_roles(controller_state(call->options->controller)->auth,
+                             principal, &call->arena, &context.roles);
+    }
+    return context;
+}
+
 /* Hands the pinned range to a plugin thread. */
 static void log_render_start(struct log_render *job, struct str name)
 {
@@ -93,12 +113,7 @@ static void log_render_start(struct log_render *job, struct str name)
     budget_init(&job->budget, LOG_RENDER_MEMORY_BYTES);
     job->arena.budget = &job->budget;
     job->render.plugins = plugins;
-    job->render.context =
-        (struct plugin_context){.topic = plugins->lineup->topic,
-                                .client_id = STR_LIT("tidemark-sql"),
-                                .principal = STR_LIT("User:ANONYMOUS"),
-                                .host = STR_LIT(""),
-                                .listener = STR_LIT("")};
+    job->render.context = log_render_context(job->call, plugins->lineup->topic);
     job->render.range = &job->range;
     job->render.max_bytes = LOG_RENDER_BYTES_MAX;
     job->render.whole_first = true;

@@ -10,6 +10,7 @@
 #include "plan/steps_confirm.h"
 #include "plan/steps_log.h"
 #include "plan/steps_preflight.h"
+#include "settings/settings.h"
 
 enum {
     STEPS_TELL_MS = 200, /* between two looks at who reads */
@@ -122,6 +123,23 @@ static void steps_try(void *arg)
     steps_preflight(arg, steps_run);
 }
 
+/* A plugin could publish its secret, so only a caller on this machine may point
+ * it at any file or variable. */
+static enum err steps_allow_plugins(const struct admin_call *call,
+                                    const struct attachment_spec *plugins,
+                                    int32_t count, struct why *why)
+{
+    const struct admin_options *options = call->options;
+    enum err err = ERR_NONE;
+
+    for (int32_t i = 0; i < count && !err && !call->principal->is_admin_socket;
+         i++) {
+        err = settings_allow_secrets(options->plugin_secrets(options->arg),
+                                     plugins[i].options, why);
+    }
+    return err;
+}
+
 static void steps_start(struct admin_call *call)
 {
     const struct admin_options *options = call->options;
@@ -143,6 +161,13 @@ static void steps_start(struct admin_call *call)
         return;
     }
     for (size_t i = 0; i < queue->count; i++) {
+        const struct attachment_spec *plugins;
+        int32_t count = step_plugins(&queue->steps[i], &plugins);
+
+        if (steps_allow_plugins(call, plugins, count, &why) != ERR_NONE) {
+            admin_fail(call, "%s", why.text);
+            return;
+        }
         steps->awaits_plugins |= step_has_plugins(&queue->steps[i]);
         deletes |= queue->steps[i].kind == STEP_DELETE;
     }
@@ -184,6 +209,10 @@ static void steps_load(struct admin_call *call)
     preflight->done = steps_loaded;
     preflight->err = steps_read_load(call->request, &call->arena, preflight,
                                      &preflight->why);
+    if (preflight->err == ERR_NONE) {
+        preflight->err =
+            steps_allow_plugins(call, &preflight->spec, 1, &preflight->why);
+    }
     if (preflight->err == ERR_NONE) {
         plugin_preflight_start(preflight, call->options->plugins);
     } else {

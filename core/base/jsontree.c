@@ -1,5 +1,6 @@
 /* jsontree.c - reads a JSON text into a tree: jansson's, copied to an arena. */
 #include "base/jsontree.h"
+#include "base/base64.h"
 #include <jansson.h>
 #include <math.h>
 
@@ -106,4 +107,17 @@ int64_t jsontree_number(const struct jsontree *object, const char *name)
     const struct jsontree *member = jsontree_member(object, name);
 
     return member->kind == JSONTREE_WHOLE ? member->whole : -1;
+}
+
+struct str jsontree_bytes(const struct jsontree *object, const char *name,
+                          struct arena *arena)
+{
+    struct str base64 =
+        jsontree_member(object, arena_printf(arena, "%s_base64", name).ptr)
+            ->text;
+    struct str bytes = jsontree_member(object, name)->text;
+
+    return str_is_null(base64) || base64_read(base64, arena, &bytes)
+               ? arena_str(arena, bytes)
+               : STR_NULL;
 }

@@ -32,6 +32,10 @@ MUST_USE enum err jsontree_parse(struct str text, struct arena *arena,
 /* A member of an object; a missing member is a JSONTREE_NULL. */
 const struct jsontree *jsontree_member(const struct jsontree *object,
                                        const char *name);
+/* The member NAME or NAME_base64, as jsonwrite_bytes() writes it. In the arena,
+ * with a NUL behind it; null: there is no such text. */
+struct str jsontree_bytes(const struct jsontree *object, const char *name,
+                          struct arena *arena);
 /* A member that is a whole number; otherwise -1. */
 int64_t jsontree_number(const struct jsontree *object, const char *name);
 

@@ -240,6 +240,15 @@ static void broker_note_config(void *arg, void (*done)(void *done_arg),
     reload_note(((struct server *)arg)->reload, done, done_arg);
 }
 
+static const struct settings_secret *broker_plugin_secrets(void *arg)
+{
+    const struct server *server = arg;
+
+    return server->reload == NULL
+               ? NULL
+               : reload_applied(server->reload)->plugin_secrets;
+}
+
 /* A broker without this socket serves its clients as well. */
 static void broker_reload(void *arg)
 {
@@ -274,6 +283,7 @@ static void broker_open_admin(struct server *server)
         .reserve_bytes = folder_reserve_bytes(server->folder),
         .counts = server->counts,
         .loops_count = loops_count(server->loops),
+        .plugin_secrets = broker_plugin_secrets,
         .note_config = broker_note_config,
         .reload = broker_reload,
         .serve_kafka = broker_listen_adopt,

@@ -60,7 +60,7 @@ struct reload {
 
 static void reload_next(struct reload *reload);
 
-static const struct settings *reload_applied(const struct reload *reload)
+const struct settings *reload_applied(const struct reload *reload)
 {
     return reload->applied != NULL ? reload->applied : reload->options.settings;
 }

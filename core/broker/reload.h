@@ -36,6 +36,9 @@ void reload_start(struct reload *reload);
 /* Reads the config only to note its edits, which a later start or SIGHUP then
  * does not take for newer than an apply. done: perhaps at once. */
 void reload_note(struct reload *reload, void (*done)(void *arg), void *arg);
+/* The settings of the last reload that succeeded, or those of the start. Valid
+ * in this turn. */
+const struct settings *reload_applied(const struct reload *reload);
 /* Whether a client may auto-create the topic now. False: its declared
  * serializers are not stored, as after an apply has deleted the topic. This
  * call then starts to store them. */

@@ -1,9 +1,11 @@
 /* apply_verb.c - apply: prints the plan, asks, and has the broker carry it out.
  *
  * Each failure is a line on stderr, then a line says how much was done. */
+#include "base/mem.h"
 #include "base/streams.h"
 #include "cli/apply_send.h"
 #include "cli/cli_private.h"
+#include "cli/folder.h"
 #include "cli/planned.h"
 #include "cli/print.h"
 #include "plan/plan_text.h"
@@ -155,39 +157,11 @@ static size_t apply_count(const struct plan *plan)
 static bool apply_confirm(const struct planned *planned,
                           const struct apply *apply, struct arena *arena)
 {
-    fprintf(apply->is_json ? stderr : stdout, "\n%s\n",
-            planned_title(planned, arena));
+    fprintf(apply->is_json ? stderr : stdout, "\n%s\n", planned->title);
     fflush(stdout);
     return cli_confirm(
         arena_printf(arena, "apply %s?", apply_changes(arena, apply->count))
             .ptr);
-}
-
-/* Asks once for all changes that would delete records. */
-static bool apply_confirm_loss(const struct plan *plan, struct arena *arena)
-{
-    struct plan_loss all = {0};
-    size_t topics = 0;
-
-    for (size_t i = 0; i < plan->count; i++) {
-        const struct plan_loss *loss = plan->items[i].loss;
-
-        if (loss != NULL) {
-            all.topic = loss->topic;
-            all.records += loss->records;
-            all.may_be_fewer |= loss->may_be_fewer;
-            all.may_be_more |= loss->may_be_more;
-            topics++;
-        }
-    }
-    if (topics > 1) {
-        all.topic = arena_printf(arena, "%zu topics", topics);
-    }
-    return topics == 0 ||
-           cli_confirm(arena_printf(arena, "delete %s of %.*s for good?",
-                                    plan_loss_amount(&all, arena),
-                                    STR_ARG(all.topic))
-                           .ptr);
 }
 
 /* False, with a message: strict = true has held back changes. */
@@ -227,7 +201,8 @@ static int apply_planned(const struct args *args, const struct planned *planned)
     } else if (apply.count > 0 && !args_has(args, "yes") &&
                (!apply_confirm(planned, &apply, &arena) ||
                 (!args_has(args, "allow-delete") &&
-                 !apply_confirm_loss(planned->plan, &arena)))) {
+                 planned->loss_question != NULL &&
+                 !cli_confirm(planned->loss_question)))) {
         fputs("nothing was applied\n", stderr);
         code = ARGS_FAILED;
     } else if (apply.count > 0) {
@@ -246,8 +221,8 @@ static int apply_saved(const struct args *args, const struct plan_file *file)
 {
     struct apply apply = {.count = file->plan.count,
                           .is_json = args_has(args, "json")};
-    struct planned planned;
     int code = ARGS_DONE;
+    char *place;
 
     if (file->plan.blocked > 0 &&
         (args_has(args, "allow-delete") || args_has(args, "force"))) {
@@ -255,20 +230,22 @@ static int apply_saved(const struct args *args, const struct plan_file *file)
                             "a flag cannot add a change to a saved plan: give "
                             "the flag to `tidemark plan`, and save it again");
     }
-    if (!planned_open_saved(args, file, &planned)) {
+    place = folder_find(args);
+    if (place == NULL || !planned_check_saved(place, file)) {
+        mem_free(place);
         fputs("nothing was applied\n", stderr);
         return ARGS_FAILED;
     }
     printf("%.*s", STR_ARG(apply.is_json ? file->json : file->text));
     fflush(stdout);
     if (apply.count > 0) {
-        code = apply_run(planned.folder, &file->plan, &apply, args->arena);
+        code = apply_run(place, &file->plan, &apply, args->arena);
     }
     if (!apply_allowed_all_loss(&file->plan, "`tidemark plan --out`",
                                 args->arena)) {
         code = ARGS_FAILED;
     }
-    planned_close(&planned);
+    mem_free(place);
     return code;
 }
 

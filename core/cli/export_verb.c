@@ -1,13 +1,18 @@
 /* export_verb.c - export: prints the cluster as a config file.
  *
  * A broker on this machine is read through its files, which have the plugins.
- * Any other --server is asked with Kafka's protocol. */
+ * With a profile, a job of the broker does that. Any other server is asked with
+ * Kafka's protocol. */
+#include "cli/export_verb.h"
+
 #include "admin/ask.h"
 #include "base/escape.h"
+#include "base/jsonwrite.h"
 #include "base/mem.h"
+#include "base/memtext.h"
 #include "cli/cli_private.h"
 #include "cli/folder.h"
-#include "export/export.h"
+#include "cli/job_ask.h"
 #include "meta/db.h"
 
 static void export_verb_warn_of_secrets(const struct export *export,
@@ -64,7 +69,8 @@ static void export_verb_warn(const struct export *export)
     if (topics > 0) {
         fprintf(stderr,
                 "warning: the plugins of %zu topic%s are left out: run export "
-                "on the machine of a broker, as root or the broker's user\n",
+                "on the machine of a broker, as root or the broker's user, or "
+                "with a profile that may alter the cluster\n",
                 topics, topics == 1 ? "" : "s");
     }
     if (export->reserved_count > 0) {
@@ -84,8 +90,7 @@ static void export_verb_warn(const struct export *export)
 }
 
 /* Returns the exit code. */
-static int export_verb_print(const struct args *args,
-                             const struct export *export)
+static int export_verb_print(struct export *export, bool is_json)
 {
     const char *unmatched = export_find_unmatched(export);
     struct why why;
@@ -98,14 +103,14 @@ static int export_verb_print(const struct args *args,
                       unmatched);
         return cli_failed(&why);
     }
-    if (args_has(args, "json")) {
+    if (is_json) {
         export_write_json(export, stdout);
     } else {
         export_write_lua(export, stdout);
     }
     fflush(stdout);
     export_verb_warn(export);
-    export_verb_warn_of_secrets(export, args->arena);
+    export_verb_warn_of_secrets(export, &export->arena);
     return ARGS_DONE;
 }
 
@@ -124,25 +129,24 @@ static void export_verb_take_setting(void *arg, const struct jsontree *row,
     }
 }
 
-static int export_verb_local(const struct args *args, const char *folder)
+int export_verb_local(const char *folder, struct export *export, bool is_json)
 {
-    const char *path = arena_printf(args->arena, "%s/meta.db", folder).ptr;
-    struct export export = {.patterns = args->operands,
-                            .patterns_count = args->operand_count};
+    const char *path = arena_printf(&export->arena, "%s/meta.db", folder).ptr;
     struct why why = {""};
     struct state state;
     int code;
 
     if (ask_sync(folder, &why) ||
         ask(folder, STR_LIT("{\"verb\":\"live.settings\"}"),
-            export_verb_take_setting, &export, &why) ||
+            export_verb_take_setting, export, &why) ||
         db_read_state(path, &state, &why)) {
+        arena_reset(&export->arena);
         return cli_failed(&why);
     }
-    export_read_state(&export, &state);
-    export_find_secrets(&export);
-    code = export_verb_print(args, &export);
-    arena_reset(&export.arena);
+    export_read_state(export, &state);
+    export_find_secrets(export);
+    code = export_verb_print(export, is_json);
+    arena_reset(&export->arena);
     state_fini(&state);
     return code;
 }
@@ -159,7 +163,7 @@ static int export_verb_server(const struct args *args)
         return code;
     }
     if (export_read_server(&export, client, &why) == ERR_NONE) {
-        code = export_verb_print(args, &export);
+        code = export_verb_print(&export, args_has(args, "json"));
     } else {
         code = cli_failed(&why);
     }
@@ -168,8 +172,46 @@ static int export_verb_server(const struct args *args)
     return code;
 }
 
-int export_verb(const struct args *args)
+static void export_verb_write_request(const struct args *args, FILE *request)
 {
+    fprintf(request, "{\"verb\":\"export\",\"json\":%s,\"patterns\":[",
+            args_has(args, "json") ? "true" : "false");
+    for (size_t i = 0; i < args->operand_count; i++) {
+        fputs(i == 0 ? "" : ",", request);
+        jsonwrite_text(request, str_of(args->operands[i]));
+    }
+    fputs("]}", request);
+}
+
+/* Without the right or without the verb, Kafka's protocol gives the topics. */
+static int export_verb_remote(const struct args *args,
+                              const struct profile *profile)
+{
+    char *place = folder_of_profile(profile);
+    struct job_answer answer;
+    struct memtext request;
+    struct why why = {""};
+    enum err err;
+
+    export_verb_write_request(args, memtext_open(&request));
+    err = job_ask(place, memtext_get(&request), &answer, &why);
+    if (err == ERR_DENIED || err == ERR_UNSUPPORTED) {
+        answer.code = export_verb_server(args);
+    } else if (err) {
+        answer.code = cli_failed(&why);
+    } else {
+        job_answer_print(&answer, false);
+    }
+    job_answer_fini(&answer);
+    memtext_free(&request);
+    mem_free(place);
+    return answer.code;
+}
+
+static int export_verb_here(const struct args *args)
+{
+    struct export export = {.patterns = args->operands,
+                            .patterns_count = args->operand_count};
     bool has_server = args_has(args, "server") && !args_has(args, "data");
     struct why why = {""};
     char *folder = has_server
@@ -185,7 +227,19 @@ int export_verb(const struct args *args)
     if (folder == NULL) {
         return has_server ? export_verb_server(args) : ARGS_FAILED;
     }
-    code = export_verb_local(args, folder);
+    code = export_verb_local(folder, &export, args_has(args, "json"));
     mem_free(folder);
     return code;
+}
+
+int export_verb(const struct args *args)
+{
+    const struct profile *profile;
+    int code = profile_choose_unless_config(args, &profile);
+
+    if (code != ARGS_DONE) {
+        return code;
+    }
+    return profile != NULL ? export_verb_remote(args, profile)
+                           : export_verb_here(args);
 }

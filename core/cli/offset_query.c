@@ -110,8 +110,9 @@ enum err offset_list_query(struct offset_list *list, char *folder,
     enum err err;
 
     list->place = "row";
-    err = sql_open(&(struct sql_options){&source, QUERY_MEMORY_BYTES}, &sql,
-                   &mistake.why);
+    err = sql_open(&(struct sql_options){.source = &source,
+                                         .memory_bytes = QUERY_MEMORY_BYTES},
+                   &sql, &mistake.why);
     if (!err) {
         sql_bounds_start(sql, QUERY_TIMEOUT_MS, QUERY_MEMORY_BYTES);
         err = sql_run(sql, str_of(query), &sink, &mistake);

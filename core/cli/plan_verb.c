@@ -2,8 +2,6 @@
 #include "cli/cli_private.h"
 #include "cli/planned.h"
 
-enum { PLAN_VERB_PENDING = 2 };
-
 /* False: the plan was not saved, and stderr says why. */
 static bool plan_verb_save(const struct planned *planned, const char *path)
 {
@@ -22,20 +20,13 @@ static bool plan_verb_save(const struct planned *planned, const char *path)
 int plan_verb(const struct args *args)
 {
     struct planned planned;
-    const struct plan *plan;
-    int code = ARGS_DONE;
+    int code;
 
     if (!planned_open(args, &planned)) {
         return ARGS_FAILED;
     }
     planned_print(&planned, args_has(args, "json"));
-    plan = planned.plan;
-    if (plan->kinds[PLAN_ERROR] > 0) {
-        code = ARGS_FAILED;
-    } else if (plan->count > plan->kinds[PLAN_UNMANAGED] || plan->strays > 0 ||
-               (planned.settings->strict && plan->settings_count > 0)) {
-        code = PLAN_VERB_PENDING;
-    }
+    code = planned.code;
     if (args_has(args, "out") &&
         !plan_verb_save(&planned, args_value(args, "out"))) {
         code = ARGS_FAILED;

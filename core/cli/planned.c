@@ -7,6 +7,7 @@
 #include "base/must.h"
 #include "cli/cli_private.h"
 #include "cli/folder.h"
+#include "cli/planned_remote.h"
 #include "cli/print.h"
 #include "cli/sql_ask.h"
 #include "plan/plan_json.h"
@@ -45,6 +46,8 @@ static struct disk *planned_open_disk(const struct plan_look *look,
     return &remote->disk;
 }
 
+enum { PLANNED_PENDING = 2 }; /* an exit code */
+
 const struct plan_asker planned_asker = {planned_ask, planned_open_disk,
                                          ask_open_meta};
 
@@ -54,7 +57,46 @@ static bool planned_will_ask(const struct args *args)
     return strcmp(args->command->name, "apply") == 0 && !args_has(args, "yes");
 }
 
-static enum err planned_compare(struct planned *out, struct why *why)
+/* One question for all changes that would delete records; NULL: none would. */
+static const char *planned_loss_question(const struct plan *plan,
+                                         struct arena *arena)
+{
+    struct plan_loss all = {0};
+    size_t topics = 0;
+
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct plan_loss *loss = plan->items[i].loss;
+
+        if (loss != NULL) {
+            all.topic = loss->topic;
+            all.records += loss->records;
+            all.may_be_fewer |= loss->may_be_fewer;
+            all.may_be_more |= loss->may_be_more;
+            topics++;
+        }
+    }
+    if (topics > 1) {
+        all.topic = arena_printf(arena, "%zu topics", topics);
+    }
+    return topics == 0
+               ? NULL
+               : arena_printf(arena, "delete %s of %.*s for good?",
+                              plan_loss_amount(&all, arena), STR_ARG(all.topic))
+                     .ptr;
+}
+
+static int planned_code(const struct plan *plan, bool is_strict)
+{
+    if (plan->kinds[PLAN_ERROR] > 0) {
+        return ARGS_FAILED;
+    }
+    return plan->count > plan->kinds[PLAN_UNMANAGED] || plan->strays > 0 ||
+                   (is_strict && plan->settings_count > 0)
+               ? PLANNED_PENDING
+               : ARGS_DONE;
+}
+
+enum err planned_compare(struct planned *out, struct why *why)
 {
     struct plan_input input = {.settings = out->settings,
                                .state = &out->look.state,
@@ -90,41 +132,82 @@ static enum err planned_compare(struct planned *out, struct why *why)
     }
     out->plan = plan_new(&input);
     plan_look_at_settings(&out->look, out->plan);
+    out->title = plan_title(&out->look.state, out->config_path, &out->arena);
+    out->loss_question = planned_loss_question(out->plan, &out->arena);
+    out->code = planned_code(out->plan, out->settings->strict);
     return ERR_NONE;
 }
 
-bool planned_open(const struct args *args, struct planned *out)
+bool planned_read_config(struct settings_input *input, struct planned *out)
+{
+    struct why why = {{0}};
+    char *real;
+
+    if (settings_open(input, "nothing was compared", &out->settings)) {
+        return false;
+    }
+    if (input->config_path == NULL) {
+        (void)why_set(&why, ERR_NOT_FOUND,
+                      "there is no config.lua in this folder: write one, or "
+                      "name it with --config FILE");
+        (void)cli_failed(&why);
+        return false;
+    }
+    real = realpath(input->config_path, NULL);
+    out->config_path =
+        arena_str(&out->arena, str_of(real == NULL ? input->config_path : real))
+            .ptr;
+    free(real);
+    return true;
+}
+
+static bool planned_open_here(const struct args *args, struct planned *out)
 {
     struct settings_input input = {.config_path = args_value(args, "config")};
     const char *data = args_value(args, "data");
     struct why why = {{0}};
-    enum err err;
+
+    if (!planned_read_config(&input, out)) {
+        return false;
+    }
+    out->folder =
+        data == NULL && args_has(args, "server")
+            ? folder_of_server(args_value(args, "server"), &why)
+            : mem_dupz(data != NULL ? data : out->settings->node.data_dir);
+    if (out->folder == NULL || planned_compare(out, &why) != ERR_NONE) {
+        (void)cli_failed(&why);
+        return false;
+    }
+    return true;
+}
+
+static bool planned_has_colours(void)
+{
+    return isatty(STDOUT_FILENO) && getenv("NO_COLOR") == NULL;
+}
+
+bool planned_open(const struct args *args, struct planned *out)
+{
+    const struct profile *profile;
+    bool is_open;
 
     *out = (struct planned){
+        .has_colours = planned_has_colours(),
         .input = {.allow_delete = args_has(args, "allow-delete"),
                   .force = args_has(args, "force"),
                   .confirms_loss = planned_will_ask(args)}};
-    if (settings_open(&input, "nothing was compared", &out->settings)) {
+    if (profile_choose(args, &profile) != ARGS_DONE) {
         return false;
     }
-    if (input.config_path == NULL) {
-        err = why_set(&why, ERR_NOT_FOUND,
-                      "there is no config.lua in this folder: write one, or "
-                      "name it with --config FILE");
-    } else if (data == NULL && args_has(args, "server")) {
-        out->folder = folder_of_server(args_value(args, "server"), &why);
-        err = out->folder == NULL ? ERR_NOT_FOUND : planned_compare(out, &why);
-    } else {
-        out->folder =
-            mem_dupz(data != NULL ? data : out->settings->node.data_dir);
-        err = planned_compare(out, &why);
+    if (profile != NULL) {
+        out->folder = folder_of_profile(profile);
     }
-    if (err != ERR_NONE) {
-        mem_free(out->folder);
-        settings_free(out->settings);
-        cli_failed(&why);
+    is_open = profile != NULL ? planned_remote_open(args, out)
+                              : planned_open_here(args, out);
+    if (!is_open) {
+        planned_close(out);
     }
-    return err == ERR_NONE;
+    return is_open;
 }
 
 /* Settings that declare only the deletions of a saved plan. */
@@ -163,64 +246,66 @@ static enum err planned_check_deletions(const struct plan *now, struct why *why)
     return ERR_NONE;
 }
 
-bool planned_open_saved(const struct args *args, const struct plan_file *file,
-                        struct planned *out)
+bool planned_check_saved(const char *place, const struct plan_file *file)
 {
-    struct why why = {{0}};
-
-    *out = (struct planned){
-        .folder = folder_find(args),
+    struct planned now = {
+        .config_path = "",
         .input = {.allow_delete = true, .force = file->is_forced}};
-    if (out->folder == NULL) {
-        return false;
+    struct why why = {{0}};
+    bool fits;
+
+    if (ask_is_remote(place)) {
+        return planned_remote_check(place, file);
     }
-    out->settings = planned_declare_deletions(&file->plan);
-    if (planned_compare(out, &why) != ERR_NONE) {
-        mem_free(out->folder);
-        settings_free(out->settings);
-    } else if (plan_file_check(file, &out->look.state, &why) ||
-               planned_check_deletions(out->plan, &why) ||
-               plan_look_at_saved(&out->look, &file->plan, stderr, &why)) {
-        planned_close(out);
-    } else {
-        return true;
+    now.folder = mem_dupz(place);
+    now.settings = planned_declare_deletions(&file->plan);
+    fits = !planned_compare(&now, &why) &&
+           !plan_file_check(file, &now.look.state, &why) &&
+           !planned_check_deletions(now.plan, &why) &&
+           !plan_look_at_saved(&now.look, &file->plan, stderr, &why);
+    planned_close(&now);
+    if (!fits) {
+        (void)cli_failed(&why);
     }
-    (void)cli_failed(&why);
-    return false;
+    return fits;
 }
 
 enum err planned_save(const struct planned *planned, const char *path,
                       struct why *why)
 {
-    struct arena arena = {0};
-    enum err err = plan_file_write(path, planned->plan, &planned->input,
-                                   planned_title(planned, &arena), why);
+    struct str unsavable = job_answer_text(&planned->answer, "unsavable");
+    enum err err;
+    char *text;
 
-    arena_reset(&arena);
+    if (ask_is_remote(planned->folder)) {
+        return unsavable.len > 0
+                   ? why_set(why, ERR_INVALID, "%s", unsavable.ptr)
+                   : plan_file_write(
+                         path, job_answer_text(&planned->answer, "steps"), why);
+    }
+    text = plan_file_text(planned->plan, &planned->input, planned->title);
+    err = plan_file_allows(planned->plan, why);
+    err = err ? err : plan_file_write(path, str_of(text), why);
+    mem_free(text);
     return err;
 }
 
 void planned_close(struct planned *planned)
 {
-    plan_free(planned->plan);
+    if (planned->plan != NULL && planned->plan != &planned->steps.plan) {
+        plan_free(planned->plan);
+        plan_look_close(&planned->look);
+    }
     plan_failures_fini(&planned->failures);
-    plan_look_close(&planned->look);
+    plan_file_close(&planned->steps);
+    job_answer_fini(&planned->answer);
     mem_free(planned->folder);
     settings_free(planned->settings);
+    arena_reset(&planned->arena);
 }
 
-const char *planned_title(const struct planned *planned, struct arena *arena)
-{
-    const char *given = planned->settings->config_path;
-    char *whole = realpath(given, NULL);
-    const char *title =
-        plan_title(&planned->look.state, whole == NULL ? given : whole, arena);
-
-    free(whole);
-    return title;
-}
-
-void planned_print_items(const struct plan *plan, bool is_json)
+static void planned_print_lines(const struct plan *plan, bool is_json,
+                                bool has_colours)
 {
     struct arena arena = {0};
 
@@ -234,11 +319,15 @@ void planned_print_items(const struct plan *plan, bool is_json)
         fputc('\n', stdout);
     }
     if (!is_json) {
-        plan_print(plan, isatty(STDOUT_FILENO) && getenv("NO_COLOR") == NULL,
-                   stdout);
+        plan_print(plan, has_colours, stdout);
         printf("%s\n", plan_summary(plan, &arena).ptr);
     }
     arena_reset(&arena);
+}
+
+void planned_print_items(const struct plan *plan, bool is_json)
+{
+    planned_print_lines(plan, is_json, planned_has_colours());
 }
 
 /* Names the plugins that do not run, and that no item of the plan shows. */
@@ -264,14 +353,15 @@ static void planned_warn_of_failures(const struct plan_failures *failures)
 
 void planned_print(const struct planned *planned, bool is_json)
 {
-    struct arena arena = {0};
-
-    if (!is_json) {
-        printf("%s\n", planned_title(planned, &arena));
+    if (ask_is_remote(planned->folder)) {
+        job_answer_print(&planned->answer, planned->has_colours && !is_json);
+        return;
     }
-    planned_print_items(planned->plan, is_json);
+    if (!is_json) {
+        printf("%s\n", planned->title);
+    }
+    planned_print_lines(planned->plan, is_json, planned->has_colours);
     fflush(stdout);
     planned_warn_of_failures(&planned->failures);
     settings_warn(planned->settings, &planned->look.state, stderr);
-    arena_reset(&arena);
 }

@@ -4,17 +4,28 @@
 #define CLI_PLANNED_H
 
 #include "base/args.h"
+#include "cli/job_ask.h"
 #include "plan/plan_file.h"
 #include "plan/plan_failures_core.h"
 #include "plan/plan_look.h"
 
 struct planned {
     struct plan *plan;
-    char *folder;              /* of the broker's data: for admin/ask.h */
-    struct settings *settings; /* private from here on */
+    char *folder; /* the place of the broker: for admin/ask.h */
+    const char
+        *title; /* the first line, which names the cluster and the file */
+    const char *loss_question; /* NULL: the plan deletes no records */
+    int code;                  /* with which `tidemark plan` exits */
+
+    bool has_colours;        /* from here on for planned_remote.c and job/ */
+    const char *config_path; /* the real path */
+    struct settings *settings;
     struct plan_look look;
     struct plan_input input;
     struct plan_failures failures;
+    struct job_answer answer; /* of a remote broker */
+    struct plan_file steps;   /* in that answer; `plan` has only these */
+    struct arena arena;
 };
 
 /* Asks the broker of the look's folder over its admin.sock. */
@@ -25,18 +36,22 @@ extern const struct plan_asker planned_asker;
  * On success ends with planned_close(). False: it has said on stderr what is
  * wrong. */
 MUST_USE bool planned_open(const struct args *args, struct planned *out);
-/* The same for a saved plan: finds the broker, and checks that the plan still
- * fits its cluster. Only out->folder is of use. */
-MUST_USE bool planned_open_saved(const struct args *args,
-                                 const struct plan_file *file,
-                                 struct planned *out);
-/* Errors: those of plan_file_write(). */
+/* Whether a saved plan still fits the cluster of the broker at this place.
+ * False: stderr says why not. */
+MUST_USE bool planned_check_saved(const char *place,
+                                  const struct plan_file *file);
+/* Errors: those of plan_file_allows() and plan_file_write(). */
 MUST_USE enum err planned_save(const struct planned *planned, const char *path,
                                struct why *why);
 void planned_close(struct planned *planned);
 
-/* The first line of the plan, which names the cluster and the file. */
-const char *planned_title(const struct planned *planned, struct arena *arena);
+/* The two halves of planned_open(). The first sets settings and config_path.
+ * False: stderr says what is wrong. */
+MUST_USE bool planned_read_config(struct settings_input *input,
+                                  struct planned *out);
+/* The second also needs the flags in input, and a folder on this machine. */
+MUST_USE enum err planned_compare(struct planned *out, struct why *why);
+
 /* Prints the plan to stdout: aligned lines, or JSON, one object a line. */
 void planned_print(const struct planned *planned, bool is_json);
 /* The same for any plan, without the title and the warnings of a config. */

@@ -42,5 +42,5 @@ static enum err sql_ask(void *folder, struct str request,
 
 struct sql_source sql_ask_source(char *folder)
 {
-    return (struct sql_source){folder, sql_ask, folder};
+    return (struct sql_source){folder, sql_ask, folder, ask_is_remote(folder)};
 }

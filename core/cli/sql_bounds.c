@@ -80,20 +80,20 @@ static void bounds_tick(int number)
     }
 }
 
-/* Bounds what the process may have beyond what it has now. */
-static void bounds_memory(int64_t bytes)
+void sql_bounds_limit_process(int64_t bytes)
 {
     long pages = 0; /* of data and stack: the sixth number */
     FILE *file = fopen("/proc/self/statm", "re");
     struct rlimit limit;
 
+    (void)setpriority(PRIO_PROCESS, 0, BOUNDS_NICE);
     if (file == NULL) {
         return;
     }
     if (fscanf(file, "%*s %*s %*s %*s %*s %ld", &pages) == 1 &&
         getrlimit(RLIMIT_DATA, &limit) == 0) {
-        rlim_t most = (rlim_t)pages * (rlim_t)sysconf(_SC_PAGESIZE) +
-                      (rlim_t)bytes + BOUNDS_OTHER_BYTES;
+        rlim_t most =
+            (rlim_t)pages * (rlim_t)sysconf(_SC_PAGESIZE) + (rlim_t)bytes;
 
         limit.rlim_cur = MIN(limit.rlim_max, most);
         (void)setrlimit(RLIMIT_DATA, &limit);
@@ -109,8 +109,11 @@ void sql_bounds_start(struct sql *sql, int64_t timeout_ms, int64_t memory_bytes)
                               {0, BOUNDS_TICK_MS * 1000}};
     struct arena arena = {0};
 
-    (void)setpriority(PRIO_PROCESS, 0, BOUNDS_NICE);
-    bounds_memory(memory_bytes);
+    if (sql_is_remote(sql)) {
+        return;
+    }
+    sql_bounds_limit_process(MIN(memory_bytes, INT64_MAX / 2) +
+                             BOUNDS_OTHER_BYTES);
     if (timeout_ms == 0) {
         return;
     }

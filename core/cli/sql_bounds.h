@@ -7,7 +7,10 @@
 
 #include "sql/sql.h"
 
-/* Once. timeout_ms: 0: none. */
+/* Lowers the priority of this process, and limits it to so many bytes beyond
+ * the memory that it has now. */
+void sql_bounds_limit_process(int64_t bytes);
+/* Once. timeout_ms: 0: none. Does nothing if a broker runs the queries. */
 void sql_bounds_start(struct sql *sql, int64_t timeout_ms,
                       int64_t memory_bytes);
 /* The time between the two does not count: output waits for its reader. A

@@ -14,6 +14,7 @@
 #include "cli/sql_dot.h"
 #include "cli/sql_job.h"
 #include "cli/sql_prompt.h"
+#include "client/verbs.h"
 
 #include <inttypes.h>
 #include <sys/ioctl.h>
@@ -88,7 +89,10 @@ static void sql_point(struct str text, size_t at)
 int sql_job_run(const struct sql_job *job, struct str text)
 {
     struct sql_source source = sql_ask_source(job->folder);
-    struct sql_options options = {&source, job->memory_bytes};
+    struct sql_options options = {.source = &source,
+                                  .memory_bytes = job->memory_bytes,
+                                  .timeout_ms = job->timeout_ms,
+                                  .rows_max = job->rows_max};
     struct sql_out out = {.out = stdout,
                           .format = job->format,
                           .csv_style = job->csv_style,
@@ -212,6 +216,7 @@ static int sql_ask_for_queries(const struct sql_job *job)
                    &why)) {
         return cli_failed(&why);
     }
+    verbs_disconnect(); /* the prompt forks for each query */
     return sql_prompt_run(job);
 }
 

@@ -160,7 +160,8 @@ bool doctor_check_groups(struct doctor *doctor, char *folder,
                          struct str cluster)
 {
     struct sql_source source = sql_ask_source(folder);
-    struct sql_options options = {&source, LOCAL_MEMORY_BYTES};
+    struct sql_options options = {.source = &source,
+                                  .memory_bytes = LOCAL_MEMORY_BYTES};
     struct sql_mistake mistake = {.at = SIZE_MAX};
     struct local local = {.doctor = doctor};
     struct sql *sql = NULL;
@@ -254,7 +255,8 @@ void doctor_check_cluster(struct doctor *doctor, const char *folder,
 struct str doctor_read_address(struct doctor *doctor, char *folder)
 {
     struct sql_source source = sql_ask_source(folder);
-    struct sql_options options = {&source, LOCAL_MEMORY_BYTES};
+    struct sql_options options = {.source = &source,
+                                  .memory_bytes = LOCAL_MEMORY_BYTES};
     struct sql_mistake mistake;
     struct local local = {.doctor = doctor};
     struct sql *sql = NULL;

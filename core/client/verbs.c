@@ -123,3 +123,17 @@ void verbs_end(struct verbs_call *call)
     verbs_idle = call;
     pthread_mutex_unlock(&verbs_lock);
 }
+
+void verbs_disconnect(void)
+{
+    while (verbs_idle != NULL) {
+        struct verbs_call *call = verbs_idle;
+
+        verbs_idle = call->next;
+        if (call->client != NULL) {
+            client_close(call->client);
+        }
+        mem_free(call->servers);
+        mem_free(call);
+    }
+}

@@ -25,5 +25,8 @@ MUST_USE enum err verbs_read(struct verbs_call *call, char *into,
                              size_t capacity, size_t *count, struct why *why);
 /* call: NULL is accepted. */
 void verbs_end(struct verbs_call *call);
+/* Closes the connections that are kept for later calls. Call it before a fork,
+ * as two processes cannot share a TLS session. No other thread may run. */
+void verbs_disconnect(void);
 
 #endif

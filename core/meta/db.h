@@ -61,6 +61,11 @@ MUST_USE enum err db_open_reader(const char *path, struct db **out,
 MUST_USE enum err db_read_state(const char *path, struct state *state,
                                 struct why *why);
 
+/* Reads only state->auth, for a job. *out: a reference. It skips the digest,
+ * which the running broker has checked. Errors: as for db_read_state(). */
+MUST_USE enum err db_read_auth(const char *path, const struct auth **out,
+                               struct why *why);
+
 /* Checks the structure of all tables. Blocks. Errors: ERR_DAMAGED, ERR_DISK. */
 MUST_USE enum err db_check(struct db *db, struct why *why);
 

@@ -569,7 +569,8 @@ struct db_table {
     const char *children;
     const char *more_children;
     enum err (*each)(struct db_loader *loader, sqlite3_stmt *row);
-    int32_t since; /* the schema that it came with; 0: the first */
+    int32_t since;   /* the schema that it came with; 0: the first */
+    bool is_of_auth; /* state->auth needs no other tables */
 };
 
 /* Columns that came after a table's first schema have statements of their own:
@@ -866,6 +867,7 @@ static const struct db_table db_tables[] = {
                  ROW_SECURITY_PUT}},
      .read = "select * from security",
      .each = db_load_security,
+     .is_of_auth = true,
      .since = STATE_SCHEMA_OF_FEATURES},
 
     /* superusers */
@@ -875,6 +877,7 @@ static const struct db_table db_tables[] = {
                  ROW_SUPERUSER_DELETE}},
      .read = "select * from superusers",
      .each = db_load_superuser,
+     .is_of_auth = true,
      .since = STATE_SCHEMA_OF_FEATURES},
 
     /* users: a row is written after its roles and passwords. */
@@ -888,6 +891,7 @@ static const struct db_table db_tables[] = {
      .children = "select * from user_roles where name = ? order by role",
      .more_children = "select * from user_passwords where name = ?",
      .each = db_load_user,
+     .is_of_auth = true,
      .since = STATE_SCHEMA_OF_FEATURES},
 
     /* user_roles and user_passwords */
@@ -910,6 +914,7 @@ static const struct db_table db_tables[] = {
                  ROW_ACL_DELETE}},
      .read = "select * from acls",
      .each = db_load_acl,
+     .is_of_auth = true,
      .since = STATE_SCHEMA_OF_FEATURES},
 
     /* quotas */
@@ -919,6 +924,7 @@ static const struct db_table db_tables[] = {
                  ROW_QUOTA_DELETE}},
      .read = "select * from quotas",
      .each = db_load_quota,
+     .is_of_auth = true,
      .since = STATE_SCHEMA_OF_FEATURES},
 
     /* digest: last, as it covers the tables above. */
@@ -973,7 +979,8 @@ static enum err db_load_version(struct db_loader *loader, sqlite3_stmt *row)
     return ERR_NONE;
 }
 
-enum err db_load(struct db *db, struct state *state, struct why *why)
+static enum err db_load_tables(struct db *db, bool only_auth,
+                               struct state *state, struct why *why)
 {
     struct db_loader loader = {.db = db, .state = state, .why = why};
     enum err err = db_exec(db, "begin", why);
@@ -987,11 +994,37 @@ enum err db_load(struct db *db, struct state *state, struct why *why)
                        state->schema_version > 0;
          i++) {
         if (db_tables[i].read != NULL &&
+            (db_tables[i].is_of_auth || !only_auth) &&
             state->schema_version >= db_tables[i].since) {
             err = db_load_table(&loader, &db_tables[i]);
         }
     }
     sqlite3_exec(db->sql, "commit", NULL, NULL, NULL);
     db->committed = state->index;
+    return err;
+}
+
+enum err db_load(struct db *db, struct state *state, struct why *why)
+{
+    return db_load_tables(db, false, state, why);
+}
+
+enum err db_read_auth(const char *path, const struct auth **out,
+                      struct why *why)
+{
+    struct topic_settings defaults;
+    struct state state;
+    struct db *db = NULL;
+    enum err err = db_open_reader(path, &db, why);
+
+    if (err) {
+        return err;
+    }
+    topic_settings_init(&defaults);
+    state_init(&state, &defaults);
+    err = db_load_tables(db, true, &state, why);
+    *out = err ? NULL : auth_ref(state.auth);
+    db_abandon(db);
+    state_fini(&state);
     return err;
 }

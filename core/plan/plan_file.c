@@ -97,7 +97,7 @@ static enum err file_check_plugin(const struct settings_plugin *plugin,
                    STR_ARG(name), STR_ARG(plugin->spec.plugin));
 }
 
-static enum err file_check_secrets(const struct plan *plan, struct why *why)
+enum err plan_file_allows(const struct plan *plan, struct why *why)
 {
     enum err err = ERR_NONE;
 
@@ -218,19 +218,20 @@ static enum err file_check_target(const char *path, struct why *why)
                          path);
 }
 
-enum err plan_file_write(const char *path, const struct plan *plan,
-                         const struct plan_input *input, const char *title,
-                         struct why *why)
+enum err plan_file_write(const char *path, struct str text, struct why *why)
+{
+    enum err err = file_check_target(path, why);
+
+    return err ? err : disk_replace(disk_real(), path, text.ptr, text.len, why);
+}
+
+char *plan_file_text(const struct plan *plan, const struct plan_input *input,
+                     const char *title)
 {
     char hash[FILE_HASH_BYTES];
     struct memtext body;
     char *whole;
-    enum err err = file_check_secrets(plan, why);
 
-    err = err ? err : file_check_target(path, why);
-    if (err) {
-        return err;
-    }
     fprintf(memtext_open(&body),
             "{\"cluster\":\"%s\",\"blocked\":%zu,\"blocked_losses\":%zu,"
             "\"blocked_deletions\":%zu,\"force\":%s",
@@ -242,10 +243,8 @@ enum err plan_file_write(const char *path, const struct plan *plan,
     fputc('}', body.out);
     file_hash(memtext_get(&body), hash);
     whole = mem_printf(FILE_FORMAT "%s\n%s\n", hash, body.text);
-    err = disk_replace(disk_real(), path, whole, strlen(whole), why);
-    mem_free(whole);
     memtext_free(&body);
-    return err;
+    return whole;
 }
 
 /* --- reading --- */
@@ -344,6 +343,7 @@ enum err plan_file_parse(const char *path, struct str bytes,
 
     *out = (struct plan_file){0};
     text = file_decode(bytes, &out->plan.arena);
+    out->whole = text;
     if (!file_starts(text, STR_LIT(FILE_MARK))) {
         return why_set(why, ERR_INVALID,
                        "%s is not a saved plan: make one with `tidemark plan "

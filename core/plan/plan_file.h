@@ -10,6 +10,7 @@
 #include "plan/plan.h"
 
 struct plan_file {
+    struct str whole; /* the text of the file */
     struct str cluster_id;
     struct str text; /* the plan as it was printed */
     struct str json; /* the same with --json */
@@ -20,12 +21,16 @@ struct plan_file {
     const struct jsontree *seen; /* private */
 };
 
-/* Saves a plan without errors. title: its first line.
- * Errors: ERR_INVALID (an option holds a secret as text; another kind of file
- *         is at the path), and those of disk_replace(). */
-MUST_USE enum err plan_file_write(const char *path, const struct plan *plan,
-                                  const struct plan_input *input,
-                                  const char *title, struct why *why);
+/* Whether the plan may be saved.
+ * Errors: ERR_INVALID (an option holds a secret as text). */
+MUST_USE enum err plan_file_allows(const struct plan *plan, struct why *why);
+/* The file for a plan without errors, from mem_. title: its first line. */
+char *plan_file_text(const struct plan *plan, const struct plan_input *input,
+                     const char *title);
+/* Errors: ERR_INVALID (another kind of file is at the path), and those of
+ *         disk_replace(). */
+MUST_USE enum err plan_file_write(const char *path, struct str text,
+                                  struct why *why);
 
 /* Ends with plan_file_close(), also after an error.
  * Errors: ERR_INVALID (not a saved plan, or one of another version),

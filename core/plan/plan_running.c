@@ -85,8 +85,8 @@ static bool running_is_from_file(const struct plan_look *look,
 {
     const char *own = look->settings->config_path;
 
-    if (own == NULL || row->broker_id != look->broker_id ||
-        row->file.len == 0) {
+    if (own == NULL || look->settings->is_received ||
+        row->broker_id != look->broker_id || row->file.len == 0) {
         return false;
     }
     if (row->file.ptr[0] == '/') {

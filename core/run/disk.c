@@ -12,6 +12,7 @@
  * both a crash would give, as every failed sync does. */
 #include "run/file.h"
 #include "base/arena.h"
+#include "base/map.h"
 #include "base/mem.h"
 
 #include <limits.h>
@@ -122,6 +123,13 @@ bool disk_exists(struct disk *disk, const char *path)
     return disk->ops->modified_ms(disk, path, &wall_ms, NULL) == ERR_NONE;
 }
 
+static const struct map *disk_full_paths;
+
+void disk_use_full_paths(const struct map *paths)
+{
+    disk_full_paths = paths;
+}
+
 struct str disk_full_path(const char *path, struct arena *arena)
 {
     char real[PATH_MAX];
@@ -131,6 +139,11 @@ struct str disk_full_path(const char *path, struct arena *arena)
 
     if (path == NULL) {
         return STR_NULL;
+    }
+    if (disk_full_paths != NULL) {
+        const char *full = map_find(disk_full_paths, str_of(path));
+
+        return arena_str(arena, str_of(full == NULL ? path : full));
     }
     folder = disk_parent(path);
     is_found = realpath(folder, real) != NULL;

@@ -17,6 +17,7 @@
 #include <sys/uio.h>
 
 struct disk;
+struct map;
 
 /* An open file. Made by file_open(), given up by file_close(). */
 struct file {
@@ -154,6 +155,10 @@ char *disk_parent(const char *path);
 /* The path from the root, in the arena. Links among its folders are resolved.
  * It stays as it is if its folder does not exist. path: NULL gives null. */
 struct str disk_full_path(const char *path, struct arena *arena);
+/* For a job, whose paths are those of another machine: disk_full_path() looks
+ * them up in this borrowed map of C strings, and not on the disk. NULL ends it.
+ */
+void disk_use_full_paths(const struct map *paths);
 /* The name of path is safe from here on. */
 MUST_USE enum err disk_sync_parent(struct disk *disk, const char *path,
                                    struct why *why);

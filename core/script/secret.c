@@ -15,6 +15,7 @@ enum { SECRET_BYTES_MAX = 64 << 10 };
 #define SECRET_RESOLVED "$resolved"
 
 static const char secret_name[] = "secret";
+static bool secret_has_placeholders;
 
 static int secret_show(lua_State *lua)
 {
@@ -44,6 +45,11 @@ struct str secret_text(lua_State *lua, int index)
     return str_sub(text, text == NULL ? 0 : lua_rawlen(lua, index) - 1);
 }
 
+void secret_use_placeholders(void)
+{
+    secret_has_placeholders = true;
+}
+
 /* Reads "env:NAME", or "file:/path" without the line ends at its end. */
 static enum err secret_read(struct arena *arena, const char *where,
                             struct str *out, struct why *why)
@@ -52,6 +58,10 @@ static enum err secret_read(struct arena *arena, const char *where,
     size_t count = 0;
     enum err err;
 
+    if (secret_has_placeholders) {
+        *out = STR_LIT("00000000000000000000000000000000");
+        return ERR_NONE;
+    }
     if (strncmp(where, "env:", 4) == 0) {
         *out = str_of(getenv(where + 4));
         return str_is_null(*out)
@@ -98,44 +108,58 @@ static enum err secret_load(struct arena *arena, const char *where,
     return ERR_NONE;
 }
 
-/* Reads the reference at the scan; *json is its secret as a JSON string. */
-static enum err secret_take(struct arena *arena, struct jsonscan *scan,
-                            struct str *json, struct why *why)
+const char *secret_next_reference(struct str *options, struct arena *arena,
+                                  const char **where)
 {
+    const struct str mark = STR_LIT(SECRET_REFERENCE);
+    /* The mark cannot be inside a JSON string, where quotes are escaped. */
+    const char *at = options->len == 0 ? NULL
+                                       : memmem(options->ptr, options->len,
+                                                mark.ptr, mark.len);
     struct jsonscan_value given;
-    struct str text;
-    char *where;
+    struct jsonscan scan;
 
-    if (!jsonscan_read(scan, &given) || given.kind != JSONSCAN_TEXT) {
-        return why_set(why, ERR_INVALID, "\"$secret\" must be a text");
+    *where = NULL;
+    if (at == NULL) {
+        return NULL;
     }
-    where = arena_raw(arena, given.text.len + 1);
-    where[jsonscan_unescape(given.text, where)] = '\0';
-    return secret_load(arena, where, &text, json, why);
+    scan = (struct jsonscan){.at = at + mark.len,
+                             .end = options->ptr + options->len};
+    if (jsonscan_read(&scan, &given) && given.kind == JSONSCAN_TEXT) {
+        char *text = arena_raw(arena, given.text.len + 1);
+
+        text[jsonscan_unescape(given.text, text)] = '\0';
+        *where = text;
+    }
+    *options = str_sub(scan.at, (size_t)(scan.end - scan.at));
+    return at;
 }
 
 enum err secret_resolve(struct arena *arena, struct str *options,
                         struct why *why)
 {
-    const struct str mark = STR_LIT(SECRET_REFERENCE);
+    struct str rest = *options;
+    const char *where;
+    const char *at;
 
-    /* The mark cannot be inside a JSON string, where quotes are escaped. */
-    while (options->len > 0) {
-        const char *at = memmem(options->ptr, options->len, mark.ptr, mark.len);
-        struct jsonscan scan = {.end = options->ptr + options->len};
+    /* A NUL would cut the text that is put together below. */
+    if (rest.len > 0 && memchr(rest.ptr, '\0', rest.len) != NULL) {
+        return why_set(why, ERR_INVALID, "the options are not JSON");
+    }
+    while ((at = secret_next_reference(&rest, arena, &where)) != NULL) {
         struct str json = STR_LIT("");
+        struct str text;
 
-        if (at == NULL) {
-            break;
+        if (where == NULL) {
+            return why_set(why, ERR_INVALID, "\"$secret\" must be a text");
         }
-        scan.at = at + mark.len;
-        if (secret_take(arena, &scan, &json, why)) {
+        if (secret_load(arena, where, &text, &json, why)) {
             return ERR_INVALID;
         }
-        *options =
-            arena_printf(arena, "%.*s{\"" SECRET_RESOLVED "\":%.*s%.*s",
-                         (int)(at - options->ptr), options->ptr, STR_ARG(json),
-                         (int)(scan.end - scan.at), scan.at);
+        *options = arena_printf(arena, "%.*s{\"" SECRET_RESOLVED "\":%.*s%.*s",
+                                (int)(at - options->ptr), options->ptr,
+                                STR_ARG(json), STR_ARG(rest));
+        rest.ptr = options->ptr + options->len - rest.len;
     }
     return ERR_NONE;
 }

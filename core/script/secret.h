@@ -6,10 +6,8 @@
 #include "base/arena.h"
 #include "base/str.h"
 #include "base/why.h"
+#include "script/secret_reference.h"
 #include <lua.h>
-
-/* Stored options say only where a secret is: {"$secret":"env:NAME"}. */
-#define SECRET_REFERENCE "{\"$secret\":"
 
 /* Replaces each reference in the JSON text by the secret itself, in the arena.
  * Reads files. The result must never be stored or printed. */

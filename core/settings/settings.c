@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "settings/settings_private.h"
+#include "settings/settings_sent.h"
 #include "script/evaluate.h"
 #include <stdlib.h>
 
@@ -99,8 +100,13 @@ static bool settings_read_file(struct settings_work *work)
     }
     work->out->config_path =
         arena_str(&work->out->arena, str_of(input.path)).ptr;
-    if (evaluate_file(&input, &work->complaints, &root)) {
+    if (work->input->received != NULL) {
+        root = work->input->received->root;
+    } else if (evaluate_file(&input, &work->complaints, &root)) {
         return false;
+    }
+    if (work->input->sender != NULL) {
+        settings_send_root(work->input, &root);
     }
     if (work->input->only_finds_broker) {
         settings_keep_broker(work, &root);

@@ -182,8 +182,16 @@ struct settings_security {
     int32_t mode_word; /* private */
 };
 
+/* A secret() in the options of a plugin. */
+struct settings_secret {
+    struct str written; /* "file:pepper.key" */
+    struct str where;   /* the same with the full path */
+    const struct settings_secret *next;
+};
+
 struct settings {
     const char *config_path; /* NULL: no file was read */
+    bool is_received;        /* from another machine, where all its paths are */
 
     struct {
         int32_t id;           /* 0 or above */
@@ -255,6 +263,7 @@ struct settings {
     struct settings_topic *topics; /* sorted by name */
     size_t topic_count;
     const struct settings_lineup *assignors; /* NULL: they stay as they are */
+    const struct settings_secret *plugin_secrets;
     const struct settings_skipped *skipped;
     const char *skipped_report; /* why plugins were skipped; "": none was */
 
@@ -289,6 +298,9 @@ struct settings_input {
     /* A broker starts with the settings. For it, no peers mean one node. Other
      * readers may have a file of topics that is meant for any cluster. */
     bool is_for_broker;
+    /* See settings_sent.h. Each may be NULL. */
+    struct settings_sender *sender;
+    const struct settings_received *received; /* in place of the file */
     bool is_secure; /* --secure: Kafka listeners get TLS and SASL by default */
 };
 
@@ -326,6 +338,11 @@ MUST_USE enum err settings_try_plugins(const struct settings *settings,
 MUST_USE enum err settings_allow_cluster(const struct settings *settings,
                                          const char *cluster_id,
                                          struct why *why);
+
+/* Whether a plugin from another machine may have these options: each of their
+ * secrets must be in the list. Errors: ERR_DENIED. */
+MUST_USE enum err settings_allow_secrets(const struct settings_secret *allowed,
+                                         struct str options, struct why *why);
 
 /* Whether a serializer can make dead letters: by on_error, or by a verdict. */
 bool settings_may_divert(const struct settings_plugin *plugin);

@@ -76,7 +76,8 @@ void settings_check_folders(struct settings_work *work)
         items = items->table.items;
     }
     folders = arena_array(&work->out->arena, count + 1, sizeof(folders[0]));
-    for (size_t i = 0; i < count; i++) {
+    /* The folders of a received config are on another machine. */
+    for (size_t i = 0; i < count && work->input->received == NULL; i++) {
         if (folders_add(work, &given, &items[i], &folders[out->count])) {
             out->count++;
         }

@@ -13,6 +13,7 @@
 #include "attach/runner.h"
 #include "base/must.h"
 #include "cluster/plugin_attach_core.h"
+#include "settings/settings_sent.h"
 
 /* The host's settings, by stage. */
 static const struct plugin_stage {
@@ -195,11 +196,18 @@ static void plugin_take_table(struct plugin_taken *p, const struct value *table)
 static void plugin_take_options(struct plugin_taken *p)
 {
     struct arena *arena = p->work->complaints.arena;
+    const struct settings_received *received = p->work->input->received;
     const struct value *refused;
+    struct why why = {""};
     struct str options;
 
-    settings_secret_anchor(p->work, &p->options);
+    settings_secret_take_options(p->work, &p->options);
     options = value_json(arena, &p->options, &refused);
+    if (refused == NULL && received != NULL &&
+        settings_allow_secrets(received->allowed, options, &why) != ERR_NONE) {
+        settings_refuse_plugin(p, why.text);
+        return;
+    }
     if (refused == NULL) {
         p->out->spec.options = arena_str(&p->work->out->arena, options);
         return;

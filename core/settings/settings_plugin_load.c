@@ -4,6 +4,7 @@
 
 #include "attach/runner.h"
 #include "plugin/review.h"
+#include "settings/settings_sent.h"
 
 /* A plugin whose files were read. */
 struct settings_source {
@@ -16,6 +17,13 @@ static struct complaints *load_complaints(const struct plugin_taken *p)
 {
     return p->work->input->skips_broken_plugins ? &p->work->of_plugins
                                                 : &p->work->complaints;
+}
+
+/* Its name in settings_sent.h. */
+static struct str load_key(const struct plugin_taken *p)
+{
+    return p->plugin->kind == VALUE_INLINE ? str_of(p->given->path)
+                                           : p->plugin->text;
 }
 
 /* A source that stands in the config. It gets as many empty lines before it as
@@ -33,8 +41,6 @@ static enum err load_read_inline(struct plugin_taken *p,
 
     memset(text, '\n', lines);
     memcpy(text + lines, p->plugin->text.ptr, p->plugin->text.len);
-    p->out->spec.plugin =
-        arena_printf(&out->arena, "inline:%s", p->inline_name);
     if (out->plugins.count == 0) {
         return why_set(why, ERR_INVALID, "there is no folder for plugins");
     }
@@ -57,6 +63,27 @@ static void load_keep_files(struct plugin_taken *p,
     p->out->spec.files_count = files->count;
 }
 
+static enum err load_find_files(struct plugin_taken *p,
+                                struct plugin_files *files, struct why *why)
+{
+    const struct settings_received *received = p->work->input->received;
+    struct settings *out = p->work->out;
+    struct str key = load_key(p);
+    const struct value *entry;
+
+    if (received != NULL) {
+        return settings_received_plugin(received, key, files, why);
+    }
+    if (p->plugin->kind == VALUE_INLINE) {
+        return load_read_inline(p, files, why);
+    }
+    entry = settings_find_source(p->work, key);
+    return entry != NULL ? settings_read_source(p->work, key, entry, files, why)
+                         : plugin_files_find(disk_real(), out->plugins.items,
+                                             out->plugins.count, key,
+                                             &out->arena, files, why);
+}
+
 /* The source, which topics with the same plugin share. */
 static enum err load_read(struct plugin_taken *p, struct why *why)
 {
@@ -65,7 +92,8 @@ static enum err load_read(struct plugin_taken *p, struct why *why)
     enum err err;
 
     if (p->plugin->kind == VALUE_INLINE) {
-        err = load_read_inline(p, &files, why);
+        p->out->spec.plugin =
+            arena_printf(&out->arena, "inline:%s", p->inline_name);
     } else {
         struct str key = p->plugin->text;
         const struct value *entry = settings_find_source(p->work, key);
@@ -83,14 +111,13 @@ static enum err load_read(struct plugin_taken *p, struct why *why)
                 return ERR_NONE;
             }
         }
-        err = entry != NULL
-                  ? settings_read_source(p->work, key, entry, &files, why)
-                  : plugin_files_find(disk_real(), out->plugins.items,
-                                      out->plugins.count, key, &out->arena,
-                                      &files, why);
     }
+    err = load_find_files(p, &files, why);
     if (!err) {
         load_keep_files(p, &files);
+    }
+    if (!err && p->work->input->sender != NULL) {
+        settings_send_plugin(p->work->input->sender, load_key(p), &files);
     }
     if (!err && p->plugin->kind != VALUE_INLINE) {
         struct settings_source *source =

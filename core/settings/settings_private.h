@@ -254,8 +254,12 @@ bool settings_is_metadata(const struct setting *setting);
 /* settings_guard.c: checks the form of cluster.id. */
 void settings_check_guard(struct settings_work *work);
 
-/* Makes each relative "file:" of a secret in the value absolute. */
+/* Makes the relative "file:" of a secret absolute. */
 void settings_secret_anchor(struct settings_work *work, struct value *value);
+/* The same for all secrets in the options of a plugin, which it also lists. A
+ * received config gets the paths of the broker's own config. */
+void settings_secret_take_options(struct settings_work *work,
+                                  struct value *value);
 
 /* settings_show.c: a setting that does not stand for a topic config, and the
  * listeners for Kafka's clients. Constant, or in the arena. */

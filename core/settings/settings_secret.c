@@ -4,6 +4,8 @@
 
 #include "base/mem.h"
 #include "script/evaluate.h"
+#include "script/secret_reference.h"
+#include "settings/settings_sent.h"
 
 #include <stdlib.h>
 
@@ -66,14 +68,81 @@ static struct str secret_anchor_file(struct settings_work *work,
 
 void settings_secret_anchor(struct settings_work *work, struct value *value)
 {
-    if (value->kind == VALUE_SECRET &&
+    if (value->kind == VALUE_SECRET && work->input->received == NULL &&
         strncmp(value->text.ptr, "file:", strlen("file:")) == 0 &&
         value->text.ptr[strlen("file:")] != '/') {
         value->text = secret_anchor_file(work, value->text);
     }
-    for (size_t i = 0; value_is_table(value) && i < value->table.count; i++) {
-        settings_secret_anchor(work, &value->table.items[i]);
+}
+
+/* NULL: the list lacks it. */
+static const struct settings_secret *
+secret_find_written(const struct settings_secret *list, struct str written)
+{
+    while (list != NULL && !str_eq(list->written, written)) {
+        list = list->next;
     }
+    return list;
+}
+
+static void secret_take_option(struct settings_work *work, struct value *value)
+{
+    const struct settings_received *received = work->input->received;
+    struct settings *out = work->out;
+    const struct settings_secret *known = secret_find_written(
+        received == NULL ? out->plugin_secrets : received->allowed,
+        value->text);
+
+    if (known != NULL) {
+        value->text = known->where;
+    } else if (received == NULL) {
+        struct settings_secret *secret =
+            ARENA_NEW(&out->arena, struct settings_secret);
+
+        secret->written = arena_str(&out->arena, value->text);
+        settings_secret_anchor(work, value);
+        secret->where = arena_str(&out->arena, value->text);
+        secret->next = out->plugin_secrets;
+        out->plugin_secrets = secret;
+    }
+}
+
+void settings_secret_take_options(struct settings_work *work,
+                                  struct value *value)
+{
+    if (value->kind == VALUE_SECRET) {
+        secret_take_option(work, value);
+    }
+    for (size_t i = 0; value_is_table(value) && i < value->table.count; i++) {
+        settings_secret_take_options(work, &value->table.items[i]);
+    }
+}
+
+enum err settings_allow_secrets(const struct settings_secret *allowed,
+                                struct str options, struct why *why)
+{
+    struct arena arena = {0};
+    enum err err = ERR_NONE;
+    const char *where;
+
+    while (!err && secret_next_reference(&options, &arena, &where) != NULL) {
+        const struct settings_secret *at = allowed;
+
+        where = where == NULL ? "" : where;
+        while (at != NULL && !str_eq(at->where, str_of(where))) {
+            at = at->next;
+        }
+        if (at == NULL) {
+            err = why_set(why, ERR_DENIED,
+                          "a plugin from another machine cannot use "
+                          "secret(\"%.120s\"): first give it to a plugin in "
+                          "the broker's own config and reload that, or apply "
+                          "on the machine of a broker",
+                          where);
+        }
+    }
+    arena_reset(&arena);
+    return err;
 }
 
 static struct str secret_from_file(struct settings_work *work,

@@ -9,6 +9,7 @@
 
 #include "base/jsonwrite.h"
 #include "base/must.h"
+#include "sql/filter.h"
 #include "sql/tokens.h"
 
 #include <sqlite3.h>
@@ -165,15 +166,33 @@ static enum err live_fill_table(sqlite3 *db, size_t table,
     return err;
 }
 
-/* Marks the live table that owns this root page of a table or an index. */
-static int live_mark(sqlite3_stmt *owner, int root_page, bool *is_opened)
-{
-    sqlite3_bind_int(owner, 1, root_page);
-    if (sqlite3_step(owner) == SQLITE_ROW) {
-        const char *name = (const char *)sqlite3_column_text(owner, 0);
+/* A table that the query opens. */
+struct live_opened {
+    const char *name;
+    bool is_stored;
+    struct live_opened *next;
+};
 
-        for (size_t i = 0; i < ARRAY_COUNT(live_tables); i++) {
-            is_opened[i] |= sqlite3_stricmp(live_tables[i].name, name) == 0;
+/* Lists the table that owns the root page which this instruction opens. */
+static int live_note_opened(sqlite3_stmt *owner, sqlite3_stmt *program,
+                            struct arena *arena, struct live_opened **list)
+{
+    bool is_stored =
+        sqlite3_column_int(program, LIVE_DATABASE) != LIVE_DATABASE_TEMP;
+
+    sqlite3_bind_int(owner, 1, sqlite3_column_int(program, LIVE_ROOT_PAGE));
+    sqlite3_bind_int(owner, 2, is_stored);
+    if (sqlite3_step(owner) == SQLITE_ROW) {
+        struct str name = str_of((const char *)sqlite3_column_text(owner, 0));
+
+        while (*list != NULL && ((*list)->is_stored != is_stored ||
+                                 !str_eq(str_of((*list)->name), name))) {
+            list = &(*list)->next;
+        }
+        if (*list == NULL && !str_is_null(name)) {
+            *list = ARENA_NEW(arena, struct live_opened);
+            (*list)->name = arena_str(arena, name).ptr;
+            (*list)->is_stored = is_stored;
         }
     }
     return sqlite3_reset(owner);
@@ -198,7 +217,8 @@ static int live_explain(sqlite3_stmt *query, sqlite3_stmt **program)
     return rc;
 }
 
-static int live_find_opened(sqlite3_stmt *query, bool *is_opened)
+static int live_find_opened(sqlite3_stmt *query, struct arena *arena,
+                            struct live_opened **list)
 {
     sqlite3_stmt *program = NULL;
     sqlite3_stmt *owner = NULL;
@@ -207,19 +227,19 @@ static int live_find_opened(sqlite3_stmt *query, bool *is_opened)
     if (rc == SQLITE_OK) {
         rc = sqlite3_prepare_v2(
             sqlite3_db_handle(query),
-            "select tbl_name from temp.sqlite_schema where rootpage = ?", -1,
-            &owner, NULL);
+            "select tbl_name from main.sqlite_schema where rootpage = ?1 and "
+            "?2 union all select tbl_name from temp.sqlite_schema where "
+            "rootpage = ?1 and not ?2",
+            -1, &owner, NULL);
     }
     while (rc == SQLITE_OK && (rc = sqlite3_step(program)) == SQLITE_ROW) {
         const char *opcode =
             (const char *)sqlite3_column_text(program, LIVE_OPCODE);
 
         rc = opcode == NULL ? SQLITE_NOMEM : SQLITE_OK;
-        if ((sqlite3_stricmp(opcode, "OpenRead") == 0 ||
-             sqlite3_stricmp(opcode, "ReopenIdx") == 0) &&
-            sqlite3_column_int(program, LIVE_DATABASE) == LIVE_DATABASE_TEMP) {
-            rc = live_mark(owner, sqlite3_column_int(program, LIVE_ROOT_PAGE),
-                           is_opened);
+        if (sqlite3_stricmp(opcode, "OpenRead") == 0 ||
+            sqlite3_stricmp(opcode, "ReopenIdx") == 0) {
+            rc = live_note_opened(owner, program, arena, list);
         }
     }
     sqlite3_finalize(owner);
@@ -227,23 +247,39 @@ static int live_find_opened(sqlite3_stmt *query, bool *is_opened)
     return rc;
 }
 
-enum err live_fill(sqlite3_stmt *query, const struct sql_source *source,
-                   struct why *why)
+static bool live_is_opened(const struct live_opened *list, const char *table)
 {
-    bool is_opened[ARRAY_COUNT(live_tables)] = {0};
-    int rc = sqlite3_stmt_isexplain(query) ? SQLITE_DONE
-                                           : live_find_opened(query, is_opened);
+    while (list != NULL &&
+           (list->is_stored || strcmp(list->name, table) != 0)) {
+        list = list->next;
+    }
+    return list != NULL;
+}
+
+enum err live_fill(sqlite3_stmt *query, const struct sql_source *source,
+                   struct filter *filter, struct why *why)
+{
+    struct live_opened *opened = NULL;
+    struct arena arena = {0};
+    int rc = sqlite3_stmt_isexplain(query)
+                 ? SQLITE_DONE
+                 : live_find_opened(query, &arena, &opened);
     enum err err = ERR_NONE;
 
     if (rc != SQLITE_DONE) {
-        return why_set(why, rc == SQLITE_NOMEM ? ERR_TOO_LARGE : ERR_DISK,
-                       "could not find the live tables of the query: %s",
-                       sqlite3_errstr(rc));
+        err = why_set(why, rc == SQLITE_NOMEM ? ERR_TOO_LARGE : ERR_DISK,
+                      "could not find the live tables of the query: %s",
+                      sqlite3_errstr(rc));
+    }
+    for (const struct live_opened *at = opened;
+         filter != NULL && at != NULL && !err; at = at->next) {
+        err = filter_admit(filter, at->name, at->is_stored, why);
     }
     for (size_t i = 0; i < ARRAY_COUNT(live_tables) && err == ERR_NONE; i++) {
-        if (is_opened[i]) {
+        if (live_is_opened(opened, live_tables[i].name)) {
             err = live_fill_table(sqlite3_db_handle(query), i, source, why);
         }
     }
+    arena_reset(&arena);
     return err;
 }

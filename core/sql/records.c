@@ -214,15 +214,20 @@ static int records_next(sqlite3_vtab_cursor *it)
                                                    : records_fail(cursor);
 }
 
-/* A name that stands in the query is a mistake if nobody knows it; one that
- * comes from another table may be that of a deleted topic. */
+/* The right comes first, so its error does not tell whether the topic exists.
+ * An unknown name is a mistake if it stands in the query; a name from another
+ * table may be that of a deleted topic. */
 static enum err records_check_topic(struct records_cursor *cursor)
 {
+    const struct sql_viewer *viewer = cursor->options->viewer;
     struct partition_range ignored;
-    enum err err;
+    enum err err = viewer == NULL ? ERR_NONE
+                                  : viewer->require_records(viewer->arg,
+                                                            cursor->query.topic,
+                                                            &cursor->why);
 
-    if (!cursor->query.is_named) {
-        return ERR_NONE;
+    if (err || !cursor->query.is_named) {
+        return err;
     }
     err =
         partition_live_range(cursor->options->partitions, str_of(cursor->topic),

@@ -12,6 +12,7 @@
 #include "run/file.h"
 #include "sql/partition_live.h"
 #include "sql/permit.h"
+#include "sql/viewer.h"
 
 /* The key or value of a record. */
 struct records_place {
@@ -29,6 +30,7 @@ struct records_options {
     /* Borrowed; NULL: none is installed. SQLite may declare the table anew
      * while it prepares a query, which may not declare anything. */
     struct permit *permit;
+    const struct sql_viewer *viewer; /* borrowed; NULL: all may be read */
     /* Borrowed, or NULL: gets the place of each key and value that is read. */
     struct records_place *read;
 };

@@ -18,6 +18,7 @@ struct sql_source {
                     void (*row)(void *row_arg, const struct jsontree *row),
                     void *row_arg, struct why *why);
     void *arg;
+    bool is_remote; /* its files cannot be read, so it runs the queries */
 };
 
 #endif

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/units.h"
+#include "sql/filter.h"
 #include "sql/group_live.h"
 #include "sql/live.h"
 #include "sql/mistake.h"
@@ -18,6 +19,7 @@
 #include "sql/records_json.h"
 #include "sql/records_time.h"
 #include "sql/rewrite.h"
+#include "sql/sql_remote.h"
 #include "sql/texts.h"
 #include "sql/time_functions.h"
 
@@ -33,7 +35,10 @@ enum {
 };
 
 struct sql {
-    sqlite3 *db;
+    struct sql_options options;
+    sqlite3 *stored;       /* meta.db */
+    sqlite3 *db;           /* runs the queries: meta.db, or the filter's copy */
+    struct filter *filter; /* NULL: there is no viewer */
     const struct sql_source *source;
     struct partition_live *partitions;
     struct group_live *groups;
@@ -125,6 +130,7 @@ static enum err sql_define(struct sql *sql, struct why *why)
     struct records_options records = {.data_folder = sql->source->data_folder,
                                       .disk = disk_real(),
                                       .permit = &sql->permit,
+                                      .viewer = sql->options.viewer,
                                       .read = &sql->read};
     enum err err;
 
@@ -177,29 +183,55 @@ static enum err sql_sync(struct sql *sql, struct why *why)
                             sql_no_row, NULL, why);
 }
 
+/* Makes the queries run on a filtered copy of meta.db. */
+static enum err sql_open_copy(struct sql *sql, struct why *why)
+{
+    enum err err;
+
+    must(sqlite3_open_v2(":memory:", &sql->db,
+                         SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX,
+                         NULL) == SQLITE_OK);
+    err = filter_open(sql->stored, sql->db, sql->source, sql->options.viewer,
+                      &sql->filter, why);
+    sql->source = filter_source(sql->filter);
+    return err;
+}
+
+static enum err sql_open_tables(struct sql *sql, struct why *why)
+{
+    char *path = mem_printf("%s/meta.db", sql->source->data_folder);
+    enum err err = ERR_NONE;
+    int rc;
+
+    sqlite3_hard_heap_limit64(sql->options.memory_bytes);
+    rc = sqlite3_open_v2(path, &sql->stored,
+                         SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX, NULL);
+    mem_free(path);
+    sql->db = sql->stored;
+    if (rc != SQLITE_OK) {
+        /* Without a broker the file may be missing, and that is the cause. */
+        err = sql_sync(sql, why);
+        return err ? err : sql_error(sql, "could not open the tables", why);
+    }
+    sqlite3_busy_timeout(sql->stored, SQL_BUSY_MS);
+    if (sql->options.viewer != NULL) {
+        err = sql_open_copy(sql, why);
+    }
+    sql->permit.is_ours = true;
+    permit_install(&sql->permit, sql->db);
+    sql_restrict(sql, sql->options.memory_bytes);
+    return err ? err : sql_define(sql, why);
+}
+
 enum err sql_open(const struct sql_options *options, struct sql **out,
                   struct why *why)
 {
     struct sql *sql = MEM_NEW(struct sql);
-    char *path = mem_printf("%s/meta.db", options->source->data_folder);
     enum err err;
 
+    sql->options = *options;
     sql->source = options->source;
-    sqlite3_hard_heap_limit64(options->memory_bytes);
-    if (sqlite3_open_v2(path, &sql->db,
-                        SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX,
-                        NULL) != SQLITE_OK) {
-        /* Without a broker the file may be missing, and that is the cause. */
-        err = sql_sync(sql, why);
-        err = err ? err : sql_error(sql, "could not open the tables", why);
-    } else {
-        sqlite3_busy_timeout(sql->db, SQL_BUSY_MS);
-        sql->permit.is_ours = true;
-        permit_install(&sql->permit, sql->db);
-        sql_restrict(sql, options->memory_bytes);
-        err = sql_define(sql, why);
-    }
-    mem_free(path);
+    err = sql_is_remote(sql) ? ERR_NONE : sql_open_tables(sql, why);
     if (err) {
         sql_close(sql);
         return err;
@@ -214,6 +246,7 @@ void sql_close(struct sql *sql)
         sqlite3_close(sql->db);
         partition_live_close(sql->partitions);
         group_live_close(sql->groups);
+        filter_close(sql->filter);
         mem_free(sql);
     }
 }
@@ -328,8 +361,9 @@ static enum err sql_query(struct sql *sql, struct str text, size_t *at,
         err = sql_rewrite(sql, &query, mistake);
         mistake->at += mistake->at == SIZE_MAX ? 0 : *at;
         sql->permit.is_ours = true;
-        err =
-            err ? err : live_fill(query.statement, sql->source, &mistake->why);
+        err = err ? err
+                  : live_fill(query.statement, sql->source, sql->filter,
+                              &mistake->why);
         sql->permit.is_ours = false;
         is_good = err || sql_step(&query, sink);
         if (is_good && !err && sql->warning.text[0] != '\0' && sink->warn) {
@@ -357,8 +391,13 @@ static enum err sql_begin(struct sql *sql, struct why *why)
     sql->read.column = NULL;
     sql->permit.denied[0] = '\0';
     sql->permit.is_ours = true;
-    return sqlite3_exec(sql->db, "begin; select log_index from main.applied",
-                        NULL, NULL, NULL) == SQLITE_OK
+    if (sqlite3_exec(sql->stored, "begin; select log_index from main.applied",
+                     NULL, NULL, NULL) != SQLITE_OK) {
+        return why_set(why, ERR_DISK, "could not read the tables: %s",
+                       sqlite3_errmsg(sql->stored));
+    }
+    return sql->filter == NULL ||
+                   sqlite3_exec(sql->db, "begin", NULL, NULL, NULL) == SQLITE_OK
                ? ERR_NONE
                : sql_error(sql, "could not read the tables", why);
 }
@@ -368,6 +407,9 @@ static void sql_end(struct sql *sql)
 {
     sql->permit.is_ours = true;
     (void)sqlite3_exec(sql->db, "rollback", NULL, NULL, NULL);
+    if (sql->filter != NULL) {
+        (void)sqlite3_exec(sql->stored, "rollback", NULL, NULL, NULL);
+    }
     partition_live_forget(sql->partitions);
     group_live_forget(sql->groups);
 }
@@ -387,6 +429,9 @@ enum err sql_run(struct sql *sql, struct str text, const struct sql_sink *sink,
         return why_set(&mistake->why, ERR_INVALID,
                        "the query contains a NUL byte; save it as UTF-8");
     }
+    if (sql_is_remote(sql)) {
+        return sql_remote_run(&sql->options, text, sink, mistake);
+    }
     for (size_t at = 0; at < text.len && err == ERR_NONE;) {
         err = sql_sync(sql, &mistake->why);
         err = err ? err : sql_begin(sql, &mistake->why);
@@ -397,6 +442,11 @@ enum err sql_run(struct sql *sql, struct str text, const struct sql_sink *sink,
         sql_end(sql);
     }
     return err;
+}
+
+bool sql_is_remote(const struct sql *sql)
+{
+    return sql->source->is_remote;
 }
 
 void sql_interrupt(struct sql *sql)

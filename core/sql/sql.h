@@ -5,6 +5,9 @@
  * data/meta.db, opened read-only. Live tables are filled by a struct sql_source
  * when a query opens them. A query reads, and can do nothing else.
  *
+ * With a remote source, the same calls make the broker run the queries in a
+ * child process, with the caller's rights and the broker's limits.
+ *
  * Time is not bounded here: the caller ends a query with sql_interrupt(), or
  * with its process. One thread. */
 #ifndef SQL_SQL_H
@@ -13,12 +16,17 @@
 #include "sql/source.h"
 
 struct sql;
+struct sql_viewer;
 
 struct sql_options {
     const struct sql_source *source; /* borrowed until sql_close() */
     /* How much memory a query may take. Of this whole process: the smallest
      * bound of all engines counts. */
     int64_t memory_bytes;
+    const struct sql_viewer *viewer; /* borrowed; NULL: all rows are shown */
+    /* Only for a remote source. 0: the broker's limit; no limit of rows. */
+    int64_t timeout_ms;
+    int64_t rows_max; /* the sink gets one more, so that it can tell */
 };
 
 enum sql_kind { SQL_NULL, SQL_WHOLE, SQL_REAL, SQL_TEXT, SQL_BYTES };
@@ -65,6 +73,8 @@ MUST_USE enum err sql_run(struct sql *sql, struct str text,
                           const struct sql_sink *sink,
                           struct sql_mistake *mistake);
 
+/* Whether a broker runs the queries, and bounds them. */
+bool sql_is_remote(const struct sql *sql);
 /* Makes the query that runs fail with ERR_CANCELLED, soon. From a signal's
  * handler or another thread, too. */
 void sql_interrupt(struct sql *sql);

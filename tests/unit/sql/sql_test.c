@@ -95,7 +95,8 @@ static enum err world_ask(void *arg, struct str request,
 static int world_open(void **state)
 {
     struct world *w = calloc(1, sizeof(*w));
-    struct sql_options options = {&w->source, 64 << 20};
+    struct sql_options options = {.source = &w->source,
+                                  .memory_bytes = 64 << 20};
     char path[FIXTURE_PATH_BYTES + 8];
 
     fixture_folder(w->folder);

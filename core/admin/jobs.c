@@ -1,0 +1,249 @@
+/* jobs.c - waits for a free place, starts the child, and passes its rows on.
+ *
+ * A timer runs only while a job exists. It enforces the time limits, and writes
+ * a row, because only a write shows that the caller has left. */
+#include "admin/jobs.h"
+
+#include "admin/admin_private.h"
+#include "admin/job_input.h"
+#include "base/units.h"
+#include "run/child.h"
+
+enum {
+    JOBS_QUEUED_MAX = 32,
+    JOB_TICK_MS = 250,
+    JOB_QUEUE_MS = 5000,
+    JOB_READER_MS = 60000, /* all waits for the caller together */
+};
+
+enum job_phase { JOB_QUEUED, JOB_RUNS, JOB_AWAITS_READER, JOB_PHASES };
+
+/* In the arena of the call. */
+struct job {
+    struct admin_call *call;
+    struct env *env;
+    struct list node; /* in the queue */
+    struct child *child;
+    struct env_timer tick;
+    enum job_phase phase;
+    int64_t phase_begun_ms;
+    int64_t spent_ms[JOB_PHASES];
+    int64_t timeout_ms;
+    const char *failure; /* why the broker ended it; NULL: it has not */
+    bool has_place;
+    bool is_within_row; /* the last output did not end with a newline */
+};
+
+static void job_run(struct job *job);
+
+static void job_enter(struct job *job, enum job_phase phase)
+{
+    int64_t now_ms = env_now_ms(job->env);
+
+    job->spent_ms[job->phase] += now_ms - job->phase_begun_ms;
+    job->phase = phase;
+    job->phase_begun_ms = now_ms;
+}
+
+static void job_set_tick(struct job *job)
+{
+    int64_t left_ms = job->timeout_ms - job->spent_ms[JOB_RUNS];
+
+    env_timer_set(job->env, &job->tick,
+                  job->phase == JOB_RUNS ? MIN(left_ms, (int64_t)JOB_TICK_MS)
+                                         : JOB_TICK_MS);
+}
+
+/* Gives the job's place to the first job of the queue. */
+static void job_leave(struct job *job)
+{
+    struct admin *admin = job->call->admin;
+    struct list *next;
+
+    env_timer_stop(job->env, &job->tick);
+    if (!list_is_empty(&job->node)) {
+        list_remove(&job->node);
+        admin->jobs_queued--;
+    }
+    if (!job->has_place) {
+        return;
+    }
+    job->has_place = false;
+    admin->jobs_running--;
+    next = list_pop(&admin->jobs_queue);
+    if (next != NULL) {
+        admin->jobs_queued--;
+        job_run(container_of(next, struct job, node));
+    }
+}
+
+static void job_ended(void *arg, const char *failure)
+{
+    struct job *job = arg;
+    struct admin_call *call = job->call;
+
+    job_leave(job);
+    if (job->is_within_row) {
+        /* Nothing valid can follow, and the caller reports a cut answer. */
+        fputc('\n', call->out);
+    }
+    if (job->failure != NULL) {
+        admin_fail(call, "%s", job->failure);
+    } else if (failure != NULL) {
+        admin_fail(call,
+                   "the broker's process for this command failed (%s). It has "
+                   "%d MiB of memory: ask for less, or run the command on the "
+                   "machine of a broker",
+                   failure, JOB_MEMORY_BYTES >> 20);
+    } else {
+        admin_done(call);
+    }
+}
+
+static void job_stop(struct job *job, const char *failure)
+{
+    job->failure = failure;
+    if (job->child == NULL) {
+        job_ended(job, NULL);
+    } else {
+        child_kill(job->child);
+        job_leave(job);
+    }
+}
+
+static const char *job_timeout_text(const struct job *job)
+{
+    struct arena *arena = &job->call->arena;
+    const char *verb = job->call->verb->name;
+
+    return arena_printf(arena, "the %s took longer than %s%s",
+                        strcmp(verb, "sql") == 0 ? "query" : verb,
+                        units_duration_text(arena, job->timeout_ms),
+                        job->timeout_ms < JOB_TIMEOUT_MS
+                            ? "; --timeout allows more"
+                            : ", the limit for other machines: ask for less, "
+                              "or run it on the machine of a broker")
+        .ptr;
+}
+
+static const char job_busy[] =
+    "the broker is busy with other queries and plans: try again, or ask "
+    "another broker";
+
+static void job_tick(struct env_timer *timer)
+{
+    struct job *job = container_of(timer, struct job, tick);
+    struct admin_call *call = job->call;
+
+    job_enter(job, job->phase);
+    if (job->phase != JOB_AWAITS_READER && !job->is_within_row) {
+        fputs("{\"running\":true}\n", call->out);
+        (void)admin_send_rows(call);
+    }
+    if (call->is_gone || call->admin->done != NULL) {
+        job_stop(job, "the broker is stopping");
+    } else if (job->phase == JOB_QUEUED &&
+               job->spent_ms[JOB_QUEUED] >= JOB_QUEUE_MS) {
+        job_stop(job, job_busy);
+    } else if (job->spent_ms[JOB_RUNS] >= job->timeout_ms) {
+        job_stop(job, job_timeout_text(job));
+    } else if (job->spent_ms[JOB_AWAITS_READER] >= JOB_READER_MS) {
+        job_stop(job, "the query waited too long for the reader of its "
+                      "output; write the output to a file");
+    } else {
+        job_set_tick(job);
+    }
+}
+
+static void job_read_on(struct admin_call *call)
+{
+    struct job *job = call->own;
+
+    job_enter(job, JOB_RUNS);
+    if (call->is_gone && job->failure == NULL) {
+        job_stop(job, "the caller has left");
+    }
+    child_read(job->child);
+}
+
+static void job_output(void *arg, struct str bytes)
+{
+    struct job *job = arg;
+
+    fwrite(bytes.ptr, 1, bytes.len, job->call->out);
+    job->is_within_row = bytes.ptr[bytes.len - 1] != '\n';
+    job_enter(job, JOB_AWAITS_READER);
+    admin_continue(job->call, job_read_on);
+}
+
+static void job_started(void *arg, int socket)
+{
+    struct job *job = arg;
+
+    admin_adopt(job->call, socket);
+    job_enter(job, JOB_RUNS);
+    child_read(job->child);
+}
+
+static void job_run(struct job *job)
+{
+    static const char *const argv[] = {"tidemark", JOB_FLAG, NULL};
+    struct admin_call *call = job->call;
+
+    job->has_place = true;
+    call->admin->jobs_running++;
+    job_enter(job, JOB_RUNS);
+    job_set_tick(job);
+    job->child = child_start(&(struct child_options){
+        .loop = controller_loop(call->options->controller),
+        .argv = argv,
+        .input = job_input_write(call),
+        .started = job_started,
+        .output = job_output,
+        .ended = job_ended,
+        .arg = job});
+}
+
+static void job_start(struct admin_call *call)
+{
+    struct job *job = ARENA_NEW(&call->arena, struct job);
+    struct admin *admin = call->admin;
+    int64_t asked_ms = jsontree_number(call->request, "timeout_ms");
+
+    call->own = job;
+    job->call = call;
+    job->env = loop_env(controller_loop(call->options->controller));
+    job->tick.fire = job_tick;
+    job->phase_begun_ms = env_now_ms(job->env);
+    job->timeout_ms =
+        asked_ms > 0 ? MIN(asked_ms, (int64_t)JOB_TIMEOUT_MS) : JOB_TIMEOUT_MS;
+    list_init(&job->node);
+    if (admin->jobs_running < JOBS_MAX) {
+        job_run(job);
+    } else if (admin->jobs_queued < JOBS_QUEUED_MAX) {
+        list_push(&admin->jobs_queue, &job->node);
+        admin->jobs_queued++;
+        job_set_tick(job);
+    } else {
+        admin_fail(call, "%s", job_busy);
+    }
+}
+
+const struct admin_verb admin_job_verbs[] = {
+    {"sql",
+     "Runs a \"query\" with the caller's rights; \"timeout_ms\", "
+     "\"memory_bytes\" and \"rows\" may lower its limits.",
+     job_start, ADMIN_UNRELAYED, ADMIN_PER_ITEM},
+    {"sql.require",
+     "Fails unless SQL may show the caller the records of a \"topic\", or the "
+     "caller may do an \"operation\" on the cluster.",
+     job_require, ADMIN_UNRELAYED, ADMIN_PER_ITEM},
+    {"plan",
+     "Compares an evaluated \"config\", or a \"saved\" plan, with the cluster.",
+     job_start, ADMIN_UNRELAYED, ADMIN_ALTER_CLUSTER},
+    {"export",
+     "Prints the topics that match \"patterns\" as a config file, or as "
+     "\"json\".",
+     job_start, ADMIN_UNRELAYED, ADMIN_ALTER_CLUSTER},
+    {0},
+};

@@ -1,0 +1,33 @@
+/* job_private.h - shared by the files of job/. */
+#ifndef JOB_JOB_PRIVATE_H
+#define JOB_JOB_PRIVATE_H
+
+#include "base/jsontree.h"
+#include "base/memtext.h"
+#include "security/principal_core.h"
+
+struct job {
+    const struct jsontree *input; /* see admin/job_input.h */
+    const struct jsontree *request;
+    char *folder; /* the broker's data folder */
+    struct principal principal;
+    struct memtext rows; /* that are not sent yet */
+    off_t row_begin;
+    int64_t sent_ms;
+    struct arena arena;
+};
+
+/* Ends the row that was written to job->rows.out. False: the row is too long
+ * for the caller, and was dropped. */
+bool job_end_row(struct job *job);
+/* Sends a text of any length as rows {"text":NAME,"base64":PART}. */
+void job_send_text(struct job *job, const char *name, struct str text);
+
+/* The verbs, each in its file. */
+void job_sql(struct job *job);
+/* These two are parts of commands: they print, and return an exit code. The
+ * caller gets the texts "stdout" and "stderr", and the row {"exit":N}. */
+int job_plan(struct job *job);
+int job_export(struct job *job);
+
+#endif

@@ -1,0 +1,239 @@
+/* child.c - see child.h. posix_spawn() and waitpid() run on a disk thread.
+ * uv_spawn() would fork the whole broker on the loop. */
+#include "run/child.h"
+
+#include "base/mem.h"
+#include "base/must.h"
+#include "run/loop.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <uv.h>
+
+enum { CHILD_PART_BYTES = 64 << 10 };
+
+/* Places in the arrays of socketpair(). */
+enum { CHILD_OURS, CHILD_THEIRS };
+
+struct child {
+    struct child_options options;
+    struct work work; /* owns the next four fields while it runs */
+    pid_t pid;
+    int output[2];
+    int socket[2];
+    char failure[80];
+    bool is_running; /* its pid is ours, so a signal reaches no other process */
+    bool is_killed;
+    uv_pipe_t pipe;
+    char bytes[CHILD_PART_BYTES];
+};
+
+static void child_close(int *fd)
+{
+    if (*fd >= 0) {
+        close(*fd);
+        *fd = -1;
+    }
+}
+
+/* A file in memory with the text; -1: errno says why. */
+static int child_open_input(struct str text)
+{
+    int fd = memfd_create("input", MFD_CLOEXEC);
+
+    for (size_t at = 0; fd >= 0 && at < text.len;) {
+        ssize_t count = pwrite(fd, text.ptr + at, text.len - at, (off_t)at);
+
+        if (count < 0 && errno != EINTR) {
+            child_close(&fd);
+        }
+        at += (size_t)MAX(count, 0);
+    }
+    return fd;
+}
+
+/* out: has room for three entries. Secrets are often in the other variables. */
+static void child_select_environment(char **out)
+{
+    size_t count = 0;
+
+    for (char **at = environ; *at != NULL && count < 2; at++) {
+        if (strncmp(*at, "TZ=", strlen("TZ=")) == 0 ||
+            strncmp(*at, "LD_LIBRARY_PATH=", strlen("LD_LIBRARY_PATH=")) == 0) {
+            out[count++] = *at;
+        }
+    }
+    out[count] = NULL;
+}
+
+/* Returns 0 or an errno. */
+static int child_spawn(struct child *child, int input)
+{
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attributes;
+    char *environment[3];
+    sigset_t signals;
+    int error;
+
+    child_select_environment(environment);
+    must(posix_spawnattr_init(&attributes) == 0);
+    sigemptyset(&signals);
+    posix_spawnattr_setsigmask(&attributes, &signals);
+    sigfillset(&signals);
+    posix_spawnattr_setsigdefault(&attributes, &signals);
+    posix_spawnattr_setflags(&attributes,
+                             POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+    must(posix_spawn_file_actions_init(&files) == 0);
+    must(posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO) == 0);
+    must(posix_spawn_file_actions_adddup2(&files, child->output[CHILD_THEIRS],
+                                          STDOUT_FILENO) == 0);
+    must(posix_spawn_file_actions_adddup2(&files, child->socket[CHILD_THEIRS],
+                                          CHILD_SOCKET_FD) == 0);
+    must(posix_spawn_file_actions_addclosefrom_np(&files,
+                                                  CHILD_SOCKET_FD + 1) == 0);
+    must(posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null",
+                                          O_WRONLY, 0) == 0);
+    error = posix_spawn(&child->pid, "/proc/self/exe", &files, &attributes,
+                        (char *const *)child->options.argv, environment);
+    posix_spawn_file_actions_destroy(&files);
+    posix_spawnattr_destroy(&attributes);
+    return error;
+}
+
+static void child_start_run(struct work *work)
+{
+    struct child *child = container_of(work, struct child, work);
+    const int type = SOCK_STREAM | SOCK_CLOEXEC;
+    int input = child_open_input(child->options.input);
+    int error = input < 0 || socketpair(AF_UNIX, type, 0, child->output) != 0 ||
+                        socketpair(AF_UNIX, type, 0, child->socket) != 0
+                    ? errno
+                    : child_spawn(child, input);
+
+    child_close(&input);
+    child_close(&child->output[CHILD_THEIRS]);
+    child_close(&child->socket[CHILD_THEIRS]);
+    if (error != 0) {
+        child_close(&child->output[CHILD_OURS]);
+        child_close(&child->socket[CHILD_OURS]);
+        snprintf(child->failure, sizeof(child->failure), "could not start: %s",
+                 strerror(error));
+    }
+}
+
+static void child_end(struct work *work)
+{
+    struct child *child = container_of(work, struct child, work);
+
+    child->options.ended(child->options.arg,
+                         child->failure[0] == '\0' ? NULL : child->failure);
+    mem_free(child);
+}
+
+static void child_started(struct work *work)
+{
+    struct child *child = container_of(work, struct child, work);
+
+    if (child->failure[0] != '\0') {
+        child_end(work);
+        return;
+    }
+    child->is_running = true;
+    if (child->is_killed) {
+        child_kill(child);
+    }
+    must(uv_pipe_init(loop_uv(child->options.loop), &child->pipe, 0) == 0);
+    must(uv_pipe_open(&child->pipe, child->output[CHILD_OURS]) == 0);
+    child->pipe.data = child;
+    child->options.started(child->options.arg, child->socket[CHILD_OURS]);
+}
+
+static void child_work(struct child *child, void (*run)(struct work *work),
+                       void (*done)(struct work *work))
+{
+    child->work = (struct work){.run = run,
+                                .done = done,
+                                .key = (uint64_t)(uintptr_t)child,
+                                .may_be_slow = true};
+    env_work(loop_env(child->options.loop), &child->work);
+}
+
+struct child *child_start(const struct child_options *options)
+{
+    struct child *child = MEM_NEW(struct child);
+
+    child->options = *options;
+    child->output[0] = child->output[1] = -1;
+    child->socket[0] = child->socket[1] = -1;
+    child_work(child, child_start_run, child_started);
+    return child;
+}
+
+void child_kill(struct child *child)
+{
+    child->is_killed = true;
+    if (child->is_running) {
+        (void)kill(child->pid, SIGKILL);
+    }
+}
+
+static void child_reap(struct work *work)
+{
+    struct child *child = container_of(work, struct child, work);
+    int status = 0; /* stays so if this process ignores SIGCHLD */
+
+    while (waitpid(child->pid, &status, 0) < 0 && errno == EINTR) {
+    }
+    if (WIFSIGNALED(status)) {
+        snprintf(child->failure, sizeof(child->failure), "signal %d",
+                 WTERMSIG(status));
+    } else if (WEXITSTATUS(status) != 0) {
+        snprintf(child->failure, sizeof(child->failure), "exit code %d",
+                 WEXITSTATUS(status));
+    }
+}
+
+/* The output ends when the child exits, so the signal changes no exit code. It
+ * bounds the wait after an error of the socket. */
+static void child_closed(uv_handle_t *handle)
+{
+    struct child *child = handle->data;
+
+    child_kill(child);
+    child->is_running = false;
+    child_work(child, child_reap, child_end);
+}
+
+static void child_alloc(uv_handle_t *handle, size_t hint, uv_buf_t *out)
+{
+    struct child *child = handle->data;
+
+    (void)hint;
+    *out = uv_buf_init(child->bytes, sizeof(child->bytes));
+}
+
+static void child_got(uv_stream_t *stream, ssize_t count,
+                      const uv_buf_t *buffer)
+{
+    struct child *child = stream->data;
+
+    if (count < 0) {
+        uv_close((uv_handle_t *)stream, child_closed);
+    } else if (count > 0) {
+        uv_read_stop(stream);
+        child->options.output(child->options.arg,
+                              str_sub(buffer->base, (size_t)count));
+    }
+}
+
+void child_read(struct child *child)
+{
+    must(uv_read_start((uv_stream_t *)&child->pipe, child_alloc, child_got) ==
+         0);
+}

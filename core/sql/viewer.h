@@ -1,0 +1,21 @@
+/* viewer.h - the rights of a caller who may not see everything.
+ *
+ * A job hands them in, so this folder does not know how they are decided. */
+#ifndef SQL_VIEWER_H
+#define SQL_VIEWER_H
+
+#include "auth/acl_core.h"
+
+struct sql_viewer {
+    /* Whether rows about this topic or group are shown. */
+    bool (*may_describe)(void *arg, enum acl_resource resource,
+                         struct str name);
+    /* These two end the query with their error. */
+    enum err (*require_cluster)(void *arg, enum acl_operation operation,
+                                const char *table, struct why *why);
+    enum err (*require_records)(void *arg, struct str topic, struct why *why);
+    void *arg;
+    bool is_superuser;
+};
+
+#endif
