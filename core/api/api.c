@@ -10,6 +10,7 @@
 #include "api/handover.h"
 #include "api/producer_ids.h"
 #include "api/session.h"
+#include "api/throttle.h"
 #include "base/mem.h"
 #include "base/trace.h"
 #include "log/log.h"
@@ -39,6 +40,7 @@ struct api *api_open(const struct api_options *options)
                                           options->producer_id_block);
     api->handover = handover_open(options->controller);
     api->logins = sessions_open(options);
+    api->throttle = throttle_open();
     return api;
 }
 
@@ -54,6 +56,7 @@ void api_free(struct api *api)
     producer_ids_close(api->producer_ids);
     handover_close(api->handover);
     sessions_close(api->logins);
+    throttle_free(api->throttle);
     mem_free(api);
 }
 

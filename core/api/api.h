@@ -30,6 +30,7 @@ struct principal;
 struct route;
 struct sessions;
 struct settings;
+struct throttle;
 
 /* What handlers need of the broker; made by broker/, constant while it runs. */
 struct api_options {
@@ -94,6 +95,7 @@ struct api {
     struct producer_ids *producer_ids;
     struct handover *handover;
     struct sessions *logins; /* session.h */
+    struct throttle *throttle;
     struct api_gates *gates;           /* one a loop */
     struct authorize_loop **authorize; /* one a loop */
 };

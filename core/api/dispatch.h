@@ -54,6 +54,8 @@ void handle_incremental_alter_configs(struct api_request *r);
 void handle_alter_partition_reassignments(struct api_request *r);
 void handle_list_partition_reassignments(struct api_request *r);
 void handle_offset_delete(struct api_request *r);
+void handle_describe_client_quotas(struct api_request *r);
+void handle_alter_client_quotas(struct api_request *r);
 void handle_describe_user_scram_credentials(struct api_request *r);
 void handle_alter_user_scram_credentials(struct api_request *r);
 void handle_describe_quorum(struct api_request *r);

@@ -24,6 +24,7 @@
 #include "api/handover.h"
 #include "api/hints.h"
 #include "api/session.h"
+#include "api/throttle.h"
 
 enum {
     /* No answer is larger, whatever a client asks for (but for one batch). */
@@ -34,12 +35,14 @@ enum {
 
 static enum flow_verdict fetch_begin(struct flow *flow);
 static enum flow_verdict fetch_wait(struct flow *flow);
+static enum flow_verdict fetch_throttle(struct flow *flow);
 static enum flow_verdict fetch_respond(struct flow *flow);
 static void fetch_wait_cancel(struct flow *flow);
 
 static const struct flow_step fetch_steps[] = {
     {"begin", fetch_begin, NULL},            /* session, partitions */
     {"wait", fetch_wait, fetch_wait_cancel}, /* until min_bytes or max_wait */
+    {"throttle", fetch_throttle, NULL},      /* empty if over the quota */
     {"read", fetch_read, NULL},              /* ranges of files, pinned */
     {"respond", fetch_respond, NULL},        /* always runs, exactly once */
 };
@@ -193,6 +196,11 @@ static enum flow_verdict fetch_begin(struct flow *flow)
 
     f->deadline_ms = env_now_ms(fetch_env(f)) +
                      MIN(MAX(f->body.max_wait_ms, 0), FETCH_WAIT_MS_MAX);
+    f->quota = throttle_find(f->r, QUOTA_CONSUME);
+    if (f->quota.rate > 0) { /* a larger answer would never fit */
+        f->body.max_bytes =
+            (int32_t)MIN(f->body.max_bytes, quota_burst_bytes(f->quota));
+    }
     f->err = fetch_find_session(f);
     if (f->err == ERR_NONE && f->session == NULL) {
         fetch_add_items(f);
@@ -438,6 +446,33 @@ static enum flow_verdict fetch_wait(struct flow *flow)
     }
 }
 
+/* As in Kafka, a fetch that would exceed its quota gets an answer without
+ * partitions. A session goes on, unless this request was to begin it. */
+static enum flow_verdict fetch_throttle(struct flow *flow)
+{
+    struct fetch *f = api_own(flow);
+    uint64_t most = fetch_limit(f, f->body.max_bytes);
+    uint64_t bytes = 0;
+
+    if (f->quota.rate == 0 || f->err != ERR_NONE || f->must_rejoin) {
+        return FLOW_NEXT;
+    }
+    for (uint32_t i = 0; i < f->item_count && bytes < most; i++) {
+        bytes += fetch_look(&f->items[i], most - bytes);
+    }
+    f->throttle_ms = throttle_fetch(f->r, f->quota, (int64_t)MIN(bytes, most));
+    if (f->throttle_ms == 0) {
+        return FLOW_NEXT;
+    }
+    f->item_count = 0;
+    if (f->session != NULL && !f->incremental) {
+        fetch_session_close(&f->sessions->cache, f->session->id);
+        fetch_session_release(&f->sessions->cache, f->session);
+        f->session = NULL;
+    }
+    return FLOW_NEXT;
+}
+
 /* Whether a session's client has to be told of this partition; remembers what
  * it will know. */
 static bool fetch_is_news(struct fetch_item *item)
@@ -553,7 +588,11 @@ static enum flow_verdict fetch_respond(struct flow *flow)
         api_close(f->r);
         return FLOW_NEXT;
     }
+    if (f->quota.rate > 0 && f->read_bytes > 0) {
+        throttle_fetched(f->r, f->quota, f->read_bytes);
+    }
     fetch_response_init(&response);
+    response.throttle_time_ms = f->throttle_ms;
     response.error_code = err_wire(f->err);
     if (f->err == ERR_NONE) {
         fetch_answer_items(f, &response);

@@ -5,6 +5,7 @@
 #include "api/fetch_sessions.h"
 #include "api/lookup.h"
 #include "replica/replica.h"
+#include "security/quota_core.h"
 #include "wire/fetch.h"
 
 struct fetch;
@@ -39,6 +40,8 @@ struct fetch {
     struct fetch_item *items;
     uint32_t item_count;
     int64_t auth_version; /* that fetch_authorize() saw last */
+    struct quota_limit quota;
+    int32_t throttle_ms;
     int64_t deadline_ms;
     bool registered;
     struct env_timer timer;

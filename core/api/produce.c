@@ -13,6 +13,7 @@
 
 #include "api/hints.h"
 #include "api/lookup.h"
+#include "api/throttle.h"
 #include "attach/plugin_manager.h"
 #include <inttypes.h>
 
@@ -52,6 +53,7 @@ void handle_produce(struct api_request *r)
         return;
     }
     r->own = p;
+    p->throttle_ms = throttle_produce(r);
     for (int32_t i = 0; i < p->body.topic_data_count; i++) {
         p->part_count += (uint32_t)p->body.topic_data[i].partition_data_count;
     }
@@ -480,6 +482,7 @@ static void produce_answer(struct produce *p)
     struct produce_response response;
 
     produce_response_init(&response);
+    response.throttle_time_ms = p->throttle_ms;
     response.responses_count = p->body.topic_data_count;
     response.responses = arena_array(r->arena, (size_t)response.responses_count,
                                      sizeof(*response.responses));

@@ -36,6 +36,7 @@ struct produce {
     struct produce_part *parts;
     uint32_t part_count;
     uint32_t pending;
+    int32_t throttle_ms;
     bool has_refused_first; /* a producer's batch with sequence 0 */
 };
 

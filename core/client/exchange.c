@@ -22,6 +22,24 @@
 #include "wire/envelope.h"
 #include "wire/verb_request.h"
 #include <inttypes.h>
+#include <poll.h>
+
+void exchange_throttle(struct exchange *x, int32_t throttle_ms)
+{
+    x->connection->throttled_ms = connection_now_ms() + throttle_ms;
+}
+
+static void exchange_await_throttle(const struct connection *connection)
+{
+    enum { LOOK_MS = 100 }; /* between two looks at stop */
+
+    while ((connection->stop == NULL || !*connection->stop) &&
+           connection_now_ms() < connection->throttled_ms) {
+        int64_t left_ms = connection->throttled_ms - connection_now_ms();
+
+        poll(NULL, 0, (int)MIN(MAX(left_ms, 0), LOOK_MS));
+    }
+}
 
 enum { EXCHANGE_TLS_ALERT = 21 }; /* the first byte of that record */
 
@@ -34,6 +52,7 @@ enum err exchange_send(struct exchange *x, struct why *why)
                        "a %s request of more than 2 GiB cannot be sent",
                        x->api->name);
     }
+    exchange_await_throttle(x->connection);
     return connection_write(x->connection, writer_output(&x->writer),
                             connection_now_ms() + x->timeout_ms, why);
 }

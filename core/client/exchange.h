@@ -65,6 +65,9 @@ MUST_USE enum err exchange_run(struct exchange *x, struct why *why);
             exchange_finish(x, why)))
 /* Sends, and expects no answer (acks=0). */
 MUST_USE enum err exchange_send(struct exchange *x, struct why *why);
+/* Makes the connection's next request wait for the throttle time of this answer
+ * (KIP-219), so that a quota does not look like a silent broker. */
+void exchange_throttle(struct exchange *x, int32_t throttle_ms);
 /* Whether the answer was read to its end: ERR_MALFORMED. */
 MUST_USE enum err exchange_finish(struct exchange *x, struct why *why);
 

@@ -324,6 +324,7 @@ static enum err receiver_ask(struct receiver *receiver, int32_t node,
         err = EXCHANGE_ASK(fetch, &x, &request, &response, why);
     }
     if (!err) {
+        exchange_throttle(&x, response.throttle_time_ms);
         err = receiver_answer(receiver, &response, why);
     }
     arena_reset(&arena);

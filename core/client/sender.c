@@ -546,6 +546,7 @@ static enum err sender_send(struct sender *sender, int32_t node,
         produce_response_decode(&x.reader, &arena, x.version, &response);
         err = exchange_finish(&x, why);
         if (!err) {
+            exchange_throttle(&x, response.throttle_time_ms);
             err = sender_answer(sender, &response, why);
         }
     }

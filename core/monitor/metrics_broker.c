@@ -219,8 +219,22 @@ static void metrics_gather_logins(struct metrics *m)
     }
 }
 
+static void metrics_gather_throttled(struct metrics *m, int16_t key)
+{
+    double *values = metrics_add(
+        m, METRICS_THROTTLED,
+        METRICS_LABELS(m, NULL, {"request", str_of(api_find(key)->name)}));
+
+    values[0] = metrics_sum(m, offsetof(struct request_counts, throttled[key]));
+    values[1] =
+        metrics_sum(m, offsetof(struct request_counts, throttled_ms[key])) /
+        1000;
+}
+
 bool metrics_gather_requests(struct metrics *m)
 {
+    metrics_gather_throttled(m, API_PRODUCE);
+    metrics_gather_throttled(m, API_FETCH);
     m->broker[BROKER_DENIED] =
         metrics_sum(m, offsetof(struct request_counts, denied));
     m->broker[BROKER_WOULD_DENY] =

@@ -14,10 +14,11 @@
 enum metrics_set {
     METRICS_BROKER, /* a single row, without labels */
     METRICS_VERSION,
-    METRICS_PROBLEMS, /* a row for each kind */
-    METRICS_REQUESTS, /* a row for each kind of request */
-    METRICS_ERRORS,   /* and for each error that it was answered with */
-    METRICS_LOGINS,   /* a row for each mechanism that was used */
+    METRICS_PROBLEMS,  /* a row for each kind */
+    METRICS_REQUESTS,  /* a row for each kind of request */
+    METRICS_ERRORS,    /* and for each error that it was answered with */
+    METRICS_LOGINS,    /* a row for each mechanism that was used */
+    METRICS_THROTTLED, /* a row for Produce, and one for Fetch */
     METRICS_TOPICS,
     METRICS_GROUPS, /* a row for each topic that a group reads */
     METRICS_PLUGINS,

@@ -138,6 +138,13 @@ static const struct metric requests[] = {
     {"tidemark_requests_total", "counter", "Requests of Kafka clients.", NULL},
 };
 
+static const struct metric throttled[] = {
+    {"tidemark_throttled_requests_total", "counter",
+     "Requests that exceeded a quota.", NULL},
+    {"tidemark_throttled_seconds_total", "counter",
+     "The throttle times of these requests.", NULL},
+};
+
 static const struct metric errors[] = {
     {"tidemark_request_errors_total", "counter",
      "Errors in answers to Kafka clients, one for each partition, topic or "
@@ -255,6 +262,7 @@ const struct metrics_table metrics_tables[METRICS_SETS] = {
     [METRICS_VERSION] = TABLE(version),
     [METRICS_PROBLEMS] = TABLE(problems),
     [METRICS_REQUESTS] = TABLE(requests),
+    [METRICS_THROTTLED] = TABLE(throttled),
     [METRICS_ERRORS] = TABLE(errors),
     [METRICS_LOGINS] = TABLE(logins),
     [METRICS_TOPICS] = TABLE(topics),

@@ -127,6 +127,7 @@ void conn_close(struct conn *conn)
     list_remove(&conn->half_node);
     list_remove(&conn->starved_node);
     list_remove(&conn->dirty_node);
+    env_timer_stop(conn->net_loop->env, &conn->unmute);
     list_remove(&conn->handshake_node);
     conn_admit(conn); /* only ends its time as a newcomer */
     block_unref(conn->block);
@@ -208,6 +209,24 @@ void conn_retry(struct conn *conn)
         conn_update_events(conn);
     } else {
         net_loop_mark_dirty(conn->net_loop, conn);
+    }
+}
+
+static void conn_unmute(struct env_timer *timer)
+{
+    struct conn *conn = container_of(timer, struct conn, unmute);
+
+    conn->is_muted = false;
+    conn_retry(conn);
+}
+
+void conn_mute(struct conn *conn, int64_t ms)
+{
+    if (!conn->closing) {
+        conn->is_muted = true;
+        conn->unmute.fire = conn_unmute;
+        env_timer_set(conn->net_loop->env, &conn->unmute, ms);
+        list_remove(&conn->half_node); /* the client is not the slow one */
     }
 }
 

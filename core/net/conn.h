@@ -100,6 +100,9 @@ void conn_respond(struct request *request, struct part *parts, uint32_t count);
 /* Nothing more of its connection is started before the answer, whatever
  * overlaps() said; so what a client sends on stays in the kernel. */
 void conn_run_alone(struct request *request);
+/* For so long, nothing more of the connection is read or started. Answers still
+ * leave. */
+void conn_mute(struct conn *conn, int64_t ms);
 /* True if all earlier requests of the connection are answered, or if it is
  * closed. */
 bool conn_has_turn(const struct request *request);

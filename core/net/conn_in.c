@@ -124,7 +124,7 @@ static bool conn_in_may_start(const struct conn *conn, bool overlaps)
 {
     const struct net_limits *limits = &conn_options(conn)->limits;
 
-    if (conn_in_is_full(conn) || conn->net_loop->draining) {
+    if (conn_in_is_full(conn) || conn->is_muted || conn->net_loop->draining) {
         return false;
     }
     if (conn->running == 0) {
@@ -278,7 +278,7 @@ static bool conn_in_has_frame(const struct conn *conn)
  * and its client takes its answers (rule 4). */
 bool conn_in_is_wanted(const struct conn *conn)
 {
-    return !conn_in_is_full(conn) && !conn->input_ended &&
+    return !conn_in_is_full(conn) && !conn->input_ended && !conn->is_muted &&
            !conn->net_loop->draining && list_is_empty(&conn->starved_node) &&
            !conn_in_has_frame(conn) && !conn_in_awaits_login(conn);
 }
@@ -304,7 +304,7 @@ void conn_in_parse(struct conn *conn)
         conn->block = NULL;
         conn->parsed = 0;
     }
-    if (conn->block != NULL && !conn_in_has_frame(conn)) {
+    if (conn->block != NULL && !conn->is_muted && !conn_in_has_frame(conn)) {
         conn_in_enter_half(conn);
     } else {
         conn_in_leave_half(conn);

@@ -113,6 +113,8 @@ struct conn {
     struct list half_node;
     struct list starved_node;
     struct list dirty_node;
+    struct env_timer unmute;
+    bool is_muted;
     struct list newcomer_node;
     struct list handshake_node;    /* in net_loop->handshakes */
     const struct net_guard *guard; /* of its listener */

@@ -17,6 +17,9 @@ struct request_counts {
     /* By key and by code + 1. An answer has a code for each partition, group or
      * topic. */
     struct counter errors[API_KEY_MAX + 1][REQUEST_COUNTS_CODES];
+    /* By key: requests that exceeded a quota, and their throttle times. */
+    struct counter throttled[API_FETCH + 1];
+    struct counter throttled_ms[API_FETCH + 1];
     struct counter denied;     /* checks of a right that failed */
     struct counter would_deny; /* the same, but the mode "audit" allowed them */
     /* By mechanism; the last are those with a client certificate. */

@@ -29,6 +29,8 @@ REQUESTS = {
                                  "TransactionTimeoutMs": 1000},
     "DescribeAcls": lambda v: {"ResourceTypeFilter": 1, "Operation": 1,
                                "PermissionType": 1},
+    "DescribeClientQuotas": lambda v: {"Components": []},
+    "AlterClientQuotas": lambda v: {"Entries": []},
     "CreateAcls": lambda v: {"Creations": []},
     "DeleteAcls": lambda v: {"Filters": []},
     "FindCoordinator": lambda v: {"Key": NOWHERE} if v < 4 else {
