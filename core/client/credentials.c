@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 enum { CREDENTIALS_FILE_BYTES_MAX = 64 << 10 }; /* tokens can be long */
 
@@ -87,4 +88,47 @@ enum err credentials_read_secret(const char *path, struct arena *arena,
     }
     *out = arena_str(arena, secret).ptr;
     return ERR_NONE;
+}
+
+static enum err credentials_read_variable(const char *name, const char *value,
+                                          struct arena *arena, const char **out,
+                                          struct why *why)
+{
+    struct str secret =
+        credentials_clean(str_of(value == NULL ? "" : value), arena);
+
+    if (secret.len == 0) {
+        return why_set(why, ERR_INVALID,
+                       "the environment variable %s is %s: set it to the "
+                       "password",
+                       name, value == NULL ? "not set" : "empty");
+    }
+    *out = arena_str(arena, secret).ptr;
+    return ERR_NONE;
+}
+
+enum err credentials_resolve(const char *reference,
+                             const char *(*env)(const char *name),
+                             struct arena *arena, struct str *out,
+                             struct why *why)
+{
+    struct arena scratch = {0};
+    const char *secret = NULL;
+    enum err err;
+
+    if (strncmp(reference, "env:", strlen("env:")) == 0) {
+        const char *name = reference + strlen("env:");
+
+        err = credentials_read_variable(
+            name, env == NULL ? getenv(name) : env(name), &scratch, &secret,
+            why);
+    } else if (strncmp(reference, "file:", strlen("file:")) == 0) {
+        err = credentials_read_secret(reference + strlen("file:"), &scratch,
+                                      &secret, why);
+    } else {
+        err = why_set(why, ERR_INVALID, "expected env:NAME or file:PATH");
+    }
+    *out = arena_str(arena, str_of(secret));
+    arena_reset(&scratch);
+    return err;
 }

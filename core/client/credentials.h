@@ -33,5 +33,10 @@ bool credentials_use_sasl(const struct credentials *credentials);
  *         why never contains the secret. */
 MUST_USE enum err credentials_read_secret(const char *path, struct arena *arena,
                                           const char **out, struct why *why);
+/* The same for "file:PATH" or "env:NAME". env: NULL is getenv(). */
+MUST_USE enum err credentials_resolve(const char *reference,
+                                      const char *(*env)(const char *name),
+                                      struct arena *arena, struct str *out,
+                                      struct why *why);
 
 #endif

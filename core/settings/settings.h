@@ -386,6 +386,9 @@ void settings_compare(const struct settings *before,
                       const struct settings *after,
                       void (*each)(void *arg, const char *path), void *arg);
 
+/* Whether a listener for Kafka's clients has a login. */
+bool settings_has_login(const struct settings *settings);
+
 /* Makes trace() follow log_level. */
 void settings_set_log_level(const struct settings *settings);
 

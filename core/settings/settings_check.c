@@ -275,6 +275,7 @@ static bool settings_parse(struct settings_work *work,
     case SETTING_MECHANISMS:
     case SETTING_PEERS:
     case SETTING_SECRET:
+    case SETTING_TEXTS:
         unreachable();
     default:
         return settings_store_number(work, setting, given, base);

@@ -106,6 +106,7 @@ static const char *list_values(struct list *list, const struct setting *setting)
         }
         return words;
     case SETTING_FOLDERS:
+    case SETTING_TEXTS:
         return "text, list of texts";
     case SETTING_MECHANISMS:
         return "true, false, list of texts";
@@ -238,7 +239,7 @@ static void list_add_setting(struct list *list, const struct setting *setting,
     struct list_row *row = list_add(list);
     bool is_lua =
         setting->type == SETTING_PEERS || setting->type == SETTING_SECRET ||
-        setting->type == SETTING_PLUGINS || setting->type == SETTING_TABLE;
+        setting->type == SETTING_TEXTS || setting->type == SETTING_PLUGINS || setting->type == SETTING_TABLE;
     const char *value =
         is_lua ? setting->example : list_value(list, setting->example);
 
@@ -385,6 +386,29 @@ static void list_add_keep(struct list *list)
     row->example = "keep = { client_ids = { \"mirror*\" } }";
 }
 
+static void list_fields(struct list *list, const struct setting *fields,
+                        size_t count, const char *title, const char *intro)
+{
+    for (size_t i = 0; i < count; i++) {
+        list_add_setting(list, &fields[i], "");
+    }
+    list_end(list, title, intro);
+}
+
+static void list_security(struct list *list)
+{
+    list_fields(list, settings_of_user, USER_FIELDS, "Users",
+                "In the table of each of `security.users`. [Declaring "
+                "topics](declaring-topics.md#security) explains when users, "
+                "ACLs and quotas take effect.");
+    list_fields(list, settings_of_acl, ACL_FIELDS, "ACLs",
+                "In each entry of `security.acls`. It needs a principal, one "
+                "kind of resource, and `allow` or `deny`.");
+    list_fields(list, settings_of_quota, QUOTA_FIELDS, "Quotas",
+                "In each entry of `security.quotas`. It needs `user`, "
+                "`client_id` or both, and at least one rate.");
+}
+
 static void list_lineups(struct list *list)
 {
     for (size_t i = 0; i < SERIALIZER_FIELDS; i++) {
@@ -451,6 +475,7 @@ void settings_list(FILE *out, bool is_markdown, int columns)
         "fit into the config: `partitioner = inline [[ return "
         "function(key, all) ... end ]]`.");
     list_lineups(list);
+    list_security(list);
     list_topic_configs(list);
     arena_reset(&list->arena);
     mem_free(list);

@@ -28,6 +28,7 @@ enum setting_type {
     SETTING_MECHANISMS,
     SETTING_PEERS,
     SETTING_SECRET,
+    SETTING_TEXTS, /* a text, or a list of them */
 };
 
 /* A line of the table. */
@@ -112,6 +113,32 @@ enum {
     ASSIGNOR_FIELDS,
 };
 
+/* The places of the fields in the tables of `security`. */
+enum { USER_PASSWORD, USER_ROLES, USER_STATE, USER_FIELDS };
+enum { QUOTA_USER, QUOTA_CLIENT_ID, QUOTA_PRODUCE, QUOTA_CONSUME, QUOTA_FIELDS };
+enum {
+    ACL_FIELD_PRINCIPAL,
+    ACL_FIELD_TOPIC,
+    ACL_FIELD_GROUP,
+    ACL_FIELD_TRANSACTIONAL_ID,
+    ACL_FIELD_CLUSTER,
+    ACL_FIELD_ALLOW,
+    ACL_FIELD_DENY,
+    ACL_FIELD_HOST,
+    ACL_FIELDS,
+};
+
+struct user_given {
+    int32_t state; /* 0 present, 1 absent */
+};
+
+struct quota_given {
+    const char *user;
+    const char *client_id;
+    int64_t produce;
+    int64_t consume;
+};
+
 /* The fields of a listener as they are written. */
 struct listener_given {
     struct value_place place;
@@ -159,6 +186,7 @@ struct settings_work {
     size_t listener_count;
     struct topic_given *topics;
     size_t topic_count;
+    bool has_security;               /* the file has that table */
     const struct value *groups;      /* NULL: not given */
     struct settings_source *sources; /* of the plugins that were read */
 };
@@ -171,6 +199,9 @@ extern const struct setting settings_of_topic[TOPIC_FIELDS];
 extern const struct setting settings_of_partitioner[PARTITIONER_FIELDS];
 extern const struct setting settings_of_serializer[SERIALIZER_FIELDS];
 extern const struct setting settings_of_assignor[ASSIGNOR_FIELDS];
+extern const struct setting settings_of_user[USER_FIELDS];
+extern const struct setting settings_of_acl[ACL_FIELDS];
+extern const struct setting settings_of_quota[QUOTA_FIELDS];
 extern const struct setting settings_dead_letter_retention;
 extern const struct setting settings_group_assignor;
 /* The names of the globals of config.lua that have a meaning. */
@@ -250,6 +281,9 @@ struct str settings_secret_read(struct settings_work *work,
 void settings_check_security(struct settings_work *work);
 /* Whether the setting is stored in the metadata, and not kept by a broker. */
 bool settings_is_metadata(const struct setting *setting);
+
+/* settings_policy.c: the parts of `security` that go into the metadata. */
+void settings_check_policy(struct settings_work *work);
 
 /* settings_guard.c: checks the form of cluster.id. */
 void settings_check_guard(struct settings_work *work);

@@ -1,4 +1,4 @@
-/* settings_security.c - the table `security`: the mode and `oauth`. */
+/* settings_security.c - the parts of `security` that a broker keeps. */
 #include "settings/settings_take.h"
 
 #include <strings.h>
@@ -6,6 +6,17 @@
 bool settings_is_metadata(const struct setting *setting)
 {
     return setting->offset == offsetof(struct settings, security.mode_word);
+}
+
+bool settings_has_login(const struct settings *settings)
+{
+    for (size_t i = 0; i < settings->listener_count; i++) {
+        if (!settings->listeners[i].is_http &&
+            settings_listener_has_login(&settings->listeners[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool security_starts(const char *text, const char *start)
@@ -91,4 +102,5 @@ static void security_check_oauth(struct settings_work *work)
 void settings_check_security(struct settings_work *work)
 {
     security_check_oauth(work);
+    settings_check_policy(work);
 }

@@ -501,6 +501,71 @@ const struct setting settings_of_assignor[ASSIGNOR_FIELDS] = {
               "the broker assigns them."),
 };
 
+#define TEXTS(PATH, EXAMPLE, ABOUT)                                            \
+    {                                                                          \
+        .path = PATH, .type = SETTING_TEXTS, .example = EXAMPLE,               \
+        .about = ABOUT                                                         \
+    }
+
+const struct setting settings_of_user[USER_FIELDS] = {
+    [USER_PASSWORD] = {.path = "password",
+                       .type = SETTING_SECRET,
+                       .example = "secret(\"file:shop.pw\")",
+                       .about = "From \"file:PATH\" or \"env:NAME\"; blanks and "
+                                "line ends around it do not count. Without "
+                                "this key the user keeps its password."},
+    [USER_ROLES] = TEXTS("roles", "{ \"eu\" }",
+                         "The user also has the rights of Role:NAME."),
+    [USER_STATE] = WORD("state", struct user_given, state, "present",
+                        settings_state_words, NULL, "absent",
+                        "\"absent\" deletes the user. A user that you remove "
+                        "from the file stays."),
+};
+
+const struct setting settings_of_acl[ACL_FIELDS] = {
+    [ACL_FIELD_PRINCIPAL] =
+        TEXTS("principal", "\"User:shop\"",
+              "\"User:NAME\", \"Role:NAME\", or \"User:*\" for everybody."),
+    [ACL_FIELD_TOPIC] =
+        TEXTS("topic", "\"orders*\"",
+              "Name of a topic; a * at the end stands for any text."),
+    [ACL_FIELD_GROUP] =
+        TEXTS("group", "\"shop*\"", "The same for consumer groups."),
+    [ACL_FIELD_TRANSACTIONAL_ID] = TEXTS("transactional_id", "\"shop*\"",
+                                         "The same for transactional ids."),
+    [ACL_FIELD_CLUSTER] = {.path = "cluster",
+                           .type = SETTING_FLAG,
+                           .example = "true",
+                           .about = "The entry is about the cluster itself."},
+    [ACL_FIELD_ALLOW] = TEXTS(
+        "allow", "{ \"read\", \"write\" }",
+        "Operations: read, write, create, delete, alter, describe, "
+        "describe_configs, alter_configs, idempotent_write, cluster_action or "
+        "all."),
+    [ACL_FIELD_DENY] = TEXTS("deny", "{ \"all\" }",
+                             "Operations that no other ACL can allow."),
+    [ACL_FIELD_HOST] = TEXTS("host", "\"10.0.0.0/8\"",
+                             "Only for clients from this IP address or "
+                             "network. By default for all."),
+};
+
+const struct setting settings_of_quota[QUOTA_FIELDS] = {
+    [QUOTA_USER] = ENTRY(
+        "user", TEXT, struct quota_given, user, NULL, 1, KIB, NULL, "shop",
+        "Name of a user; \"*\": each user without a quota of its own."),
+    [QUOTA_CLIENT_ID] =
+        ENTRY("client_id", TEXT, struct quota_given, client_id, NULL, 1, KIB,
+              NULL, "etl", "The same for client ids."),
+    [QUOTA_PRODUCE] =
+        ENTRY("produce", SIZE, struct quota_given, produce, NULL, 1, INT64_MAX,
+              "producer_byte_rate", "10MiB",
+              "Bytes a second that these clients may send to each broker."),
+    [QUOTA_CONSUME] =
+        ENTRY("consume", SIZE, struct quota_given, consume, NULL, 1, INT64_MAX,
+              "consumer_byte_rate", "50MiB",
+              "Bytes a second that they may read from each broker."),
+};
+
 const char *const settings_roots[] = {
     "node",        "listeners", "storage",     "defaults",       "limits",
     "coordinator", "topics",    "auto_create", "allow_insecure", "plugins",

@@ -246,6 +246,7 @@ void settings_take_file(struct settings_work *work, const struct value *root)
         for (size_t j = 0; j < ARRAY_COUNT(sections); j++) {
             section = section || strcmp(path, sections[j]) == 0;
         }
+        work->has_security |= strcmp(path, "security") == 0;
         if (slot != NULL) {
             take_give(work, slot, &taken);
         } else if (section) {

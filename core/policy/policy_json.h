@@ -1,0 +1,42 @@
+/* policy_json.h - the items of a policy's plan as JSON objects.
+ *
+ * `plan --json` prints these. A step, which a saved plan holds and the verb
+ * security.apply takes, has the same members and two more:
+ *
+ *   {"kind":"security","action":"change","part":"user","user":"shop",
+ *    "password":"file:/etc/shop.pw","file":"/etc/config.lua","line":3,
+ *    "declared":true,"seen":"17 18"}
+ *
+ * "password" says only where the password is. Its "keys" are in the step only
+ * on the way to the broker. Any thread. */
+#ifndef POLICY_POLICY_JSON_H
+#define POLICY_POLICY_JSON_H
+
+#include "base/jsontree.h"
+#include "policy/policy_core.h"
+
+#include <stdio.h>
+
+/* Enough to replace all ACLs. */
+enum { POLICY_STEPS_MAX = 3 * AUTH_ACLS_MAX };
+
+/* The writers add no line break. */
+void policy_json_write(const struct policy_item *item, FILE *out);
+void policy_json_write_warning(const struct policy_warning *warning, FILE *out);
+/* Writes the step of an item that is not unmanaged. */
+void policy_json_write_step(const struct policy_item *item, FILE *out);
+/* Reads an array of steps; a missing one is empty. The items are in the arena,
+ * and borrow texts from the tree. Errors: ERR_INVALID. */
+MUST_USE enum err policy_json_read_steps(const struct jsontree *steps,
+                                         struct arena *arena,
+                                         struct policy_plan *out,
+                                         struct why *why);
+
+/* Writes members, after a comma. with_keys: not only salt and iterations. */
+void policy_json_write_keys(const struct scram_keys *keys, bool with_keys,
+                            FILE *out);
+/* Reads them from an object. False: one is missing or wrong. */
+MUST_USE bool policy_json_read_keys(const struct jsontree *object,
+                                    bool with_keys, struct scram_keys *out);
+
+#endif
