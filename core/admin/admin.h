@@ -152,6 +152,7 @@ struct admin_verb {
 /* Verbs of one file, up to one without a name. */
 extern const struct admin_verb admin_plugin_verbs[];
 extern const struct admin_verb admin_steps_verbs[];
+extern const struct admin_verb admin_policy_verbs[];
 extern const struct admin_verb admin_backup_verbs[];
 extern const struct admin_verb admin_live_verbs[];
 extern const struct admin_verb admin_group_verbs[];

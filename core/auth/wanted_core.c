@@ -67,7 +67,7 @@ static bool wanted_has_type(struct str principal, struct str type)
            memcmp(principal.ptr, type.ptr, type.len) == 0;
 }
 
-enum err wanted_check_principal(struct str principal, struct why *why)
+static enum err wanted_check_principal(struct str principal, struct why *why)
 {
     const char *colon = memchr(principal.ptr, ':', principal.len);
     const char *end = principal.ptr + principal.len;
@@ -94,6 +94,15 @@ enum err wanted_check_principal(struct str principal, struct why *why)
                        STR_ARG(principal));
     }
     return ERR_NONE;
+}
+
+enum err wanted_check_superuser(struct str principal, struct why *why)
+{
+    return str_eq(principal, STR_LIT("User:*"))
+               ? why_set(why, ERR_INVALID,
+                         "\"User:*\" cannot be a superuser: name each one, or "
+                         "write mode = \"off\"")
+               : wanted_check_principal(principal, why);
 }
 
 /* The operations that some request needs on the resource, up to a 0. */

@@ -32,10 +32,10 @@ struct auth_wanted {
  * removes that item. Not printable. In the arena. */
 struct str wanted_key(const struct auth_change *change, struct arena *arena);
 
-/* Whether a config file can name the principal, or declare the ACL. Kafka's
- * requests also store some that can never match.
+/* Whether a config file can declare the superuser, or the ACL. Kafka's
+ * requests also store ACLs that can never match.
  * Errors: ERR_INVALID; why has the remedy. */
-MUST_USE enum err wanted_check_principal(struct str principal, struct why *why);
+MUST_USE enum err wanted_check_superuser(struct str principal, struct why *why);
 MUST_USE enum err wanted_check_acl(const struct acl *acl, struct why *why);
 
 #endif

@@ -4,6 +4,7 @@
  *   SIGHUP: reload_start -> reload_read -> reload_take -> controller_catch_up
  *           -> declared_file_note -> reconcile -> reload_finish
  *   apply:  reload_note -> reload_read -> declared_file_note -> reload_noted
+ *   level:  reload_on_level -> reconcile_policy_start -> reload_secured
  *   client: reload_prepare_auto_create or reload_on_applied -> reconcile
  *
  * Each ends in reload_end(), and reload_next() begins an occasion that waits.
@@ -46,6 +47,8 @@ struct reload {
     size_t errors;  /* of plugins that do not fit their topics */
     size_t waiting; /* settings that wait for a restart */
 
+    int64_t auth_version; /* when the config was last noted */
+    bool awaits_level; /* its security waits for the feature level */
     bool is_wanted;     /* a SIGHUP waits */
     struct map created; /* names of auto-created topics that wait */
     struct list waiters;
@@ -96,17 +99,18 @@ static void reload_end(struct reload *reload)
     reload_next(reload);
 }
 
-static void
-reload_reconcile(struct reload *reload, enum reconcile_occasion occasion,
-                 void (*done)(void *arg, const struct reconcile_result *result))
+static struct reconcile_options
+reload_options(struct reload *reload, enum reconcile_occasion occasion,
+               void (*done)(void *arg, const struct reconcile_result *result))
 {
     const struct reload_options *options = &reload->options;
 
-    reconcile_start(&(struct reconcile_options){
+    return (struct reconcile_options){
         .occasion = occasion,
         .settings = occasion == RECONCILE_RELOAD ? reload->read
                                                  : reload_applied(reload),
         .declared = declared_file_content(reload->declared),
+        .auth_version = reload->auth_version,
         .data_folder = options->settings->node.data_dir,
         .controller = options->controller,
         .plugins = options->plugins,
@@ -115,7 +119,27 @@ reload_reconcile(struct reload *reload, enum reconcile_occasion occasion,
         .failed = options->failed,
         .failed_arg = options->arg,
         .done = done,
-        .arg = reload});
+        .arg = reload};
+}
+
+static void
+reload_reconcile(struct reload *reload, enum reconcile_occasion occasion,
+                 void (*done)(void *arg, const struct reconcile_result *result))
+{
+    struct reconcile_options options = reload_options(reload, occasion, done);
+
+    reconcile_start(&options);
+}
+
+/* The broker itself stores its CA at about this time, which must not make the
+ * edits look old. So the version is taken before the file is written. */
+static void reload_note_for_reconcile(struct reload *reload,
+                                      const struct settings *settings,
+                                      void (*done)(void *arg))
+{
+    reload->auth_version =
+        controller_state(reload->options.controller)->auth->version;
+    declared_file_note(reload->declared, settings, done, reload);
 }
 
 static void reload_load(struct work *work)
@@ -148,7 +172,7 @@ static void reload_started(void *arg, const struct reconcile_result *result)
     void (*ready)(void *) = reload->ready;
     void *ready_arg = reload->ready_arg;
 
-    (void)result;
+    reload->awaits_level = result->awaits_level;
     reload->ready = NULL;
     reload_end(reload);
     ready(ready_arg); /* last, because it may close the reload */
@@ -170,8 +194,8 @@ void reload_apply(struct reload *reload, void (*ready)(void *arg), void *arg)
     reload->ready = ready;
     reload->ready_arg = arg;
     reload->is_running = true;
-    declared_file_note(reload->declared, reload->options.settings,
-                       reload_reconcile_start, reload);
+    reload_note_for_reconcile(reload, reload->options.settings,
+                              reload_reconcile_start);
 }
 
 /* --- SIGHUP --- */
@@ -201,7 +225,7 @@ static void reload_finish(void *arg, const struct reconcile_result *result)
 {
     struct reload *reload = arg;
     char waiting[64];
-    char more[80] = "";
+    char more[160] = "";
 
     if (result->is_refused) {
         reload->errors = result->errors;
@@ -213,6 +237,12 @@ static void reload_finish(void *arg, const struct reconcile_result *result)
                  ", %zu list%s of serializers or assignors changed",
                  result->lineups, result->lineups == 1 ? "" : "s");
     }
+    if (result->rights > 0) {
+        snprintf(more + strlen(more), sizeof(more) - strlen(more),
+                 ", %zu item%s of security changed", result->rights,
+                 result->rights == 1 ? "" : "s");
+    }
+    reload->awaits_level = result->awaits_level;
     trace(TRACE_INFO,
           "read %s again: %zu partitioner%s changed, %zu topic%s created%s",
           reload->read->config_path, result->partitioners,
@@ -239,8 +269,7 @@ static void reload_caught_up(struct controller_barrier *barrier)
 {
     struct reload *reload = container_of(barrier, struct reload, barrier);
 
-    declared_file_note(reload->declared, reload->read, reload_reconcile_read,
-                       reload);
+    reload_note_for_reconcile(reload, reload->read, reload_reconcile_read);
 }
 
 static void reload_tell(void *arg, const char *path)
@@ -390,6 +419,41 @@ void reload_note(struct reload *reload, void (*done)(void *arg), void *arg)
     reload_next(reload);
 }
 
+/* --- the feature level --- */
+
+static bool reload_has_reached_level(const struct reload *reload)
+{
+    return reload->awaits_level &&
+           controller_state(reload->options.controller)->schema_version >=
+               STATE_SCHEMA_OF_FEATURES;
+}
+
+static void reload_on_level(struct controller_watch *watch)
+{
+    struct reload *reload = container_of(watch, struct reload, watch);
+
+    if (reload_has_reached_level(reload)) {
+        reload_next(reload);
+    }
+}
+
+static void reload_secured(void *arg, const struct reconcile_result *result)
+{
+    (void)result;
+    reload_end(arg);
+}
+
+/* Other brokers do the same now, so it follows the rules of their start. */
+static void reload_secure(struct reload *reload)
+{
+    struct reconcile_options options =
+        reload_options(reload, RECONCILE_CLUSTER_START, reload_secured);
+
+    reload->is_running = true;
+    reload->awaits_level = false;
+    reconcile_policy_start(&options, &(struct reconcile_result){0});
+}
+
 /* --- auto-created topics --- */
 
 static void reload_attached(void *arg, const struct reconcile_result *result)
@@ -430,6 +494,7 @@ static void reload_on_applied(struct controller_watch *watch,
     const struct topic *topic = result->topic_after;
     const struct settings_topic *wanted;
 
+    reload_on_level(watch);
     if (result->type != COMMAND_CREATE_TOPIC || result->err != ERR_NONE ||
         !str_eq(topic->source, STR_LIT("auto"))) {
         return;
@@ -488,6 +553,8 @@ static void reload_next(struct reload *reload)
         reload_read(reload, false, reload_note_read);
     } else if (reload->closed != NULL) {
         reload_free(reload);
+    } else if (reload_has_reached_level(reload)) {
+        reload_secure(reload);
     } else if (reload->is_wanted) {
         reload->is_wanted = false;
         notify_reloading(reload->options.notify);
@@ -509,6 +576,7 @@ struct reload *reload_open(const struct reload_options *options)
     list_init(&reload->waiters);
     list_init(&reload->creators);
     reload->watch.applied = reload_on_applied;
+    reload->watch.installed = reload_on_level;
     controller_watch(options->controller, &reload->watch);
     return reload;
 }

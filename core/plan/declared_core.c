@@ -7,6 +7,7 @@
  * must raise DECLARED_VERSION. Otherwise an upgrade would look like an edit. */
 #include "plan/declared_core.h"
 
+#include "auth/wanted_core.h"
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
@@ -23,6 +24,8 @@ enum {
     DECLARED_ENTRY_BYTES = 24,
     DECLARED_MISSING_MAX = 100000, /* entries that the config no longer has */
     DECLARED_ABSENT = 1,           /* the fingerprint of state = "absent" */
+    DECLARED_IN_FILE = 2, /* the two fingerprints of DECLARED_POLICY */
+    DECLARED_LEFT_FILE = 3,
 };
 
 struct declared_builder {
@@ -70,6 +73,21 @@ uint64_t declared_since(const struct declared *declared, struct str topic,
     return entry == NULL ? 0 : entry->since;
 }
 
+bool declared_policy_since(const struct declared *declared,
+                           const struct auth_change *change, uint64_t *since)
+{
+    struct arena arena = {0};
+    struct str key = wanted_key(change, &arena);
+    const struct declared_entry *entry =
+        declared_find(declared, declared_key(key, DECLARED_POLICY));
+
+    *since = entry == NULL ? 0
+                           : MAX(entry->since, declared_since(declared, key,
+                                                              DECLARED_POLICY_VALUE));
+    arena_reset(&arena);
+    return entry != NULL;
+}
+
 static void declared_push(struct declared_builder *builder,
                           struct declared_entry entry)
 {
@@ -94,7 +112,8 @@ static void declared_add(struct declared_builder *builder, struct str topic,
         declared_find(builder->before, entry.key);
     bool is_source =
         part == DECLARED_PARTITIONER_SOURCE ||
-        (part >= DECLARED_LINEUP_SOURCE && part != DECLARED_SHADOW);
+        (part >= DECLARED_LINEUP_SOURCE && part != DECLARED_SHADOW &&
+         part < DECLARED_POLICY);
 
     if (old != NULL && (fingerprint == 0 || fingerprint == old->fingerprint)) {
         entry = *old;
@@ -190,6 +209,27 @@ static void declared_add_topic(struct declared_builder *builder,
     declared_add_plugins(builder, name, DECLARED_LINEUP, topic->serializers);
 }
 
+static void declared_add_policy(struct declared_builder *builder,
+                                const struct wanted_item *item)
+{
+    const struct auth_change *change = &item->change;
+    struct arena arena = {0};
+    struct str key = wanted_key(change, &arena);
+    uint64_t hash = 0;
+
+    declared_add(builder, key, DECLARED_POLICY, DECLARED_IN_FILE);
+    if (change->kind != AUTH_ADD_ACL) {
+        fingerprint_int(&hash, change->kind);
+        fingerprint_int(&hash, change->mode);
+        fingerprint_int(&hash, change->origin.is_declared);
+        fingerprint_int(&hash, change->quota.produce);
+        fingerprint_int(&hash, change->quota.consume);
+        fingerprint_int(&hash, (int64_t)item->password_hash);
+        declared_add(builder, key, DECLARED_POLICY_VALUE, hash);
+    }
+    arena_reset(&arena);
+}
+
 static void declared_sort(struct declared *declared)
 {
     if (declared->count > 0) {
@@ -199,8 +239,10 @@ static void declared_sort(struct declared *declared)
 }
 
 /* An included file may be missing for one read. Its declarations must not look
- * new when it is back. */
-static void declared_keep_missing(struct declared_builder *builder)
+ * new when it is back. But a right that leaves the file is revoked, so it is new
+ * when it returns. has_file: the settings were read from a file. */
+static void declared_keep_missing(struct declared_builder *builder,
+                                  bool has_file)
 {
     const struct declared *before = builder->before;
     struct declared *next = &builder->next;
@@ -209,9 +251,14 @@ static void declared_keep_missing(struct declared_builder *builder)
     for (size_t i = 0;
          i < before->count && next->count - count < DECLARED_MISSING_MAX; i++) {
         struct declared present = {.entries = next->entries, .count = count};
+        struct declared_entry entry = before->entries[i];
 
-        if (declared_find(&present, before->entries[i].key) == NULL) {
-            declared_push(builder, before->entries[i]);
+        if (has_file && entry.fingerprint == DECLARED_IN_FILE) {
+            entry.fingerprint = DECLARED_LEFT_FILE;
+            entry.since = builder->index;
+        }
+        if (declared_find(&present, entry.key) == NULL) {
+            declared_push(builder, entry);
         }
     }
     if (next->count > count) {
@@ -222,6 +269,7 @@ static void declared_keep_missing(struct declared_builder *builder)
 struct declared declared_next(const struct declared *before,
                               const struct settings *settings, uint64_t index)
 {
+    const struct auth_wanted *wanted = settings->security.wanted;
     struct declared_builder builder = {
         .before = before,
         .index = index,
@@ -236,9 +284,12 @@ struct declared declared_next(const struct declared *before,
     }
     declared_add_plugins(&builder, STR_LIT(""), DECLARED_LINEUP,
                          settings->assignors);
+    for (size_t i = 0; wanted != NULL && i < wanted->count; i++) {
+        declared_add_policy(&builder, &wanted->items[i]);
+    }
     map_fini(&builder.skipped);
     declared_sort(&builder.next);
-    declared_keep_missing(&builder);
+    declared_keep_missing(&builder, settings->config_path != NULL);
     return builder.next;
 }
 

@@ -2,7 +2,8 @@
  * config.
  *
  * A declaration is a topic (partitions, replication factor and configs), its
- * partitioner, its shadow, its serializers, or the assignors of all groups.
+ * partitioner, its shadow, its serializers, the assignors of all groups, or one
+ * item of security. For security, leaving the file is an edit too.
  * Each has a fingerprint, and the index of the metadata at which the broker
  * first read it with that fingerprint. A change with a higher index is newer
  * than the file. Pure; any thread. */
@@ -22,6 +23,9 @@ enum declared_part {
     DECLARED_ITEM_SOURCE,      /* of its first plugin; the others follow */
     DECLARED_SHADOW = 1 << 16, /* behind all items */
     DECLARED_SHADOW_SOURCE,
+    /* Of security, with wanted_key() in place of the topic's name. */
+    DECLARED_POLICY = 1 << 17, /* whether the file has the item */
+    DECLARED_POLICY_VALUE,     /* the mode, a password, or rates */
 };
 
 /* The source of DECLARED_PARTITIONER, DECLARED_LINEUP or DECLARED_SHADOW. */
@@ -60,6 +64,11 @@ bool declared_eq(const struct declared *a, const struct declared *b);
 /* The index at which the declaration was first read; 0: unknown. */
 uint64_t declared_since(const struct declared *declared, struct str topic,
                         enum declared_part part);
+
+/* The same for the present form of an item of security, which may be that it
+ * has left the file. False: the file never had it. */
+bool declared_policy_since(const struct declared *declared,
+                           const struct auth_change *change, uint64_t *since);
 
 /* The bytes of the file, in the arena. */
 struct str declared_encode(const struct declared *declared,

@@ -2,6 +2,7 @@
  * thread. */
 #include "plan/declared_file.h"
 
+#include "auth/wanted_core.h"
 #include "base/mem.h"
 #include "base/trace.h"
 
@@ -126,7 +127,8 @@ void declared_file_note(struct declared_file *file,
     uint64_t index = controller_state(file->controller)->index;
 
     /* A run without the config must not make the config look new later. */
-    if (settings->config_path == NULL && settings->topic_count == 0) {
+    if (settings->config_path == NULL && settings->topic_count == 0 &&
+        settings->security.wanted->count == 0) {
         done(arg);
         return;
     }

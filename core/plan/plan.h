@@ -9,6 +9,7 @@
 #define PLAN_PLAN_H
 
 #include "meta/state_core.h"
+#include "policy/policy_core.h"
 #include "settings/settings.h"
 
 struct plan_failures;
@@ -178,10 +179,18 @@ struct plan {
     size_t blocked_deletions; /* and those that delete a topic, if strict */
     struct plan_setting *settings; /* set by plan_look_at_settings() */
     size_t settings_count;
+    struct policy_plan policy; /* set by plan_look_at_policy() */
     size_t
         strays; /* unmanaged items that strict = true counts as differences */
     struct arena arena; /* private */
 };
+
+/* Whether it has a change, also a blocked one, or an error. */
+static inline bool plan_has_changes(const struct plan *plan)
+{
+    return plan->count > plan->kinds[PLAN_UNMANAGED] ||
+           policy_count_changes(&plan->policy) > 0;
+}
 
 /* Compares. Pure, but for input->look. Any thread that may read the state. */
 struct plan *plan_new(const struct plan_input *input);

@@ -4,7 +4,7 @@
  *   {"cluster":"...","text":"...","json":"...","blocked":0,"blocked_losses":0,
  *    "blocked_deletions":0,"force":false,"seen":{"TOPIC":"SHA256"},
  *    "steps":[{"kind":0,"topic":"a","part":null,"file":"config.lua","line":3,
- *    "step":"{\"do\":...}"}]}
+ *    "step":"{\"do\":...}"}],"auth_version":17,"policy":[{...}]}
  *
  * The checksum finds damage. It does not stop somebody who may write the file.
  */
@@ -19,6 +19,7 @@
 #include "plan/plan_print.h"
 #include "plan/plan_steps.h"
 #include "plan/plan_text.h"
+#include "policy/policy_json.h"
 #include "settings/settings_stored.h"
 
 #include <inttypes.h>
@@ -138,6 +139,7 @@ static void file_write_printed(FILE *out, const struct plan *plan,
         plan_json_write(&plan->items[i], text.out);
         fputc('\n', text.out);
     }
+    policy_json_write(&plan->policy, text.out);
     file_write_member(out, "json", &text);
     arena_reset(&arena);
 }
@@ -194,6 +196,24 @@ static void file_write_steps(FILE *out, const struct plan *plan)
     fputc(']', out);
 }
 
+/* The steps say where a password is, and hold nothing that is made from it. */
+static void file_write_policy(FILE *out, const struct policy_plan *policy,
+                              const struct plan_input *input)
+{
+    size_t count = policy->count - policy->counts[POLICY_UNMANAGED];
+
+    if (count == 0 && input->settings->security.wanted->count == 0) {
+        return;
+    }
+    fprintf(out, ",\n\"auth_version\":%" PRId64 ",\"policy\":[",
+            input->state->auth->version);
+    for (size_t i = 0; i < count; i++) {
+        fputs(i == 0 ? "\n" : ",\n", out);
+        policy_json_write_step(&policy->items[i], out);
+    }
+    fputc(']', out);
+}
+
 /* A slip such as --out config.lua must not destroy that file. */
 static enum err file_check_target(const char *path, struct why *why)
 {
@@ -240,6 +260,7 @@ char *plan_file_text(const struct plan *plan, const struct plan_input *input,
     file_write_printed(body.out, plan, title);
     file_write_seen(body.out, input);
     file_write_steps(body.out, plan);
+    file_write_policy(body.out, &plan->policy, input);
     fputc('}', body.out);
     file_hash(memtext_get(&body), hash);
     whole = mem_printf(FILE_FORMAT "%s\n%s\n", hash, body.text);
@@ -304,9 +325,12 @@ static bool file_read_body(struct str body, struct plan_file *out)
     struct why why;
     size_t count = 0;
 
-    if (jsontree_parse(body, arena, &root, &why) != ERR_NONE) {
+    if (jsontree_parse(body, arena, &root, &why) != ERR_NONE ||
+        policy_json_read_steps(jsontree_member(root, "policy"), arena,
+                               &out->plan.policy, &why) != ERR_NONE) {
         return false;
     }
+    out->auth_version = jsontree_number(root, "auth_version");
     out->cluster_id = jsontree_member(root, "cluster")->text;
     out->text = jsontree_member(root, "text")->text;
     out->json = jsontree_member(root, "json")->text;
@@ -397,6 +421,12 @@ enum err plan_file_check(const struct plan_file *file,
                        "belongs to the cluster %s: name the right broker with "
                        "--server or --data",
                        STR_ARG(file->cluster_id), state->cluster_id);
+    }
+    if (file->auth_version >= 0 && file->auth_version != state->auth->version) {
+        return why_set(why, ERR_INVALID,
+                       "the saved plan is stale: users, ACLs, quotas or the "
+                       "mode have changed since; run `tidemark plan --out` "
+                       "again");
     }
     for (const struct jsontree *at = file->seen->first; at; at = at->next) {
         file_hash_topic(state, at->name, hash);

@@ -18,7 +18,8 @@ struct plan_file {
     /* The steps, with only their kind, topic, part and place, and the numbers
      * of blocked changes. */
     struct plan plan;
-    const struct jsontree *seen; /* private */
+    const struct jsontree *seen; /* private from here on */
+    int64_t auth_version;        /* -1: the config declared no security */
 };
 
 /* Whether the plan may be saved.

@@ -7,6 +7,8 @@
 #include "base/streams.h"
 #include "plan/plan_private.h"
 #include "plan/plan_text.h"
+#include "policy/policy_text.h"
+#include "script/value.h"
 
 enum {
     PRINT_WHAT_MAX = 44, /* a longer name moves only its own line */
@@ -159,6 +161,62 @@ static void print_one(struct printer *p, struct print_line *at,
     }
 }
 
+static void print_append(struct printer *p, struct print_group *group,
+                         char mark, struct str what, struct str text)
+{
+    struct print_line *line = ARENA_NEW(&p->arena, struct print_line);
+
+    line->line = (struct plan_line){mark, what, text,
+                                    str_of(mark == '!' ? "[error]" : "")};
+    *(group->last == NULL ? &group->first : &group->last->next) = line;
+    group->last = line;
+    p->width = MIN(MAX(p->width, (int)what.len), PRINT_WHAT_MAX);
+}
+
+static void print_take_warning(struct printer *p, struct print_group *group,
+                               const struct policy_warning *warning)
+{
+    struct arena *arena = &p->arena;
+    struct str what = STR_LIT("security");
+    struct str client = STR_LIT("");
+
+    if (!str_is_null(warning->principal)) {
+        what = arena_printf(arena, "client %s", warning->principal.ptr);
+        client = arena_printf(arena, "\"%.*s\" at %s ",
+                              STR_ARG(warning->client_id), warning->address.ptr);
+    }
+    print_append(p, group, '-', value_escape(arena, what),
+                 value_escape(arena, arena_printf(arena, "warning: %s%s",
+                                                  client.ptr,
+                                                  warning->text.ptr)));
+}
+
+/* Security is the last group. */
+static void print_take_policy(struct printer *p,
+                              const struct policy_plan *policy)
+{
+    struct print_group *group = ARENA_NEW(&p->arena, struct print_group);
+
+    *p->end = group;
+    for (size_t i = 0; i < policy->count; i++) {
+        const struct policy_item *item = &policy->items[i];
+
+        if (item->action != POLICY_ADOPT &&
+            (item->action != POLICY_UNMANAGED ||
+             ++p->unmanaged <= PRINT_UNMANAGED_LINES)) {
+            print_append(p, group, policy_mark(item),
+                         policy_subject(item, &p->arena),
+                         policy_text(item, &p->arena));
+        }
+    }
+    for (const struct policy_warning *at = policy->warnings; at; at = at->next) {
+        print_take_warning(p, group, at);
+    }
+    if (!str_is_null(policy->error)) {
+        print_append(p, group, '!', STR_LIT("security"), policy->error);
+    }
+}
+
 void plan_print(const struct plan *plan, bool has_colours, FILE *out)
 {
     struct printer p = {0};
@@ -174,6 +232,7 @@ void plan_print(const struct plan *plan, bool has_colours, FILE *out)
     for (size_t i = 0; i < plan->count; i++) {
         print_list_group(&p, plan->items[i].topic);
     }
+    print_take_policy(&p, &plan->policy);
     for (struct print_group *group = p.first; group; group = group->next) {
         for (struct print_line *at = group->first; at; at = at->next) {
             print_one(&p, at, has_colours, out);

@@ -430,18 +430,19 @@ const char *plan_title(const struct state *state, const char *file,
 struct str plan_summary(const struct plan *plan, struct arena *arena)
 {
     const size_t *kinds = plan->kinds;
+    const size_t *policy = plan->policy.counts;
     const struct {
         size_t count;
         const char *text;
     } parts[] = {
-        {kinds[PLAN_CREATE], "to create"},
+        {kinds[PLAN_CREATE] + policy[POLICY_ADD], "to create"},
         {kinds[PLAN_CONFIGS] + kinds[PLAN_PARTITIONS] + kinds[PLAN_COPIES] +
-             kinds[PLAN_PLUGIN] + kinds[PLAN_LINEUP] + kinds[PLAN_SHADOW],
+             kinds[PLAN_PLUGIN] + kinds[PLAN_LINEUP] + kinds[PLAN_SHADOW] + policy[POLICY_CHANGE],
          "to change"},
-        {kinds[PLAN_DELETE], "to delete"},
+        {kinds[PLAN_DELETE] + policy[POLICY_REMOVE], "to delete"},
         {kinds[PLAN_ERROR], "refused"},
         {plan->blocked, "blocked"},
-        {kinds[PLAN_UNMANAGED], "unmanaged"},
+        {kinds[PLAN_UNMANAGED] + policy[POLICY_UNMANAGED], "unmanaged"},
         {plan->settings_count, plan->settings_count == 1
                                    ? "setting not in force"
                                    : "settings not in force"},
@@ -463,7 +464,7 @@ struct str plan_summary(const struct plan *plan, struct arena *arena)
             "them), or write \"default\" or state = \"absent\".",
             STR_ARG(text));
     }
-    if (plan->count == plan->kinds[PLAN_UNMANAGED]) {
+    if (!plan_has_changes(plan)) {
         return arena_printf(arena, "Nothing to %s%s%.*s.",
                             plan->settings_count > 0 ? "apply" : "do",
                             text.len > 0 ? ": " : "", STR_ARG(text));

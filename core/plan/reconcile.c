@@ -195,7 +195,12 @@ static void reconcile_settled(void *arg)
     map_fini(&reconcile->topics);
     arena_reset(&reconcile->round);
     arena_reset(&reconcile->arena);
-    reconcile->options.done(reconcile->options.arg, &reconcile->result);
+    if (reconcile->result.is_refused ||
+        reconcile->options.occasion == RECONCILE_AUTO_CREATE) {
+        reconcile->options.done(reconcile->options.arg, &reconcile->result);
+    } else {
+        reconcile_policy_start(&reconcile->options, &reconcile->result);
+    }
     mem_free(reconcile);
 }
 

@@ -14,6 +14,8 @@ struct reconcile_result {
     size_t topics;       /* that were created */
     size_t partitioners; /* that have changed */
     size_t lineups;      /* likewise, without the serializers of new topics */
+    size_t rights;       /* items of security that have changed */
+    bool awaits_level;   /* the feature level is too low for security */
     size_t errors;       /* about plugins */
     bool is_refused;     /* a reload has changed nothing because of them */
 };
@@ -23,14 +25,15 @@ struct reconcile_options {
     enum reconcile_occasion occasion;
     const struct settings *settings;
     const struct declared *declared;
+    int64_t auth_version; /* of the state, just before `declared` was noted */
     const char *data_folder;
     struct controller *controller;
     struct plugin_manager *plugins;
     /* RECONCILE_AUTO_CREATE: the names of the topics; borrowed for the call. */
     const struct map *created;
     const bool *is_stopping; /* ends a start's wait for a controller */
-    /* A start cannot create a topic, or give a topic its first serializers. It
-     * continues if this returns. */
+    /* A start cannot create a topic, give a topic its first serializers, or store
+     * the security. It continues if this returns. */
     void (*failed)(void *arg, const struct why *why);
     void *failed_arg;
     /* Called later, when the plugins run. */
@@ -40,5 +43,9 @@ struct reconcile_options {
 
 /* options: copied. */
 void reconcile_start(const struct reconcile_options *options);
+/* The last part of reconcile_start(), alone: the security. so_far: is added to.
+ * done: perhaps at once. */
+void reconcile_policy_start(const struct reconcile_options *options,
+                            const struct reconcile_result *so_far);
 
 #endif

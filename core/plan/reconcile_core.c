@@ -7,7 +7,7 @@
 static const struct reconcile_rule {
     enum reconcile_age create;
     enum reconcile_age partitioner;     /* of an existing topic */
-    enum reconcile_age lineup;          /* likewise, and the assignors */
+    enum reconcile_age lineup;          /* likewise; assignors; security */
     enum reconcile_age new_partitioner; /* of a new topic */
     enum reconcile_age new_lineup;
     enum reconcile_action otherwise;
@@ -146,4 +146,43 @@ enum reconcile_age reconcile_plugin_age(const struct plan_item *item,
         return RECONCILE_UNSET;
     }
     return is_edited ? RECONCILE_EDITED : RECONCILE_OUTDATED;
+}
+
+bool reconcile_policy_is_edited(const struct auth_change *change,
+                                const struct declared *declared,
+                                int64_t auth_version)
+{
+    uint64_t since;
+
+    return declared_policy_since(declared, change, &since) &&
+           since >= (uint64_t)auth_version;
+}
+
+enum reconcile_action reconcile_select_policy(enum reconcile_occasion occasion,
+                                              const struct policy_item *item,
+                                              const struct auth *auth,
+                                              const struct declared *declared,
+                                              int64_t auth_version)
+{
+    const struct reconcile_rule *rule = &reconcile_rules[occasion];
+    enum reconcile_age age = RECONCILE_OUTDATED;
+    uint64_t since;
+
+    /* An item that this file never had came from another one. */
+    if (item->action == POLICY_UNMANAGED ||
+        (item->action == POLICY_REMOVE &&
+         !declared_policy_since(declared, &item->change, &since))) {
+        return RECONCILE_IGNORE;
+    }
+    if (item->action == POLICY_ADOPT) {
+        return rule->lineup >= RECONCILE_EDITED ? RECONCILE_RUN
+                                                : RECONCILE_IGNORE;
+    }
+    if (!policy_was_set(auth, &item->change)) {
+        age = RECONCILE_UNSET;
+    } else if (reconcile_policy_is_edited(&item->change, declared,
+                                          auth_version)) {
+        age = RECONCILE_EDITED;
+    }
+    return age <= rule->lineup ? RECONCILE_RUN : rule->otherwise;
 }

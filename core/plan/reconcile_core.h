@@ -33,4 +33,15 @@ enum reconcile_age reconcile_plugin_age(const struct plan_item *item,
                                         const struct state *state,
                                         const struct declared *declared);
 
+/* The same for an item of security. auth_version: that of the stored facts when
+ * the declarations were noted; only later declarations count as edited. */
+enum reconcile_action reconcile_select_policy(enum reconcile_occasion occasion,
+                                              const struct policy_item *item,
+                                              const struct auth *auth,
+                                              const struct declared *declared,
+                                              int64_t auth_version);
+bool reconcile_policy_is_edited(const struct auth_change *change,
+                                const struct declared *declared,
+                                int64_t auth_version);
+
 #endif

@@ -106,24 +106,31 @@ static void json_item(const struct policy_item *item, FILE *out)
     json_number(out, "line", change->origin.by.line);
 }
 
-void policy_json_write(const struct policy_item *item, FILE *out)
+void policy_json_write(const struct policy_plan *plan, FILE *out)
 {
-    struct arena arena = {0};
+    for (size_t i = 0; i < plan->count; i++) {
+        struct arena arena = {0};
 
-    json_item(item, out);
-    json_text(out, "text", policy_text(item, &arena));
-    fputc('}', out);
-    arena_reset(&arena);
-}
-
-void policy_json_write_warning(const struct policy_warning *warning, FILE *out)
-{
-    fputs("{\"kind\":\"warning\"", out);
-    json_text(out, "principal", warning->principal);
-    json_text(out, "address", warning->address);
-    json_text(out, "client_id", warning->client_id);
-    json_text(out, "why", warning->text);
-    fputc('}', out);
+        if (plan->items[i].action != POLICY_ADOPT) {
+            json_item(&plan->items[i], out);
+            json_text(out, "text", policy_text(&plan->items[i], &arena));
+            fputs("}\n", out);
+        }
+        arena_reset(&arena);
+    }
+    for (const struct policy_warning *at = plan->warnings; at; at = at->next) {
+        fputs("{\"kind\":\"warning\"", out);
+        json_text(out, "principal", at->principal);
+        json_text(out, "address", at->address);
+        json_text(out, "client_id", at->client_id);
+        json_text(out, "why", at->text);
+        fputs("}\n", out);
+    }
+    if (!str_is_null(plan->error)) {
+        fputs("{\"kind\":\"error\",\"part\":\"security\"", out);
+        json_text(out, "why", plan->error);
+        fputs("}\n", out);
+    }
 }
 
 void policy_json_write_step(const struct policy_item *item, FILE *out)

@@ -20,10 +20,9 @@
 /* Enough to replace all ACLs. */
 enum { POLICY_STEPS_MAX = 3 * AUTH_ACLS_MAX };
 
-/* The writers add no line break. */
-void policy_json_write(const struct policy_item *item, FILE *out);
-void policy_json_write_warning(const struct policy_warning *warning, FILE *out);
-/* Writes the step of an item that is not unmanaged. */
+/* Writes a line for each item and each warning that a plan shows. */
+void policy_json_write(const struct policy_plan *plan, FILE *out);
+/* Writes the step of an item that is not unmanaged, without a line break. */
 void policy_json_write_step(const struct policy_item *item, FILE *out);
 /* Reads an array of steps; a missing one is empty. The items are in the arena,
  * and borrow texts from the tree. Errors: ERR_INVALID. */

@@ -40,13 +40,9 @@ struct policy_loss policy_loss_open(const struct auth *before,
     struct auth *after = auth_draft(before, before->version + 1);
 
     for (size_t i = 0; i < policy_count_changes(plan); i++) {
-        struct auth_effect effect = {0};
-
-        if (plan->items[i].change.kind != AUTH_SET_PASSWORD &&
-            auth_apply(after, &plan->items[i].change, &effect, NULL) ==
-                ERR_NONE) {
-            shelf_item_unref(effect.before);
-            shelf_item_unref(effect.after);
+        /* A full list fails in `apply` too. */
+        if (plan->items[i].change.kind != AUTH_SET_PASSWORD) {
+            (void)!auth_apply(after, &plan->items[i].change, NULL, NULL);
         }
     }
     return (struct policy_loss){before, after, plan};

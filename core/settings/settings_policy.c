@@ -45,6 +45,12 @@ struct wanted_item *policy_take(struct policy_taken *p,
         change.origin.by.line = given->value->place.line;
     }
     change.origin.is_declared = given->source != SETTING_NOT_GIVEN;
+    if (!text_is_utf8(change.name) || !text_is_utf8(change.quota.user) ||
+        !text_is_utf8(change.quota.client_id)) {
+        policy_refuse(p, given,
+                      "a name is not UTF-8: save the file with that encoding");
+        return NULL;
+    }
     if (auth_change_check(&change, &why) != ERR_NONE) {
         policy_refuse(p, given, "%s", why.text);
         return NULL;
@@ -256,12 +262,8 @@ static void policy_take_superusers(struct policy_taken *p)
     struct why why = {""};
 
     for (size_t i = 0; i < count; i++) {
-        if (wanted_check_principal(names[i], &why) != ERR_NONE) {
+        if (wanted_check_superuser(names[i], &why) != ERR_NONE) {
             policy_refuse(p, given, "%s", why.text);
-        } else if (str_eq(names[i], STR_LIT("User:*"))) {
-            policy_refuse(p, given,
-                          "\"User:*\" cannot be a superuser: name each one, or "
-                          "write mode = \"off\"");
         } else {
             (void)policy_take(p, given,
                               (struct auth_change){.kind = AUTH_ADD_SUPERUSER,
