@@ -94,11 +94,23 @@ static void session_use_certificate(const struct api_request *r,
     login_report_success(r, MECHANISM_COUNT);
 }
 
+/* Without a stored mode, a client with a login could do everything. */
+static bool session_lacks_mode(const struct api_request *r)
+{
+    return api_listener(r)->has_login &&
+           controller_image(r->api->options.controller)->auth->mode ==
+               AUTH_MODE_UNSET;
+}
+
 static struct session *session_start(const struct api_request *r)
 {
     const struct api_listener *listener = api_listener(r);
     struct session *session = session_new(r->request->conn, SESSION_NEW);
 
+    if (session_lacks_mode(r)) {
+        session->state = SESSION_ENDED;
+        return session;
+    }
     if (listener->mechanisms != 0) {
         return session;
     }
@@ -154,7 +166,17 @@ static void session_tell_refusal(struct api_request *r,
 {
     const struct api_listener *listener = api_listener(r);
 
-    if (session->state == SESSION_OPEN || session->state == SESSION_RENEWING) {
+    if (session_lacks_mode(r)) {
+        api_tell_closed(
+            r, controller_image(r->api->options.controller)->feature_level <
+                       STATE_SCHEMA_OF_FEATURES
+                   ? "came to a listener with a login, which needs feature "
+                     "level 8: upgrade all brokers, and remove "
+                     "cluster.max_feature_level"
+                   : "came to a listener with a login before security.mode was "
+                     "stored: if this repeats, run `tidemark apply`");
+    } else if (session->state == SESSION_OPEN ||
+               session->state == SESSION_RENEWING) {
         api_tell_closed(r, "came after the login had expired; the client must "
                            "log in again in time (KIP-368), or connect again");
     } else if (session->state == SESSION_EXCHANGING) {

@@ -77,8 +77,8 @@ static enum err wanted_check_principal(struct str principal, struct why *why)
     while (start < end && *start == ' ') {
         start++;
     }
-    name = start < end ? str_sub(start, (size_t)(end - start))
-                       : STR_LIT("NAME");
+    name =
+        start < end ? str_sub(start, (size_t)(end - start)) : STR_LIT("NAME");
     if ((!wanted_has_type(principal, STR_LIT("User:")) &&
          !wanted_has_type(principal, STR_LIT("Role:"))) ||
         name.ptr != colon + 1) {

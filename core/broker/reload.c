@@ -48,9 +48,9 @@ struct reload {
     size_t waiting; /* settings that wait for a restart */
 
     int64_t auth_version; /* when the config was last noted */
-    bool awaits_level; /* its security waits for the feature level */
-    bool is_wanted;     /* a SIGHUP waits */
-    struct map created; /* names of auto-created topics that wait */
+    bool awaits_level;    /* its security waits for the feature level */
+    bool is_wanted;       /* a SIGHUP waits */
+    struct map created;   /* names of auto-created topics that wait */
     struct list waiters;
     struct list creators; /* waiters whose topics are in created */
     int64_t next_note_ms;

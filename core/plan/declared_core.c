@@ -7,7 +7,6 @@
  * must raise DECLARED_VERSION. Otherwise an upgrade would look like an edit. */
 #include "plan/declared_core.h"
 
-#include "auth/wanted_core.h"
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
@@ -24,7 +23,7 @@ enum {
     DECLARED_ENTRY_BYTES = 24,
     DECLARED_MISSING_MAX = 100000, /* entries that the config no longer has */
     DECLARED_ABSENT = 1,           /* the fingerprint of state = "absent" */
-    DECLARED_IN_FILE = 2, /* the two fingerprints of DECLARED_POLICY */
+    DECLARED_IN_FILE = 2,          /* the two fingerprints of DECLARED_POLICY */
     DECLARED_LEFT_FILE = 3,
 };
 
@@ -81,9 +80,10 @@ bool declared_policy_since(const struct declared *declared,
     const struct declared_entry *entry =
         declared_find(declared, declared_key(key, DECLARED_POLICY));
 
-    *since = entry == NULL ? 0
-                           : MAX(entry->since, declared_since(declared, key,
-                                                              DECLARED_POLICY_VALUE));
+    *since = entry == NULL
+                 ? 0
+                 : MAX(entry->since,
+                       declared_since(declared, key, DECLARED_POLICY_VALUE));
     arena_reset(&arena);
     return entry != NULL;
 }
@@ -110,10 +110,9 @@ static void declared_add(struct declared_builder *builder, struct str topic,
     struct declared_entry entry = {declared_key(topic, part), fingerprint, 0};
     const struct declared_entry *old =
         declared_find(builder->before, entry.key);
-    bool is_source =
-        part == DECLARED_PARTITIONER_SOURCE ||
-        (part >= DECLARED_LINEUP_SOURCE && part != DECLARED_SHADOW &&
-         part < DECLARED_POLICY);
+    bool is_source = part == DECLARED_PARTITIONER_SOURCE ||
+                     (part >= DECLARED_LINEUP_SOURCE &&
+                      part != DECLARED_SHADOW && part < DECLARED_POLICY);
 
     if (old != NULL && (fingerprint == 0 || fingerprint == old->fingerprint)) {
         entry = *old;
@@ -239,8 +238,8 @@ static void declared_sort(struct declared *declared)
 }
 
 /* An included file may be missing for one read. Its declarations must not look
- * new when it is back. But a right that leaves the file is revoked, so it is new
- * when it returns. has_file: the settings were read from a file. */
+ * new when it is back. But a right that leaves the file is revoked, so it is
+ * new when it returns. has_file: the settings were read from a file. */
 static void declared_keep_missing(struct declared_builder *builder,
                                   bool has_file)
 {

@@ -10,6 +10,7 @@
 #ifndef PLAN_DECLARED_CORE_H
 #define PLAN_DECLARED_CORE_H
 
+#include "auth/wanted_core.h"
 #include "meta/state_core.h"
 #include "settings/settings.h"
 

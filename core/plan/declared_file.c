@@ -2,7 +2,6 @@
  * thread. */
 #include "plan/declared_file.h"
 
-#include "auth/wanted_core.h"
 #include "base/mem.h"
 #include "base/trace.h"
 

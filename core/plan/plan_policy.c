@@ -131,9 +131,9 @@ static void policy_warn_of_losses(struct policy_look *own,
                                             why.text));
     }
     if (own->omitted > 0) {
-        (void)policy_warn(
-            own, arena_printf(arena, "%zu more clients were not checked",
-                              own->omitted));
+        (void)policy_warn(own, arena_printf(arena,
+                                            "%zu more clients were not checked",
+                                            own->omitted));
     }
     policy_loss_close(&own->loss);
     map_fini(&own->clients);

@@ -182,13 +182,14 @@ static void print_take_warning(struct printer *p, struct print_group *group,
 
     if (!str_is_null(warning->principal)) {
         what = arena_printf(arena, "client %s", warning->principal.ptr);
-        client = arena_printf(arena, "\"%.*s\" at %s ",
-                              STR_ARG(warning->client_id), warning->address.ptr);
+        client =
+            arena_printf(arena, "\"%.*s\" at %s ", STR_ARG(warning->client_id),
+                         warning->address.ptr);
     }
-    print_append(p, group, '-', value_escape(arena, what),
-                 value_escape(arena, arena_printf(arena, "warning: %s%s",
-                                                  client.ptr,
-                                                  warning->text.ptr)));
+    print_append(
+        p, group, '-', value_escape(arena, what),
+        value_escape(arena, arena_printf(arena, "warning: %s%s", client.ptr,
+                                         warning->text.ptr)));
 }
 
 /* Security is the last group. */
@@ -209,7 +210,8 @@ static void print_take_policy(struct printer *p,
                          policy_text(item, &p->arena));
         }
     }
-    for (const struct policy_warning *at = policy->warnings; at; at = at->next) {
+    for (const struct policy_warning *at = policy->warnings; at;
+         at = at->next) {
         print_take_warning(p, group, at);
     }
     if (!str_is_null(policy->error)) {

@@ -437,7 +437,8 @@ struct str plan_summary(const struct plan *plan, struct arena *arena)
     } parts[] = {
         {kinds[PLAN_CREATE] + policy[POLICY_ADD], "to create"},
         {kinds[PLAN_CONFIGS] + kinds[PLAN_PARTITIONS] + kinds[PLAN_COPIES] +
-             kinds[PLAN_PLUGIN] + kinds[PLAN_LINEUP] + kinds[PLAN_SHADOW] + policy[POLICY_CHANGE],
+             kinds[PLAN_PLUGIN] + kinds[PLAN_LINEUP] + kinds[PLAN_SHADOW] +
+             policy[POLICY_CHANGE],
          "to change"},
         {kinds[PLAN_DELETE] + policy[POLICY_REMOVE], "to delete"},
         {kinds[PLAN_ERROR], "refused"},

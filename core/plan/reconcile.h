@@ -32,8 +32,8 @@ struct reconcile_options {
     /* RECONCILE_AUTO_CREATE: the names of the topics; borrowed for the call. */
     const struct map *created;
     const bool *is_stopping; /* ends a start's wait for a controller */
-    /* A start cannot create a topic, give a topic its first serializers, or store
-     * the security. It continues if this returns. */
+    /* A start cannot create a topic, give a topic its first serializers, or
+     * store the security. It continues if this returns. */
     void (*failed)(void *arg, const struct why *why);
     void *failed_arg;
     /* Called later, when the plugins run. */

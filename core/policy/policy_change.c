@@ -61,9 +61,9 @@ static int32_t change_add(struct policy_change *own,
                           struct auth_change *out)
 {
     /* A moved line does not make the caller the author of the right. */
-    const struct author *by = item->action == POLICY_ADOPT && stored->is_declared
-                                  ? &stored->by
-                                  : &own->by;
+    const struct author *by =
+        item->action == POLICY_ADOPT && stored->is_declared ? &stored->by
+                                                            : &own->by;
     struct arena *arena = &own->batch.arena;
 
     *out = item->change;
@@ -85,7 +85,8 @@ static int32_t change_add(struct policy_change *own,
 static enum err change_prepare(struct security_change *batch,
                                const struct auth *auth, struct why *why)
 {
-    struct policy_change *own = container_of(batch, struct policy_change, batch);
+    struct policy_change *own =
+        container_of(batch, struct policy_change, batch);
     size_t room = 0;
     struct auth_change *changes;
 
@@ -162,7 +163,8 @@ static void change_log(struct policy_change *own)
 
 static void change_done(struct security_change *batch)
 {
-    struct policy_change *own = container_of(batch, struct policy_change, batch);
+    struct policy_change *own =
+        container_of(batch, struct policy_change, batch);
 
     own->err = batch->err;
     own->why = batch->why;

@@ -214,7 +214,8 @@ static void policy_compare_wanted(struct policy_work *work,
                                .reference = wanted->reference,
                                .password = wanted->password};
 
-    item.seen = policy_value(work->auth, &item.change, work->arena, &item.stored);
+    item.seen =
+        policy_value(work->auth, &item.change, work->arena, &item.stored);
     if (item.stored != NULL) {
         item.action = policy_judge(work, wanted, &item);
     } else if (item.change.kind == AUTH_REMOVE_USER) {
@@ -300,10 +301,11 @@ static void policy_compare_lists(struct policy_work *work)
         policy_compare_user(work, auth_user_at(auth, i));
     }
     for (int32_t i = 0; i < auth_count(auth, AUTH_ACLS); i++) {
-        policy_compare_stored(work,
-                              (struct auth_change){.kind = AUTH_ADD_ACL,
-                                                   .acl = *auth_acl_at(auth, i)},
-                              AUTH_REMOVE_ACL);
+        policy_compare_stored(
+            work,
+            (struct auth_change){.kind = AUTH_ADD_ACL,
+                                 .acl = *auth_acl_at(auth, i)},
+            AUTH_REMOVE_ACL);
     }
     for (int32_t i = 0; i < auth_count(auth, AUTH_QUOTAS); i++) {
         policy_compare_stored(

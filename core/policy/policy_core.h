@@ -21,7 +21,7 @@ struct policy_item {
     enum policy_action action;
     /* Without a secret. Of an unmanaged item, the change that would add it. */
     struct auth_change change;
-    struct str seen; /* policy_value() when it was compared */
+    struct str seen;                  /* policy_value() when it was compared */
     const struct auth_origin *stored; /* NULL: not stored, or not known */
     /* Of AUTH_SET_PASSWORD: where the password is, the password if it was read,
      * and the keys for all mechanisms once they are made. */

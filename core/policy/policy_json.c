@@ -183,7 +183,8 @@ bool policy_json_read_keys(const struct jsontree *object, bool with_keys,
     size_t bytes;
 
     if ((mechanism != SCRAM_SHA_256 && mechanism != SCRAM_SHA_512) ||
-        iterations < SCRAM_ITERATIONS_MIN || iterations > SCRAM_ITERATIONS_MAX) {
+        iterations < SCRAM_ITERATIONS_MIN ||
+        iterations > SCRAM_ITERATIONS_MAX) {
         return false;
     }
     *out = (struct scram_keys){.mechanism = (enum scram_mechanism)mechanism,
@@ -192,11 +193,10 @@ bool policy_json_read_keys(const struct jsontree *object, bool with_keys,
     out->salt_bytes =
         (uint32_t)json_read_bytes(object, "salt", out->salt, sizeof(out->salt));
     return out->salt_bytes > 0 &&
-           (!with_keys ||
-            (json_read_bytes(object, "stored_key", out->stored_key, bytes) ==
-                 bytes &&
-             json_read_bytes(object, "server_key", out->server_key, bytes) ==
-                 bytes));
+           (!with_keys || (json_read_bytes(object, "stored_key",
+                                           out->stored_key, bytes) == bytes &&
+                           json_read_bytes(object, "server_key",
+                                           out->server_key, bytes) == bytes));
 }
 
 static bool json_read_password(const struct jsontree *step, struct arena *arena,
@@ -261,9 +261,9 @@ static void json_read_change(const struct jsontree *step,
 static enum err json_read_step(const struct jsontree *step, struct arena *arena,
                                struct policy_item *out, struct why *why)
 {
-    while (out->action < POLICY_UNMANAGED &&
-           !str_eq(json_read(step, "action"),
-                   str_of(json_actions[out->action]))) {
+    while (
+        out->action < POLICY_UNMANAGED &&
+        !str_eq(json_read(step, "action"), str_of(json_actions[out->action]))) {
         out->action++;
     }
     for (size_t i = 0; i < ARRAY_COUNT(json_kinds); i++) {

@@ -135,6 +135,6 @@ struct str policy_text(const struct policy_item *item, struct arena *arena)
         end = arena_printf(arena, "%snot in the file, unmanaged",
                            value.len > 0 ? ": " : "");
     }
-    return value_escape(
-        arena, arena_printf(arena, "%.*s%s", STR_ARG(value), end.ptr));
+    return value_escape(arena,
+                        arena_printf(arena, "%.*s%s", STR_ARG(value), end.ptr));
 }

@@ -10,7 +10,8 @@
 enum { ACLS_TYPO_CHECKS_MAX = 200 };
 
 #define ACLS_EXAMPLE                                                           \
-    "{ principal = \"User:shop\", topic = \"orders*\", allow = { \"write\" } }"
+    "{ principal = \"User:shop\", topic = \"orders*\", allow = { \"write\" } " \
+    "}"
 
 struct acls_texts {
     struct str *items;
@@ -58,9 +59,10 @@ static enum acl_operation acls_find_operation(struct acls_taken *a,
     for (int i = ACL_ALL; i <= ACL_TWO_PHASE_COMMIT; i++) {
         names[count++] = acl_operation_name((enum acl_operation)i);
     }
-    nearest = str_eq(word, STR_LIT("produce"))   ? "write"
-              : str_eq(word, STR_LIT("consume")) ? "read"
-                                  : complaint_nearest(word, names, count);
+    nearest = str_eq(word, STR_LIT("produce")) ? "write"
+              : str_eq(word, STR_LIT("consume"))
+                  ? "read"
+                  : complaint_nearest(word, names, count);
     policy_refuse(a->policy, &a->slots[field],
                   nearest == NULL
                       ? "unknown operation \"%.*s\": write one such as "

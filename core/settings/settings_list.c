@@ -239,7 +239,8 @@ static void list_add_setting(struct list *list, const struct setting *setting,
     struct list_row *row = list_add(list);
     bool is_lua =
         setting->type == SETTING_PEERS || setting->type == SETTING_SECRET ||
-        setting->type == SETTING_TEXTS || setting->type == SETTING_PLUGINS || setting->type == SETTING_TABLE;
+        setting->type == SETTING_TEXTS || setting->type == SETTING_PLUGINS ||
+        setting->type == SETTING_TABLE;
     const char *value =
         is_lua ? setting->example : list_value(list, setting->example);
 

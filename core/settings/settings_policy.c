@@ -82,7 +82,8 @@ static void policy_refuse_key(struct policy_taken *p,
                               const struct setting *fields, size_t count)
 {
     struct arena *arena = p->work->complaints.arena;
-    const char **names = (const char **)arena_array(arena, count, sizeof(*names));
+    const char **names =
+        (const char **)arena_array(arena, count, sizeof(*names));
     struct str key = table->value->table.keys[at];
     struct setting_given given = {&table->value->table.items[at], table->path,
                                   table->source};

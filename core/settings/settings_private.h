@@ -115,7 +115,13 @@ enum {
 
 /* The places of the fields in the tables of `security`. */
 enum { USER_PASSWORD, USER_ROLES, USER_STATE, USER_FIELDS };
-enum { QUOTA_USER, QUOTA_CLIENT_ID, QUOTA_PRODUCE, QUOTA_CONSUME, QUOTA_FIELDS };
+enum {
+    QUOTA_USER,
+    QUOTA_CLIENT_ID,
+    QUOTA_PRODUCE,
+    QUOTA_CONSUME,
+    QUOTA_FIELDS
+};
 enum {
     ACL_FIELD_PRINCIPAL,
     ACL_FIELD_TOPIC,

@@ -511,9 +511,10 @@ const struct setting settings_of_user[USER_FIELDS] = {
     [USER_PASSWORD] = {.path = "password",
                        .type = SETTING_SECRET,
                        .example = "secret(\"file:shop.pw\")",
-                       .about = "From \"file:PATH\" or \"env:NAME\"; blanks and "
-                                "line ends around it do not count. Without "
-                                "this key the user keeps its password."},
+                       .about =
+                           "From \"file:PATH\" or \"env:NAME\"; blanks and "
+                           "line ends around it do not count. Without "
+                           "this key the user keeps its password."},
     [USER_ROLES] = TEXTS("roles", "{ \"eu\" }",
                          "The user also has the rights of Role:NAME."),
     [USER_STATE] = WORD("state", struct user_given, state, "present",
@@ -542,8 +543,8 @@ const struct setting settings_of_acl[ACL_FIELDS] = {
         "Operations: read, write, create, delete, alter, describe, "
         "describe_configs, alter_configs, idempotent_write, cluster_action or "
         "all."),
-    [ACL_FIELD_DENY] = TEXTS("deny", "{ \"all\" }",
-                             "Operations that no other ACL can allow."),
+    [ACL_FIELD_DENY] =
+        TEXTS("deny", "{ \"all\" }", "Operations that no other ACL can allow."),
     [ACL_FIELD_HOST] = TEXTS("host", "\"10.0.0.0/8\"",
                              "Only for clients from this IP address or "
                              "network. By default for all."),

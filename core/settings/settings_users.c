@@ -98,11 +98,11 @@ static void users_take_user(struct policy_taken *p,
                         &slots[USER_STATE], &user)) {
         return;
     }
-    item = policy_take(
-        p, entry,
-        (struct auth_change){.kind = user.state == 0 ? AUTH_ADD_USER
-                                                     : AUTH_REMOVE_USER,
-                             .name = name});
+    item = policy_take(p, entry,
+                       (struct auth_change){.kind = user.state == 0
+                                                        ? AUTH_ADD_USER
+                                                        : AUTH_REMOVE_USER,
+                                            .name = name});
     if (item == NULL || user.state != 0) {
         return;
     }
