@@ -9,6 +9,7 @@
 #include "cli/planned.h"
 #include "cli/print.h"
 #include "plan/plan_text.h"
+#include "policy/policy_text.h"
 #include <stdio.h>
 #include <unistd.h>
 
@@ -105,6 +106,44 @@ static void apply_told(void *arg, const struct plan_item *item,
     }
 }
 
+static void apply_print_policy_result(const struct policy_item *item,
+                                      struct str error)
+{
+    struct arena arena = {0};
+
+    printf("{\"kind\":\"result\",\"part\":\"%s\",\"text\":",
+           policy_part(item->change.kind));
+    print_json_text(stdout, arena_printf(&arena, "%s: %s",
+                                         policy_subject(item, &arena).ptr,
+                                         policy_text(item, &arena).ptr));
+    fputs(",\"error\":", stdout);
+    print_json_text(stdout, error);
+    fputs("}\n", stdout);
+    arena_reset(&arena);
+}
+
+/* It comes after the topics, because it may take the caller's own rights. */
+static void apply_policy(const char *folder, const struct policy_plan *policy,
+                         struct apply *apply)
+{
+    struct policy_asker asker = planned_policy_asker(folder);
+    size_t count = policy_count_changes(policy);
+    struct why why = {""};
+    size_t done = 0;
+    enum err err = policy_ask_apply(&asker, policy, &done, &why);
+
+    for (size_t i = 0; apply->is_json && i < count; i++) {
+        apply_print_policy_result(&policy->items[i],
+                                  i < done ? STR_NULL : str_of(why.text));
+    }
+    apply->done += MIN(done, count);
+    /* Behind the changes come only moved lines, which a later apply notes. */
+    if (err != ERR_NONE && done < count) {
+        (void)why_wrap(&why, err, "security");
+        (void)cli_failed(&why);
+    }
+}
+
 /* The last lines. */
 static int apply_end(const struct apply *apply, struct arena *arena)
 {
@@ -131,21 +170,25 @@ static int apply_run(const char *folder, const struct plan *plan,
     struct apply_send send = {
         .folder = folder, .plan = plan, .told = apply_told, .arg = apply};
     struct why why = {{0}};
+    enum err err;
 
     apply->has_terminal = isatty(STDERR_FILENO) != 0;
     apply->begun_ms = client_now_ms();
-    if (apply_send(&send, &why) != ERR_NONE) {
-        apply_clear_progress(apply);
-        (void)cli_failed(&why);
-    }
+    err = policy_ask_prepare(&plan->policy, arena, &why);
+    err = err ? err : apply_send(&send, &why);
     apply_clear_progress(apply);
+    if (err != ERR_NONE) {
+        (void)cli_failed(&why);
+    } else {
+        apply_policy(folder, &plan->policy, apply);
+    }
     return apply_end(apply, arena);
 }
 
 /* Without the items that need another flag. */
 static size_t apply_count(const struct plan *plan)
 {
-    size_t count = 0;
+    size_t count = policy_count_changes(&plan->policy);
 
     for (int kind = 0; kind <= PLAN_DELETE; kind++) {
         count += plan->kinds[kind];
@@ -207,6 +250,8 @@ static int apply_planned(const struct args *args, const struct planned *planned)
         code = ARGS_FAILED;
     } else if (apply.count > 0) {
         code = apply_run(planned->folder, planned->plan, &apply, &arena);
+    } else {
+        apply_policy(planned->folder, &planned->plan->policy, &apply);
     }
     if (errors == 0 &&
         !apply_allowed_all_loss(planned->plan, "--yes also", &arena)) {
@@ -219,7 +264,7 @@ static int apply_planned(const struct args *args, const struct planned *planned)
 /* The plan was reviewed, so there is no question. */
 static int apply_saved(const struct args *args, const struct plan_file *file)
 {
-    struct apply apply = {.count = file->plan.count,
+    struct apply apply = {.count = apply_count(&file->plan),
                           .is_json = args_has(args, "json")};
     int code = ARGS_DONE;
     char *place;
@@ -240,6 +285,8 @@ static int apply_saved(const struct args *args, const struct plan_file *file)
     fflush(stdout);
     if (apply.count > 0) {
         code = apply_run(place, &file->plan, &apply, args->arena);
+    } else {
+        apply_policy(place, &file->plan.policy, &apply);
     }
     if (!apply_allowed_all_loss(&file->plan, "`tidemark plan --out`",
                                 args->arena)) {

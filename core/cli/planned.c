@@ -14,6 +14,7 @@
 #include "plan/plan_print.h"
 #include "plan/plan_strict.h"
 #include "plan/plan_text.h"
+#include "policy/policy_json.h"
 #include "settings/settings_warnings.h"
 #include "sql/remote_disk.h"
 
@@ -50,6 +51,26 @@ enum { PLANNED_PENDING = 2 }; /* an exit code */
 
 const struct plan_asker planned_asker = {planned_ask, planned_open_disk,
                                          ask_open_meta};
+
+struct policy_asker planned_policy_asker(const char *place)
+{
+    return (struct policy_asker){ask, ask_write_author, place};
+}
+
+enum err planned_compare_passwords(struct planned *out, struct why *why)
+{
+    struct policy_asker asker = planned_policy_asker(out->folder);
+    struct auth_wanted *wanted = out->settings->security.wanted;
+
+    for (size_t i = 0; i < wanted->count; i++) {
+        if (wanted->items[i].change.kind == AUTH_SET_PASSWORD) {
+            enum err err = ask_sync(out->folder, why);
+
+            return err ? err : policy_ask_passwords(&asker, wanted, why);
+        }
+    }
+    return ERR_NONE;
+}
 
 /* Whether the command is an apply that will ask on a terminal. */
 static bool planned_will_ask(const struct args *args)
@@ -90,7 +111,7 @@ static int planned_code(const struct plan *plan, bool is_strict)
     if (plan->kinds[PLAN_ERROR] > 0) {
         return ARGS_FAILED;
     }
-    return plan->count > plan->kinds[PLAN_UNMANAGED] || plan->strays > 0 ||
+    return plan_has_changes(plan) || plan->strays > 0 ||
                    (is_strict && plan->settings_count > 0)
                ? PLANNED_PENDING
                : ARGS_DONE;
@@ -132,6 +153,7 @@ enum err planned_compare(struct planned *out, struct why *why)
     }
     out->plan = plan_new(&input);
     plan_look_at_settings(&out->look, out->plan);
+    plan_look_at_policy(&out->look, out->plan);
     out->title = plan_title(&out->look.state, out->config_path, &out->arena);
     out->loss_question = planned_loss_question(out->plan, &out->arena);
     out->code = planned_code(out->plan, out->settings->strict);
@@ -174,7 +196,9 @@ static bool planned_open_here(const struct args *args, struct planned *out)
         data == NULL && args_has(args, "server")
             ? folder_of_server(args_value(args, "server"), &why)
             : mem_dupz(data != NULL ? data : out->settings->node.data_dir);
-    if (out->folder == NULL || planned_compare(out, &why) != ERR_NONE) {
+    if (out->folder == NULL ||
+        planned_compare_passwords(out, &why) != ERR_NONE ||
+        planned_compare(out, &why) != ERR_NONE) {
         (void)cli_failed(&why);
         return false;
     }
@@ -312,6 +336,9 @@ static void planned_print_lines(const struct plan *plan, bool is_json,
     for (size_t i = 0; is_json && i < plan->count; i++) {
         plan_json_write(&plan->items[i], stdout);
         fputc('\n', stdout);
+    }
+    if (is_json) {
+        policy_json_write(&plan->policy, stdout);
     }
     for (const struct plan_setting *at = plan->settings; is_json && at != NULL;
          at = at->next) {

@@ -8,6 +8,7 @@
 #include "plan/plan_file.h"
 #include "plan/plan_failures_core.h"
 #include "plan/plan_look.h"
+#include "policy/policy_ask.h"
 
 struct planned {
     struct plan *plan;
@@ -31,6 +32,9 @@ struct planned {
 /* Asks the broker of the look's folder over its admin.sock. */
 extern const struct plan_asker planned_asker;
 
+/* The same for the declared security, of the broker at this place. */
+struct policy_asker planned_policy_asker(const char *place);
+
 /* Reads the config, asks the broker of its data folder to store all changes,
  * reads the cluster and compares. Options: config, data, allow-delete, force.
  * On success ends with planned_close(). False: it has said on stderr what is
@@ -49,6 +53,10 @@ void planned_close(struct planned *planned);
  * False: stderr says what is wrong. */
 MUST_USE bool planned_read_config(struct settings_input *input,
                                   struct planned *out);
+/* Between them, where the passwords are. Errors: those of ask_sync() and
+ * policy_ask_passwords(). */
+MUST_USE enum err planned_compare_passwords(struct planned *out,
+                                            struct why *why);
 /* The second also needs the flags in input, and a folder on this machine. */
 MUST_USE enum err planned_compare(struct planned *out, struct why *why);
 

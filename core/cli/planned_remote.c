@@ -5,6 +5,7 @@
 #include "base/jsonwrite.h"
 #include "base/memtext.h"
 #include "cli/cli_private.h"
+#include "policy/policy_json.h"
 #include "script/secret_reference.h"
 #include "settings/settings_sent.h"
 
@@ -20,11 +21,18 @@ static bool remote_write_config(const struct args *args, struct planned *out,
     struct settings_sender sender = {0};
     struct settings_input input = {.config_path = args_value(args, "config"),
                                    .sender = &sender};
+    struct why why = {""};
     bool is_read;
 
     secret_use_placeholders();
     is_read = planned_read_config(&input, out);
+    if (is_read && planned_compare_passwords(out, &why) != ERR_NONE) {
+        (void)cli_failed(&why);
+        is_read = false;
+    }
     if (is_read) {
+        fputs(",\"passwords\":", request);
+        policy_json_write_passwords(out->settings->security.wanted, request);
         fputs(",\"config_base64\":\"", request);
         base64_write(request, settings_sender_finish(&sender, out->settings));
         fputs("\",", request);

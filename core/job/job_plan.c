@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "cli/cli_private.h"
 #include "cli/planned.h"
+#include "policy/policy_json.h"
 #include "settings/settings_sent.h"
 
 static bool plan_flag(const struct job *job, const char *name)
@@ -63,6 +64,8 @@ static int plan_compare(struct job *job, struct settings *settings)
     struct why why = {""};
     size_t errors;
 
+    policy_json_read_passwords(jsontree_member(job->request, "passwords"),
+                               settings->security.wanted);
     if (planned_compare(&planned, &why) != ERR_NONE) {
         planned_close(&planned);
         return cli_failed(&why);

@@ -21,8 +21,7 @@ struct policy_asker {
 };
 
 /* Reads the declared passwords, and sets `is_stored` of their items. Call it
- * before policy_compare(). A plan that is made in another process needs only
- * these flags.
+ * before policy_compare().
  * Errors: ERR_INVALID (a password cannot be read), and those of ask(). */
 MUST_USE enum err policy_ask_passwords(const struct policy_asker *asker,
                                        struct auth_wanted *wanted,

@@ -147,6 +147,25 @@ void policy_json_write_step(const struct policy_item *item, FILE *out)
     fputc('}', out);
 }
 
+void policy_json_write_passwords(const struct auth_wanted *wanted, FILE *out)
+{
+    const char *comma = "";
+
+    fputc('[', out);
+    for (size_t i = 0; i < wanted->count; i++) {
+        const struct wanted_item *item = &wanted->items[i];
+
+        if (item->change.kind == AUTH_SET_PASSWORD) {
+            fprintf(out, "%s{\"stored\":%s", comma,
+                    item->is_stored ? "true" : "false");
+            json_text(out, "password", item->reference);
+            fputc('}', out);
+            comma = ",";
+        }
+    }
+    fputc(']', out);
+}
+
 /* --- reading --- */
 
 /* Null: it is missing, or not a text. */
@@ -155,6 +174,22 @@ static struct str json_read(const struct jsontree *object, const char *name)
     const struct jsontree *member = jsontree_member(object, name);
 
     return member->kind == JSONTREE_TEXT ? member->text : STR_NULL;
+}
+
+void policy_json_read_passwords(const struct jsontree *passwords,
+                                struct auth_wanted *wanted)
+{
+    const struct jsontree *at = passwords->first;
+
+    for (size_t i = 0; i < wanted->count && at != NULL; i++) {
+        struct wanted_item *item = &wanted->items[i];
+
+        if (item->change.kind == AUTH_SET_PASSWORD) {
+            item->is_stored = jsontree_member(at, "stored")->whole != 0;
+            item->reference = json_read(at, "password");
+            at = at->next;
+        }
+    }
 }
 
 /* Gives the number of bytes; 0: the member is wrong, or has more than room. */

@@ -31,6 +31,13 @@ MUST_USE enum err policy_json_read_steps(const struct jsontree *steps,
                                          struct policy_plan *out,
                                          struct why *why);
 
+/* For a plan that another process makes: writes an array that says where each
+ * declared password is, and whether it is the stored one. */
+void policy_json_write_passwords(const struct auth_wanted *wanted, FILE *out);
+/* Puts that array into the same declarations. They borrow texts from it. */
+void policy_json_read_passwords(const struct jsontree *passwords,
+                                struct auth_wanted *wanted);
+
 /* Writes members, after a comma. with_keys: not only salt and iterations. */
 void policy_json_write_keys(const struct scram_keys *keys, bool with_keys,
                             FILE *out);
