@@ -46,6 +46,7 @@ struct admin_options {
     const struct admin_setting *shown; /* the settings, without secrets */
     size_t shown_count;
     struct net *net;
+    struct tls_server *const *tls; /* of each listener; NULL: it has none */
     struct controller *controller;
     struct replicas *replicas;
     struct replica_manager *replica_manager;

@@ -24,6 +24,12 @@ struct live_topics live_sort_topics(const struct image *image,
                                     const struct jsontree *names,
                                     struct arena *arena);
 
+struct tls_server_state;
+
+/* False: the listener with this index has no TLS. */
+bool live_certificate(const struct admin_options *options, size_t listener,
+                      struct tls_server_state *out);
+
 /* The verbs, each in the file of its name. */
 void live_partitions(struct admin_call *call);
 void live_members(struct admin_call *call);
@@ -32,6 +38,7 @@ void live_rates(struct admin_call *call); /* live_members.c */
 void live_connections(struct admin_call *call);
 void live_producers(struct admin_call *call);
 void live_problems(struct admin_call *call); /* problems.c */
+void live_certificates(struct admin_call *call);
 void log_files(struct admin_call *call);
 void log_render(struct admin_call *call);
 void cluster_accept_loss(struct admin_call *call); /* in live_problems.c */

@@ -18,7 +18,9 @@ void live_gather_problems(struct problems *problems,
                                   .replica_manager = options->replica_manager,
                                   .scrub = options->scrub,
                                   .repair = options->repair,
-                                  .plugins = options->plugins};
+                                  .plugins = options->plugins,
+                                  .settings = options->settings,
+                                  .tls = options->tls};
     problems_gather(problems, parts, arena);
 }
 

@@ -268,6 +268,7 @@ static void broker_open_admin(struct server *server)
         .data_folder = server->settings->node.data_dir,
         .settings = server->settings,
         .net = server->net,
+        .tls = server->tls,
         .controller = server->controller,
         .shown = shown_for_admin(server->settings, server->shown_items,
                                  server->shown_count, &server->shown),

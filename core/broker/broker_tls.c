@@ -61,7 +61,7 @@ struct tls_server *broker_tls_open(struct server *server, size_t index)
         broker_failed(server, &why);
     }
     if (listener->tls->cert != NULL &&
-        tls_server_expiry_ms(*out, now_ms) <= now_ms) {
+        tls_server_state(*out, now_ms).expiry.end_ms <= now_ms) {
         trace(TRACE_WARN,
               "clients will refuse listener %s: a certificate in \"%s\" has "
               "expired; replace the file, which needs no restart",

@@ -15,7 +15,7 @@ enum doctor_status {
 };
 
 struct doctor_finding {
-    /* "server", "advertised", "cluster", "groups", "partitioners" */
+    /* "server", "advertised", "cluster", "tls", "groups", "partitioners" */
     const char *check;
     enum doctor_status status;
     struct str text;
@@ -46,6 +46,9 @@ bool doctor_check_groups(struct doctor *doctor, char *folder,
  * single broker. */
 void doctor_check_cluster(struct doctor *doctor, const char *folder,
                           struct str cluster);
+/* Tells when the certificates of the broker's listeners expire. Those that are
+ * due are problems of the cluster. */
+void doctor_check_certificates(struct doctor *doctor, const char *folder);
 /* Passes on the brokers' advice about partitioners that split batches badly. */
 void doctor_check_partitioners(struct doctor *doctor, const char *folder);
 

@@ -222,6 +222,37 @@ void doctor_check_partitioners(struct doctor *doctor, const char *folder)
     }
 }
 
+/* A row of live.certificates */
+static void certificates_row(void *arg, const struct jsontree *row,
+                             struct str text)
+{
+    struct doctor *doctor = arg;
+    char time[PRINT_TIME_BYTES];
+
+    (void)text;
+    if (jsontree_member(row, "due")->whole == 0) {
+        doctor_tell(
+            doctor, "tls", DOCTOR_OK,
+            arena_printf(
+                &doctor->arena, "listener %.*s: %s valid until %s",
+                STR_ARG(jsontree_member(row, "listener")->text),
+                jsontree_member(row, "file")->text.len == 0
+                    ? "its certificate is renewed automatically, and its CA is"
+                    : "its certificate is",
+                print_time(jsontree_number(row, "expires_at"), time)),
+            STR_NULL);
+    }
+}
+
+/* An older broker lacks the verb, and has no TLS either. */
+void doctor_check_certificates(struct doctor *doctor, const char *folder)
+{
+    struct why why;
+
+    (void)!ask(folder, STR_LIT("{\"verb\":\"live.certificates\"}"),
+               certificates_row, doctor, &why);
+}
+
 void doctor_check_cluster(struct doctor *doctor, const char *folder,
                           struct str cluster)
 {

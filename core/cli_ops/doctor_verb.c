@@ -113,6 +113,7 @@ static void doctor_check_place(struct doctor *doctor, char *place,
                                struct str cluster)
 {
     doctor_check_cluster(doctor, place, cluster);
+    doctor_check_certificates(doctor, place);
     if (doctor_check_groups(doctor, place, cluster)) {
         doctor_check_partitioners(doctor, place);
     }

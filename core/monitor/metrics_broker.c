@@ -8,6 +8,8 @@
 #include "scrub/scrub.h"
 #include "wal/wal.h"
 #include "net/net.h"
+#include "net/tls_server.h"
+#include "settings/settings.h"
 #include "repair/repair.h"
 #include "wire/request_counts.h"
 
@@ -171,6 +173,26 @@ bool metrics_gather_problems(struct metrics *m)
         *metrics_add(m, METRICS_PROBLEMS,
                      METRICS_LABELS(m, NULL, {"kind", name})) =
             (double)problems.counts[kind];
+    }
+    return false;
+}
+
+/* Listeners may share a name, so their number is a label too. */
+bool metrics_gather_certificates(struct metrics *m)
+{
+    const struct settings *settings = m->options->settings;
+    struct tls_server_state state;
+
+    for (size_t i = 0; m->options->tls != NULL && i < settings->listener_count;
+         i++) {
+        if (live_certificate(m->options, i, &state)) {
+            *metrics_add(
+                m, METRICS_CERTIFICATES,
+                METRICS_LABELS(
+                    m, NULL, {"listener", str_of(settings->listeners[i].name)},
+                    {"number", arena_printf(&m->arena, "%zu", i + 1)})) =
+                (double)state.expiry.end_ms / 1000;
+        }
     }
     return false;
 }

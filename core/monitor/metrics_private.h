@@ -14,11 +14,12 @@
 enum metrics_set {
     METRICS_BROKER, /* a single row, without labels */
     METRICS_VERSION,
-    METRICS_PROBLEMS,  /* a row for each kind */
-    METRICS_REQUESTS,  /* a row for each kind of request */
-    METRICS_ERRORS,    /* and for each error that it was answered with */
-    METRICS_LOGINS,    /* a row for each mechanism that was used */
-    METRICS_THROTTLED, /* a row for Produce, and one for Fetch */
+    METRICS_PROBLEMS,     /* a row for each kind */
+    METRICS_REQUESTS,     /* a row for each kind of request */
+    METRICS_ERRORS,       /* and for each error that it was answered with */
+    METRICS_LOGINS,       /* a row for each mechanism that was used */
+    METRICS_THROTTLED,    /* a row for Produce, and one for Fetch */
+    METRICS_CERTIFICATES, /* a row for each listener with TLS */
     METRICS_TOPICS,
     METRICS_GROUPS, /* a row for each topic that a group reads */
     METRICS_PLUGINS,
@@ -157,6 +158,7 @@ void metrics_gather_process(struct metrics *m);
  * when there is more. */
 bool metrics_gather_broker(struct metrics *m);
 bool metrics_gather_problems(struct metrics *m);
+bool metrics_gather_certificates(struct metrics *m);
 bool metrics_gather_requests(struct metrics *m);
 bool metrics_gather_topics(struct metrics *m);
 bool metrics_gather_groups(struct metrics *m);

@@ -182,6 +182,12 @@ static const struct metric problems[] = {
      NULL},
 };
 
+static const struct metric certificates[] = {
+    {"tidemark_tls_certificate_expiry_timestamp_seconds", "gauge",
+     "When the listener's certificate expires; with an automatic one, its CA.",
+     NULL},
+};
+
 static const struct metric groups[] = {
     {"tidemark_group_lag_records", "gauge",
      "Records of the topic that the group has not committed yet; all stored "
@@ -261,6 +267,7 @@ const struct metrics_table metrics_tables[METRICS_SETS] = {
     [METRICS_BROKER] = TABLE(broker),
     [METRICS_VERSION] = TABLE(version),
     [METRICS_PROBLEMS] = TABLE(problems),
+    [METRICS_CERTIFICATES] = TABLE(certificates),
     [METRICS_REQUESTS] = TABLE(requests),
     [METRICS_THROTTLED] = TABLE(throttled),
     [METRICS_ERRORS] = TABLE(errors),

@@ -22,6 +22,14 @@ enum tls_status {
     TLS_FAILED,     /* see tls_explain() */
 };
 
+/* Of a certificate, or the first ones of a chain; milliseconds since 1970. */
+struct tls_expiry {
+    int64_t end_ms;
+    /* From then on its renewal is overdue: 14 days before the end, or the last
+     * sixth of a shorter life. */
+    int64_t due_ms;
+};
+
 struct tls;
 
 /* Continues the handshake. TLS_DONE: it is complete, and the peer's certificate

@@ -13,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { PEM_BYTES_MAX = 4 << 20 };
+enum { PEM_BYTES_MAX = 4 << 20, PEM_DUE_MS = 14 * 86400 * 1000 };
 
 /* A pipe is refused, because reading it could block a loop for ever. */
 static enum err pem_read_file(const char *path, char **bytes, size_t *count,
@@ -153,18 +153,27 @@ enum err tls_pem_key(struct tls_pem pem, EVP_PKEY **out, struct why *why)
                    pem.name);
 }
 
-int64_t tls_pem_expiry_ms(const STACK_OF(X509) * certificates)
+/* A time that cannot be read counts as long past. */
+static int64_t pem_time_ms(const ASN1_TIME *time)
 {
-    int64_t first = INT64_MAX;
+    struct tm tm;
+
+    return ASN1_TIME_to_tm(time, &tm) ? MAX((int64_t)timegm(&tm) * 1000, 1) : 1;
+}
+
+struct tls_expiry tls_pem_expiry(const STACK_OF(X509) * certificates)
+{
+    struct tls_expiry first = {INT64_MAX, INT64_MAX};
 
     for (int i = 0; i < sk_X509_num(certificates); i++) {
         const X509 *certificate = sk_X509_value(certificates, i);
-        struct tm tm;
-        int64_t ms = ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &tm)
-                         ? (int64_t)timegm(&tm) * 1000
-                         : 0;
+        int64_t end_ms = pem_time_ms(X509_get0_notAfter(certificate));
+        int64_t life_ms =
+            end_ms - pem_time_ms(X509_get0_notBefore(certificate));
+        int64_t due_ms = end_ms - MIN(MAX(life_ms / 6, 0), (int64_t)PEM_DUE_MS);
 
-        first = MIN(first, ms);
+        first.end_ms = MIN(first.end_ms, end_ms);
+        first.due_ms = MIN(first.due_ms, due_ms);
     }
     return first;
 }
@@ -211,7 +220,7 @@ static enum err pem_use(SSL_CTX *context, STACK_OF(X509) * chain, EVP_PKEY *key,
 }
 
 enum err tls_pem_identify(SSL_CTX *context, struct tls_pem chain,
-                          struct tls_pem key, int64_t *expiry_ms,
+                          struct tls_pem key, struct tls_expiry *expiry,
                           struct why *why)
 {
     STACK_OF(X509) *certificates = NULL;
@@ -221,8 +230,8 @@ enum err tls_pem_identify(SSL_CTX *context, struct tls_pem chain,
     if (err == ERR_NONE) {
         err = tls_pem_key(key, &private_key, why);
     }
-    if (err == ERR_NONE && expiry_ms != NULL) {
-        *expiry_ms = tls_pem_expiry_ms(certificates);
+    if (err == ERR_NONE && expiry != NULL) {
+        *expiry = tls_pem_expiry(certificates);
     }
     if (err == ERR_NONE) {
         err = pem_use(context, certificates, private_key, chain.name, key.name,

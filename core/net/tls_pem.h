@@ -6,8 +6,7 @@
 #ifndef NET_TLS_PEM_H
 #define NET_TLS_PEM_H
 
-#include "base/err.h"
-#include "base/str.h"
+#include "net/tls.h"
 
 #include <openssl/ssl.h>
 
@@ -25,14 +24,13 @@ MUST_USE enum err tls_pem_key(struct tls_pem pem, EVP_PKEY **out,
 /* certificates: NULL is accepted. */
 void tls_pem_free(STACK_OF(X509) * certificates);
 
-/* When the first of them expires, in milliseconds since 1970. */
-int64_t tls_pem_expiry_ms(const STACK_OF(X509) * certificates);
+struct tls_expiry tls_pem_expiry(const STACK_OF(X509) * certificates);
 
 /* Gives the context its certificate, the chain behind it, and its key.
- * expiry_ms: may be NULL. */
+ * expiry: may be NULL. */
 MUST_USE enum err tls_pem_identify(SSL_CTX *context, struct tls_pem chain,
-                                   struct tls_pem key, int64_t *expiry_ms,
-                                   struct why *why);
+                                   struct tls_pem key,
+                                   struct tls_expiry *expiry, struct why *why);
 /* Makes the context trust these CAs, also intermediate ones. */
 void tls_pem_trust(SSL_CTX *context, const STACK_OF(X509) * authorities);
 

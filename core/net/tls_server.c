@@ -36,7 +36,7 @@ struct server_stamp {
 struct server_files {
     SSL_CTX *context;            /* NULL: certificates are issued */
     STACK_OF(X509) * client_cas; /* NULL: clients need no certificate */
-    int64_t expiry_ms;
+    struct tls_expiry expiry;
 };
 
 struct server_issued {
@@ -52,8 +52,9 @@ struct tls_server {
     struct server_files files;
     struct server_stamp stamps[FILES]; /* when they were last read */
     int64_t looked_ms;
+    struct why broken;  /* why they were not taken; empty: they were */
     struct tls_pair ca; /* null: it has none */
-    int64_t ca_expiry_ms;
+    struct tls_expiry ca_expiry;
     const char **hosts; /* with a free place at the end */
     size_t hosts_count;
     struct server_issued issued[ISSUED_MAX];
@@ -81,7 +82,7 @@ static enum err server_make_context(struct tls_pem chain, struct tls_pem key,
     if (tls_context_new(&context, why)) {
         return ERR_INVALID;
     }
-    if (tls_pem_identify(context, chain, key, &files->expiry_ms, why)) {
+    if (tls_pem_identify(context, chain, key, &files->expiry, why)) {
         SSL_CTX_free(context);
         return ERR_INVALID;
     }
@@ -147,7 +148,6 @@ static bool server_stamp(struct tls_server *server)
 static void server_reload(struct tls_server *server, int64_t now_ms)
 {
     struct server_files files;
-    struct why why;
 
     if (now_ms > server->looked_ms - LOOK_MS &&
         now_ms < server->looked_ms + LOOK_MS) {
@@ -157,13 +157,14 @@ static void server_reload(struct tls_server *server, int64_t now_ms)
     if (!server_stamp(server)) {
         return;
     }
-    if (server_read(server->config, &files, &why)) {
+    if (server_read(server->config, &files, &server->broken)) {
         trace(TRACE_WARN, "listener %s keeps its old TLS files: %s",
-              server->name, why.text);
+              server->name, server->broken.text);
         return;
     }
     server_forget(server);
     server->files = files;
+    server->broken.text[0] = '\0';
     trace(TRACE_INFO, "listener %s has read its changed TLS files",
           server->name);
 }
@@ -207,7 +208,7 @@ enum err tls_server_set_ca(struct tls_server *server, const struct tls_pair *ca,
         return ERR_INVALID;
     }
     pthread_mutex_lock(&server->lock);
-    server->ca_expiry_ms = tls_pem_expiry_ms(certificates);
+    server->ca_expiry = tls_pem_expiry(certificates);
     server->ca.certificate = arena_str(arena, ca->certificate);
     server->ca.key = arena_str(arena, ca->key);
     server->hosts = arena_array(arena, hosts_count + 1, sizeof(*hosts));
@@ -314,16 +315,19 @@ enum err tls_server_accept(struct tls_server *server, int fd,
     return ERR_NONE;
 }
 
-int64_t tls_server_expiry_ms(struct tls_server *server, int64_t now_ms)
+struct tls_server_state tls_server_state(struct tls_server *server,
+                                         int64_t now_ms)
 {
-    int64_t expiry_ms;
+    struct tls_server_state state;
 
     pthread_mutex_lock(&server->lock);
     server_reload(server, now_ms);
-    expiry_ms = server->config->cert == NULL ? server->ca_expiry_ms
-                                             : server->files.expiry_ms;
+    state.expiry =
+        server->config->cert == NULL ? server->ca_expiry : server->files.expiry;
+    state.broken = server->broken;
     pthread_mutex_unlock(&server->lock);
-    return expiry_ms;
+    state.is_due = now_ms >= state.expiry.due_ms;
+    return state;
 }
 
 enum err tls_server_principal(const struct tls_server *server,

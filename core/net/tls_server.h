@@ -36,10 +36,17 @@ MUST_USE enum err tls_server_accept(struct tls_server *server, int fd,
                                     int64_t now_ms, struct tls **out,
                                     struct why *why);
 
-/* When the certificate or one of its chain expires. An automatic certificate is
- * renewed, so this is the end of its CA. 0: it has no certificate. It looks at
- * the files as a handshake does. */
-int64_t tls_server_expiry_ms(struct tls_server *server, int64_t now_ms);
+struct tls_server_state {
+    /* An automatic certificate is renewed, so this is the expiry of its CA.
+     * Zero: it has no certificate. */
+    struct tls_expiry expiry;
+    bool is_due;
+    struct why broken; /* why it keeps older files; empty: it does not */
+};
+
+/* It looks at the files as a handshake does. */
+struct tls_server_state tls_server_state(struct tls_server *server,
+                                         int64_t now_ms);
 
 /* After a handshake: the name of the client's verified certificate, from mem_;
  * NULL if the server asks for no certificate.

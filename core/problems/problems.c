@@ -6,7 +6,7 @@ static void (*const problems_sources[])(struct problems *problems) = {
     problems_find_damage,        problems_find_plugins,
     problems_find_held_wal,      problems_find_forks,
     problems_find_old_secret,    problems_find_awaited_disks,
-    problems_find_diverged_peer,
+    problems_find_diverged_peer, problems_find_certificates,
 };
 
 static const struct {
@@ -21,6 +21,7 @@ static const struct {
     [PROBLEM_FOLDER] = {"folder", false},
     [PROBLEM_WAL] = {"wal", false},
     [PROBLEM_SECRET] = {"secret", false},
+    [PROBLEM_CERTIFICATE] = {"certificate", false},
 };
 
 const char *problem_kind_name(enum problem_kind kind)

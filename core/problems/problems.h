@@ -13,6 +13,8 @@ struct plugin_manager;
 struct repair;
 struct replica_manager;
 struct scrub;
+struct settings;
+struct tls_server;
 
 /* The parts of the broker that the sources ask; all borrowed. */
 struct problems_options {
@@ -23,20 +25,23 @@ struct problems_options {
     struct scrub *scrub;
     struct repair *repair;
     struct plugin_manager *plugins;
+    const struct settings *settings;
+    struct tls_server *const *tls; /* of each listener; NULL: it has none */
 };
 
 enum { PROBLEMS_LISTED_MAX = 1000 }; /* of each kind; all are counted */
 
 /* The worst comes first. problems.c has their names. */
 enum problem_kind {
-    PROBLEM_LOST,     /* no copy has these offsets */
-    PROBLEM_CONFLICT, /* copies have different records at these offsets */
-    PROBLEM_METADATA, /* meta.db or quorum/ is damaged */
-    PROBLEM_DAMAGED,  /* this copy lacks these offsets */
-    PROBLEM_PLUGIN,   /* an attached plugin is not loaded, or is disabled */
-    PROBLEM_FOLDER,   /* a data folder was old, empty or replaced */
-    PROBLEM_WAL,      /* a reader of meta.db makes its WAL grow */
-    PROBLEM_SECRET,   /* a change of cluster.secret is not finished */
+    PROBLEM_LOST,        /* no copy has these offsets */
+    PROBLEM_CONFLICT,    /* copies have different records at these offsets */
+    PROBLEM_METADATA,    /* meta.db or quorum/ is damaged */
+    PROBLEM_DAMAGED,     /* this copy lacks these offsets */
+    PROBLEM_PLUGIN,      /* an attached plugin is not loaded, or is disabled */
+    PROBLEM_FOLDER,      /* a data folder was old, empty or replaced */
+    PROBLEM_WAL,         /* a reader of meta.db makes its WAL grow */
+    PROBLEM_SECRET,      /* a change of cluster.secret is not finished */
+    PROBLEM_CERTIFICATE, /* a certificate expires, or cannot be used */
     PROBLEM_KINDS,
 };
 
@@ -83,5 +88,6 @@ void problems_find_held_wal(struct problems *problems);
 void problems_find_old_secret(struct problems *problems);
 void problems_find_awaited_disks(struct problems *problems);
 void problems_find_diverged_peer(struct problems *problems);
+void problems_find_certificates(struct problems *problems);
 
 #endif

@@ -9,6 +9,7 @@
  *   a  the same, but when it has started, nothing does before its answer
  *   f  memory, a range of the world's file, memory
  *   b  a block of so many bytes, said by the next four
+ *   l  held like h, and its answer admits the connection
  *   x  refused */
 #ifndef UNIT_NET_NET_WORLD_H
 #define UNIT_NET_NET_WORLD_H
@@ -32,6 +33,7 @@ enum { WORLD_HELD_MAX = 256, WORLD_FILE_BYTES = 3 << 20 };
 
 struct net_world {
     struct net_options options;
+    struct net_guard guard;
     struct budget budget;
     struct loops *loops;
     struct net *net;
@@ -107,6 +109,7 @@ static inline void world_request(void *arg, struct request *request)
         conn_run_alone(request);
         /* fallthrough */
     case 'h':
+    case 'l':
     case 'o':
         must(w->held_count < WORLD_HELD_MAX);
         w->held[w->held_count++] = request;
@@ -172,6 +175,9 @@ static inline void world_release_all(struct net_world *w)
     for (int i = 0; i < count; i++) {
         struct request *request = held[w->newest_first ? count - 1 - i : i];
 
+        if (request->frame[0] == 'l') {
+            conn_admit(request->conn);
+        }
         world_answer(request, request->frame, request->bytes);
     }
 }
@@ -187,6 +193,7 @@ static inline void world_start(void *arg)
 
     w->net = net_open(&w->options);
     w->err = net_listen(w->net, w->host, w->wanted_port, 0, &w->port, &w->why);
+    net_guard(w->net, 0, &w->guard);
     net_start(w->net);
     sem_post(&w->done);
 }

@@ -438,15 +438,53 @@ static void a_wrong_set_is_told_like_a_wrong_line(void **state)
             "to 365d, got \"5000\"\n");
 }
 
+static void secure_fills_in_only_missing_keys(void **state)
+{
+    struct settings_input input = {.is_secure = true, .env = no_env};
+    struct settings *s;
+    char *report;
+
+    assert_int_equal(settings_load(&input, &s, &report), ERR_NONE);
+    assert_int_equal(s->listener_count, 1);
+    assert_string_equal(s->listeners[0].bind_host, "0.0.0.0");
+    assert_int_equal(s->listeners[0].bind_port, 9092);
+    assert_string_equal(s->listeners[0].name, "SASL_SSL");
+    settings_free(s);
+    mem_free(report);
+
+    write_file("config.lua",
+               "listeners = { { bind = '10.0.0.1:1' },\n"
+               "{ bind = '127.0.0.1:2', tls = false },\n"
+               "{ bind = '127.0.0.1:3', sasl = false },\n"
+               "{ bind = '10.0.0.1:4', tls = { client_ca = 'a' } },\n"
+               "{ bind = '127.0.0.1:5', http = true },\n"
+               "{ bind = '10.0.0.1:6', sasl = { 'scram-sha-512' } } }\n"
+               "security = { mode = 'enforce' }\n");
+    input.config_path = "config.lua";
+    assert_int_equal(settings_load(&input, &s, &report), ERR_NONE);
+    assert_string_equal(s->listeners[0].name, "SASL_SSL");
+    assert_true(s->listeners[0].mechanisms & MECHANISM_BIT(MECHANISM_PLAIN));
+    assert_string_equal(s->listeners[1].name, "SASL_PLAINTEXT");
+    assert_false(s->listeners[1].mechanisms & MECHANISM_BIT(MECHANISM_PLAIN));
+    assert_string_equal(s->listeners[2].name, "SSL");
+    assert_string_equal(s->listeners[3].name, "SSL");
+    assert_null(s->listeners[4].tls);
+    assert_int_equal(s->listeners[5].mechanisms,
+                     MECHANISM_BIT(MECHANISM_SCRAM_SHA_512));
+    settings_free(s);
+    mem_free(report);
+}
+
 static void beyond_loopback_somebody_must_say_that_it_is_meant(void **state)
 {
     struct settings *s;
 
-    refused("listeners = { { bind = '0.0.0.0:9092' } }\n", NULL,
-            "config.lua:1: listeners.1.bind: listener 0.0.0.0:9092 has no "
-            "authentication: anybody who can connect to it can read and write "
-            "all topics. Bind 127.0.0.1:9092, or write allow_insecure = true "
-            "in this listener, or secure it with tls = \"auto\", sasl = true\n");
+    refused(
+        "listeners = { { bind = '0.0.0.0:9092' } }\n", NULL,
+        "config.lua:1: listeners.1.bind: listener 0.0.0.0:9092 has no "
+        "authentication: anybody who can connect to it can read and write "
+        "all topics. Bind 127.0.0.1:9092, or write allow_insecure = true "
+        "in this listener, or secure it with tls = \"auto\", sasl = true\n");
     refused("listeners = { { bind = '0.0.0.0:9644', http = true } }\n", NULL,
             "config.lua:1: listeners.1.bind: listener 0.0.0.0:9644 has no "
             "authentication: anybody who can connect to it can read the names "
@@ -794,6 +832,7 @@ int main(void)
         TEST(a_name_of_kafkas_that_means_nothing_is_refused),
         TEST(a_set_overrides_the_file_under_either_name),
         TEST(a_wrong_set_is_told_like_a_wrong_line),
+        TEST(secure_fills_in_only_missing_keys),
         TEST(beyond_loopback_somebody_must_say_that_it_is_meant),
         TEST(addresses_are_checked),
         TEST(tables_and_values_are_not_taken_for_each_other),
