@@ -19,13 +19,13 @@ node = {
 }
 
 -- Addresses where clients connect. A listener that other machines can reach
--- needs allow_insecure = true: there is no authentication yet, so anybody who
--- can connect can read and write all topics. Clients are told to use the
--- address that they have connected to, unless `advertise` names another one.
+-- needs TLS and a login, or allow_insecure = true. With tls = "auto", clients
+-- trust ca.crt of the data folder; `tidemark user add NAME` adds a user. Clients
+-- are told to use the address that they have connected to, unless `advertise`
+-- names another one.
 -- listeners = {
---   { bind = "127.0.0.1:9092" },
---   { name = "LAN", bind = "0.0.0.0:9094", advertise = "broker1.example:9094",
---     allow_insecure = true },
+--   { name = "LAN", bind = "0.0.0.0:9092", advertise = "broker1.example:9092",
+--     tls = "auto", sasl = true },
 -- }
 
 -- Several brokers. All have this same file, and each has its own node.id. Make

@@ -45,9 +45,10 @@ def fetch() -> None:
 
 
 def prepare(folder: str, node: int, port: int,
-            controller_ports: dict[int, int]) -> list[str]:
+            controller_ports: dict[int, int], more: dict | None = None,
+            format_flags: tuple[str, ...] = ()) -> list[str]:
     """Formats the storage of a node that is both broker and controller.
-    Returns the command that starts it."""
+    `more` adds or replaces settings. Returns the command that starts it."""
     fetch()
     settings = {
         "process.roles": "broker,controller",
@@ -65,11 +66,12 @@ def prepare(folder: str, node: int, port: int,
         # interval, so 0 would add to its CPU time.
         "log.segment.delete.delay.ms": 250,
         "log.initial.task.delay.ms": 0,
+        **(more or {}),
     }
     file = f"{folder}/{node}.properties"
     pathlib.Path(file).write_text(
         "".join(f"{name}={value}\n" for name, value in settings.items()))
     call("format Kafka's storage", "java", "-XX:TieredStopAtLevel=1",
          *CLASSPATH, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID,
-         "-c", file)
+         "-c", file, *format_flags)
     return ["java", *JVM, *CLASSPATH, "kafka.Kafka", file]

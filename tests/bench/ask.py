@@ -6,7 +6,7 @@ import time
 
 PRODUCE, LIST_OFFSETS, METADATA, OFFSET_COMMIT, API_VERSIONS = 0, 2, 3, 8, 18
 CREATE_TOPICS, DELETE_TOPICS, DESCRIBE_QUORUM = 19, 20, 55
-INCREMENTAL_ALTER_CONFIGS = 44
+CREATE_ACLS, INCREMENTAL_ALTER_CONFIGS = 30, 44
 TOPIC_RESOURCE = 2
 # One record, "x", without a time. Its offset is in no checksum.
 BATCH = bytes.fromhex(
@@ -117,6 +117,14 @@ def set_config(port, topic, name, value):
     code = struct.unpack_from(">h", answer, 8)[0]
     if code:
         raise RuntimeError(f"{name} of {topic} was not set: error {code}")
+
+
+def allow_topics(port, principal):
+    """Allows all operations on all topics. Returns whether that worked."""
+    literal, everything, allow = 3, 2, 3
+    body = struct.pack(">ib", 1, TOPIC_RESOURCE) + text("*") + bytes([literal])
+    body += text(principal) + text("*") + bytes([everything, allow])
+    return struct.unpack_from(">h", ask(port, CREATE_ACLS, 1, body), 8)[0] == 0
 
 
 def produce_to_all(port, topic, partitions):

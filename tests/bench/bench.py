@@ -22,16 +22,21 @@ import plugins
 import records
 import results
 import scrub
+import security
 import splitting
 import validators
 import wide_cluster
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 SINGLES, TRIOS = compare.Singles(), cluster.Trios()
+SECURE = compare.Singles(security.SecureTidemark, security.SecureKafka)
 SINGLE_CASES = {**cases.CASES, **partitions.SINGLE_CASES}
 # Each function gives the rows of its case. They run in this order.
 CASES = {
     **{name: partial(SINGLES.run, case) for name, case in SINGLE_CASES.items()},
+    **{name: partial(SECURE.run, case)
+       for name, case in security.CASES.items()},
+    "acls": security.run_acls,
     **{name: partial(TRIOS.run, case) for name, case in cluster.CASES.items()},
     "cluster_wide": wide_cluster.run,
     "plugins": plugins.run,
@@ -64,6 +69,8 @@ def stop_brokers(but_for=None):
     """Stops the shared brokers, except those that the named case uses."""
     if but_for not in SINGLE_CASES:
         SINGLES.close()
+    if but_for not in security.CASES:
+        SECURE.close()
     if but_for not in cluster.CASES:
         TRIOS.close()
 

@@ -165,7 +165,7 @@ class Tidemark(Process):
 
     def command(self):
         return [TIDEMARK, "serve", "--set", f"node.data_dir={self.dir}",
-                "--set", f"listeners.1.bind={self.boot}",
+                "--set", f"listeners.1.bind=127.0.0.1:{self.port}",
                 "--set", f"storage.flush={self.flush}"]
 
     def make_topic(self):

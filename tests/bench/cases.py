@@ -79,7 +79,7 @@ def client(broker, units, program, *words, prints=("rate",)):
 
 def load(broker, mode, count, size, *properties):
     return client(broker, count, "load", mode, broker.boot, broker.topic, count,
-                  size, *properties)
+                  size, *getattr(broker, "properties", ()), *properties)
 
 
 @contextlib.contextmanager

@@ -53,12 +53,14 @@ def rows(case: Case, turns: list[Turn], is_warm: bool) -> Iterator[Row]:
 class Singles:
     """Cases of one broker. They share a Kafka, which is slow to warm up."""
 
-    def __init__(self) -> None:
+    def __init__(self, new_tidemark: type[Tidemark] = Tidemark,
+                 new_kafka: type[Kafka] = Kafka) -> None:
+        self.new_tidemark, self.new_kafka = new_tidemark, new_kafka
         self.kafka: Kafka | None = None
 
     def start_kafka(self) -> None:
         progress("starting Kafka")
-        self.kafka = Kafka()
+        self.kafka = self.new_kafka()
         self.kafka.start()
         self.kafka.begin()
         warmup.after_start([self.kafka.pid],
@@ -73,7 +75,8 @@ class Singles:
                 broker.end()
             return figures
 
-        members = [Tidemark(case.sync), *[Floor(case.sync)] * case.floor]
+        members = [self.new_tidemark(case.sync),
+                   *[Floor(case.sync)] * case.floor]
         is_warm, turns = True, []
         try:
             if WITH_KAFKA and case.kafka:
