@@ -206,7 +206,10 @@ static void connect_here(struct admin_call *call)
 static bool connect_is_secured(const struct settings *settings)
 {
     for (size_t i = 0; i < settings->listener_count; i++) {
-        if (settings_listener_has_login(&settings->listeners[i])) {
+        const struct settings_listener *listener = &settings->listeners[i];
+
+        if (!listener->is_http &&
+            (listener->tls != NULL || listener->mechanisms != 0)) {
             return true;
         }
     }
@@ -228,7 +231,7 @@ static void connect_verb(struct admin_call *call)
         admin_fail(call, "\"broker\" must be a node id");
     } else if (jsontree_member(call->request, "if_secured")->whole != 0 &&
                !connect_is_secured(call->options->settings)) {
-        admin_fail(call, "no listener of this broker has a login");
+        admin_fail(call, "no listener of this broker has TLS or a login");
     } else if (broker == NULL || broker->whole == self) {
         connect_here(call);
     } else if (relay_check_level(call)) {
@@ -240,7 +243,7 @@ const struct admin_verb admin_connect_verbs[] = {
     {"connect",
      "After its answer, the socket is a Kafka connection to \"broker\" (this "
      "one without it) that needs no login; with \"if_secured\":true only if a "
-     "listener has a login.",
+     "listener has TLS or a login.",
      connect_verb, ADMIN_UNRELAYED, ADMIN_SUPERUSER | ADMIN_OR_JOB},
     {0},
 };

@@ -139,7 +139,7 @@ static bool doctor_run_secured(struct doctor *doctor, const struct args *args)
     if (is_secured) {
         doctor_tell(doctor, "server", DOCTOR_SKIPPED,
                     STR_LIT("the listeners were not checked, because they "
-                            "need a login"),
+                            "need TLS or a login"),
                     STR_LIT("run `tidemark doctor --profile NAME` on a "
                             "client's machine"));
         doctor_check_place(doctor, folder, str_of(cluster));

@@ -197,13 +197,23 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
     retention, = examples.pop("Dead letters")
     assert [len(lines) > 2 for lines in examples.values()] == [True] * 6
     join = ", ".join
+    *plain, sasl, auto, cert, key, client_ca, principal = examples["Listeners"]
+    own = [line.removeprefix("tls = {").removesuffix("}")
+           for line in (cert, key, client_ca, principal)]
+    subprocess.run(
+        ["openssl", "req", "-x509", "-nodes", "-newkey", "ed25519", "-subj",
+         "/CN=a", "-keyout", "broker.key", "-out", "broker.crt"], cwd=tmp_path,
+        check=True, capture_output=True)
+    shutil.copy(tmp_path / "broker.crt", tmp_path / "clients-ca.crt")
     (tmp_path / "cluster.secret").write_text("0123456789abcdef\n")
     shutil.copytree(clients.ROOT / "plugins", tmp_path / "my-plugins")
     (tmp_path / "my-plugins/by-country.lua").write_text(
         "return function(key, all) return all[1] end")
     (tmp_path / "config.lua").write_text("\n".join([
         *examples["Broker"],
-        f"listeners = {{ {{ {join(examples['Listeners'])} }} }}",
+        f"listeners = {{ {{ {join(plain)} }},",
+        f"  {{ bind = '127.0.0.1:1', {sasl}, {auto} }},",
+        f"  {{ bind = '127.0.0.1:2', tls = {{ {join(own)} }} }} }}",
         f"topics = {{ a = {{ {join(examples['Topics'])} }},",
         f"  c = {{ partitioner = {{ 'by-country', "
         f"{join(examples['Partitioners'])} }} }},",
