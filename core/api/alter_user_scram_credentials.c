@@ -93,8 +93,8 @@ static struct auth_change *alter_credentials_add(struct alter_credentials *a,
 }
 
 static enum err alter_credentials_check(
-    const struct
-    alter_user_scram_credentials_request_scram_credential_upsertion *in,
+    const struct alter_user_scram_credentials_request_scram_credential_upsertion
+        *in,
     struct why *why)
 {
     size_t bytes = scram_key_bytes((enum scram_mechanism)in->mechanism);
@@ -117,8 +117,8 @@ static enum err alter_credentials_check(
 
 static void alter_credentials_upsert(
     struct alter_credentials *a,
-    const struct
-    alter_user_scram_credentials_request_scram_credential_upsertion *in)
+    const struct alter_user_scram_credentials_request_scram_credential_upsertion
+        *in)
 {
     struct credentials_user *user = alter_credentials_user(a, in->name);
     struct auth_change *change =
@@ -151,9 +151,8 @@ static enum err alter_credentials_prepare(struct security_change *change,
 {
     struct alter_credentials *a =
         container_of(change, struct alter_credentials, change);
-    struct auth_change *all =
-        arena_array(&change->arena, (size_t)a->users_count * AUTH_MECHANISMS,
-                    sizeof(*all));
+    struct auth_change *all = arena_array(
+        &change->arena, (size_t)a->users_count * AUTH_MECHANISMS, sizeof(*all));
 
     (void)why;
     change->changes = all;

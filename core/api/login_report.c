@@ -35,6 +35,19 @@ void login_report_failure(const struct api_request *r, enum mechanism mechanism,
                 reason);
 }
 
+void login_report_needless(const struct api_request *r)
+{
+    const struct api_listener *listener = api_listener(r);
+
+    trace_gated(&sessions_loop_of(r)->failures,
+                env_now_ms(loop_env(conn_loop(r->request->conn))),
+                FAILURE_LINES_A_SECOND,
+                "%s tries to log in, but listener %s has no SASL: in the "
+                "client, set security.protocol=%s",
+                conn_peer(r->request->conn), listener->name,
+                listener->has_tls ? "SSL" : "PLAINTEXT");
+}
+
 const char *login_report_mechanisms(const struct api_request *r)
 {
     uint32_t left = api_listener(r)->mechanisms;
@@ -45,9 +58,9 @@ const char *login_report_mechanisms(const struct api_request *r)
             const char *between = left == MECHANISM_BIT(at) ? " or " : ", ";
 
             left &= ~MECHANISM_BIT(at);
-            text = arena_printf(r->arena, "%s%s%s", text.ptr,
-                                text.len == 0 ? "" : between,
-                                mechanism_name(at));
+            text =
+                arena_printf(r->arena, "%s%s%s", text.ptr,
+                             text.len == 0 ? "" : between, mechanism_name(at));
         }
     }
     return text.ptr;

@@ -64,7 +64,6 @@ static void sasl_authenticate_refuse(struct api_request *r, enum err err,
                                                   .error_message = str_of(text),
                                                   .auth_bytes = STR_LIT("")};
 
-    session_end(session_of(r));
     sasl_authenticate_answer(r, &response);
 }
 
@@ -77,6 +76,7 @@ static void sasl_authenticate_delayed(struct env_timer *timer)
         api_close(r);
         return;
     }
+    session_end(login->session);
     sasl_authenticate_refuse(
         r, ERR_SASL_AUTHENTICATION_FAILED,
         arena_printf(r->arena, "Authentication failed with %s: %s",
@@ -130,8 +130,7 @@ static void sasl_authenticate_succeed(struct login *login, struct str name)
         (lifetime_ms == 0 || attempt->lifetime_ms < lifetime_ms)) {
         lifetime_ms = attempt->lifetime_ms;
     }
-    session_set_principal(session, name, attempt->roles,
-                          attempt->roles_count);
+    session_set_principal(session, name, attempt->roles, attempt->roles_count);
     authorize_forget(r);
     session->state = SESSION_OPEN;
     session->mechanism = attempt->mechanism;
@@ -188,14 +187,18 @@ void sasl_authenticate_step(struct api_request *r, struct str message)
 
 void handle_sasl_authenticate(struct api_request *r)
 {
+    struct session *session = session_of(r);
     struct sasl_authenticate_request body;
 
     sasl_authenticate_request_decode(&r->body, r->arena, r->version, &body);
     if (!api_decoded(r)) {
         return;
     }
-    if (session_of(r)->login == NULL) {
+    if (session->state == SESSION_NEW) {
         api_tell_closed(r, "came without a SaslHandshake");
+        session_end(session);
+    }
+    if (session->login == NULL) {
         sasl_authenticate_refuse(r, ERR_ILLEGAL_SASL_STATE,
                                  "SaslHandshake must come first");
         return;

@@ -3,7 +3,7 @@
  * It chooses the mechanism and starts a login. After version 0 the messages of
  * the mechanism are bare frames; after version 1 they are SaslAuthenticate
  * requests. A client that has logged in may log in again with version 1 and the
- * same mechanism. An error closes the connection.
+ * same mechanism. On a listener with SASL, an error closes the connection.
  *
  * Source: KIP-43, KIP-152, KIP-368. */
 #include "api/dispatch.h"
@@ -35,13 +35,7 @@ static enum err sasl_handshake_check(struct api_request *r,
     enum mechanism mechanism = mechanism_find(name);
 
     if (listener->mechanisms == 0) {
-        api_tell_closed(
-            r, arena_printf(r->arena,
-                            "starts a login, but listener %s has no SASL: in "
-                            "the client, set security.protocol=%s",
-                            listener->name,
-                            listener->has_tls ? "SSL" : "PLAINTEXT")
-                   .ptr);
+        login_report_needless(r);
         return ERR_ILLEGAL_SASL_STATE;
     }
     if ((listener->mechanisms & MECHANISM_BIT(mechanism)) == 0) {
@@ -68,6 +62,7 @@ static void sasl_handshake_start(struct api_request *r, struct session *session,
     login->attempt.mechanism = mechanism;
     login->attempt.controller = r->api->options.controller;
     login->attempt.checks = &sessions_loop_of(r)->checks;
+    login->attempt.issuer = sessions_loop_of(r)->issuer;
     login->attempt.address = session_address(session);
     login->attempt.arena.budget = r->arena->budget;
     session->login = login;
@@ -90,7 +85,7 @@ void handle_sasl_handshake(struct api_request *r)
     err = sasl_handshake_check(r, session, body.mechanism);
     if (err == ERR_NONE) {
         sasl_handshake_start(r, session, mechanism_find(body.mechanism));
-    } else {
+    } else if (api_listener(r)->mechanisms != 0) {
         session_end(session);
     }
     for (enum mechanism at = 0; at < MECHANISM_COUNT; at++) {

@@ -24,7 +24,8 @@ enum session_state {
 /* The part of struct sessions that belongs to one loop. */
 struct sessions_loop {
     struct controller *controller;
-    struct list watched; /* the sessions that depend on a password */
+    struct issuer *issuer; /* the same on all loops; NULL: none */
+    struct list watched;   /* the sessions that depend on a password */
     struct checks checks;
     struct delays delays;
     struct trace_gate failures;
@@ -52,7 +53,7 @@ struct session {
     /* Of its login. MECHANISM_COUNT: it has not used SASL. */
     enum mechanism mechanism;
     struct password_id password;
-    struct login *login; /* owned; NULL: none is under way */
+    struct login *login;        /* owned; NULL: none is under way */
     struct sessions_loop *loop; /* NULL until it is watched */
     struct list node;
     struct verb_answer *verb_answer; /* owned */
@@ -92,11 +93,14 @@ void sasl_authenticate_step(struct api_request *r, struct str message);
 
 /* login_report.c. Every login ends in exactly one of these two.
  * mechanism: MECHANISM_COUNT for a client certificate. */
-void login_report_success(const struct api_request *r, enum mechanism mechanism);
+void login_report_success(const struct api_request *r,
+                          enum mechanism mechanism);
 /* user: the name that the client gave, without "User:"; may be null. reason:
  * for the operator. */
 void login_report_failure(const struct api_request *r, enum mechanism mechanism,
                           struct str user, const char *reason);
+/* Logs that a client tries SASL on a listener that has none. */
+void login_report_needless(const struct api_request *r);
 /* "SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN", in the request's arena. */
 const char *login_report_mechanisms(const struct api_request *r);
 

@@ -23,6 +23,7 @@
 #include "redo/redo.h"
 #include "cluster/auto_balance.h"
 #include "cluster/digest_check.h"
+#include "sasl/issuer.h"
 #include "settings/settings_create.h"
 
 #include <signal.h>
@@ -205,6 +206,15 @@ static void broker_open_api(struct server *server)
     struct api_setting *shown;
     size_t shown_count = shown_for_clients(settings, server->initial, &running,
                                            &server->shown, &shown);
+    const struct settings_oauth *oauth = &settings->security.oauth;
+    struct issuer_options issuer = {
+        .rules = {.issuer = oauth->issuer,
+                  .audience = oauth->audience,
+                  .user_claim = oauth->user_claim,
+                  .roles_claim = oauth->roles_claim},
+        .jwks = oauth->jwks,
+        .jwks_is_url = oauth->jwks_is_url,
+        .ca = oauth->ca};
     struct api_options options = {
         .loops = server->loops,
         .controller = server->controller,
@@ -228,6 +238,7 @@ static void broker_open_api(struct server *server)
         .broker_settings_count = shown_count,
         .producer_id_block = PRODUCER_ID_BLOCK,
         .counts = server->counts,
+        .oauth = oauth->issuer[0] == '\0' ? NULL : &issuer,
         .reauth_ms = settings->security.reauth_ms,
         .slow_request_ms = settings->limits.slow_request_ms};
 

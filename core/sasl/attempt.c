@@ -7,21 +7,14 @@ enum { PASSWORD_MESSAGE_BYTES_MAX = 8192 };
 void attempt_step(struct attempt *attempt, struct str message)
 {
     attempt->reply = STR_LIT("");
-    if (attempt->mechanism != MECHANISM_OAUTHBEARER &&
-        message.len > PASSWORD_MESSAGE_BYTES_MAX) {
+    if (attempt->mechanism == MECHANISM_OAUTHBEARER) {
+        attempt_step_bearer(attempt, message);
+    } else if (message.len > PASSWORD_MESSAGE_BYTES_MAX) {
         attempt_refuse(attempt, "the message is too long");
-        return;
-    }
-    switch (attempt->mechanism) {
-    case MECHANISM_SCRAM_SHA_256:
-    case MECHANISM_SCRAM_SHA_512:
-        attempt_step_scram(attempt, message);
-        break;
-    case MECHANISM_PLAIN:
+    } else if (attempt->mechanism == MECHANISM_PLAIN) {
         attempt_step_plain(attempt, message);
-        break;
-    default:
-        attempt_refuse(attempt, "the mechanism is not supported");
+    } else {
+        attempt_step_scram(attempt, message);
     }
 }
 
@@ -72,7 +65,7 @@ void attempt_judge_password(struct attempt *attempt)
 }
 
 void attempt_check(struct attempt *attempt, void (*run)(struct check *check),
-                    void (*done)(struct check *check))
+                   void (*done)(struct check *check))
 {
     attempt->check.run = run;
     attempt->check.done = done;

@@ -9,6 +9,8 @@
 #include "sasl/checks.h"
 #include "sasl/passwords.h"
 
+struct issuer;
+
 enum attempt_verdict {
     ATTEMPT_CONTINUES, /* the client gets the reply, and sends more */
     ATTEMPT_SUCCEEDED, /* it gets the reply too */
@@ -22,6 +24,7 @@ struct attempt {
     enum mechanism mechanism;
     struct controller *controller;
     struct checks *checks; /* of this loop */
+    struct issuer *issuer; /* NULL: no token is accepted */
     struct str address;    /* the client's, without the port */
     /* Called once for each step, perhaps inside attempt_step(). It may end the
      * attempt. */

@@ -54,8 +54,7 @@ static void plain_login_done(struct check *check)
 }
 
 /* Leaves a reason in the attempt if neither mechanism has usable keys. */
-static void plain_login_find(struct attempt *attempt,
-                             struct plain_login *login)
+static void plain_login_find(struct attempt *attempt, struct plain_login *login)
 {
     const struct image *image = controller_image(attempt->controller);
     struct why first_why;
@@ -78,7 +77,7 @@ void attempt_step_plain(struct attempt *attempt, struct str message)
 
     if (!message_read_plain(message, &user, &login->password)) {
         attempt_refuse(attempt, "the PLAIN message lacks the user name or "
-                                  "the password, or names two different users");
+                                "the password, or names two different users");
         return;
     }
     attempt->own = login;

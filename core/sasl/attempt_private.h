@@ -7,6 +7,7 @@
 /* Each ends with one of the functions below, now or later. */
 void attempt_step_scram(struct attempt *attempt, struct str message);
 void attempt_step_plain(struct attempt *attempt, struct str message);
+void attempt_step_bearer(struct attempt *attempt, struct str message);
 
 /* Ends the step. */
 void attempt_finish(struct attempt *attempt, enum attempt_verdict verdict);
@@ -17,7 +18,7 @@ void attempt_refuse(struct attempt *attempt, const char *reason);
 void attempt_judge_password(struct attempt *attempt);
 /* Queues attempt->check, or ends the step if the queue is full. */
 void attempt_check(struct attempt *attempt, void (*run)(struct check *check),
-                    void (*done)(struct check *check));
+                   void (*done)(struct check *check));
 
 static inline struct attempt *attempt_of(struct check *check)
 {

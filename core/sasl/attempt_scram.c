@@ -15,7 +15,7 @@ static void scram_login_challenge(struct attempt *attempt, struct str message)
     attempt->own = login;
     if (!scram_server_read_first(&login->server, message, &attempt->arena)) {
         attempt_refuse(attempt, "the first SCRAM message is malformed, or "
-                                  "names two different users");
+                                "names two different users");
         return;
     }
     attempt->user = login->server.user;
@@ -36,7 +36,7 @@ static void scram_login_verify(struct attempt *attempt, struct str message)
 
     if (!scram_server_read_final(&login->server, message, &attempt->arena)) {
         attempt_refuse(attempt, "the final SCRAM message is malformed, or "
-                                  "has a wrong nonce");
+                                "has a wrong nonce");
         return;
     }
     for (int i = 0; i < PASSWORDS_MAX && attempt->password.number == 0; i++) {

@@ -26,10 +26,14 @@ struct checks {
 struct check {
     void (*run)(struct check *check);  /* on a login thread */
     void (*done)(struct check *check); /* on the loop, later */
+    /* It waits for a server or a file. Such checks run one after the other, on
+     * an extra thread. */
+    bool blocks;
     /* The loop sets it when the client has left: run is skipped then. */
     _Atomic bool is_abandoned;
 
     struct checks *checks; /* private from here on */
+    uint32_t bucket;
     struct work work;
 };
 

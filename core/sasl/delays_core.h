@@ -11,7 +11,7 @@
 enum {
     DELAYS_FIRST_MS = 100, /* as in Kafka */
     DELAYS_LONGEST_MS = 5000,
-    DELAYS_SHORT_COUNT = 5, /* failures, after which each doubles the delay */
+    DELAYS_SHORT_COUNT = 10, /* failures, after which each doubles the delay */
     DELAYS_FORGET_MS = 60000,
     DELAYS_SLOTS = 256,
 };

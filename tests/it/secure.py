@@ -231,13 +231,15 @@ def java_settings(secure, user, password, mechanism):
 
 
 @contextlib.contextmanager
-def running(**settings):
-    """A Secure with the superuser BOSS. Settings are those of start_broker."""
+def running(ca=None, **settings):
+    """A Secure with the superuser BOSS. Settings are those of start_broker.
+    ca: of the listener's certificate, unless the cluster issues that."""
     from conftest import Broker  # only tests/it has this one
 
     broker = Broker({"SECURE": "1", **settings})
     try:
         started = Secure(broker)
+        started.ca = ca or started.ca
         started.add_user(BOSS, "--superuser")
         wait_for(started.ca.exists)
         yield started

@@ -33,6 +33,10 @@ REQUESTS = {
     "AlterClientQuotas": lambda v: {"Entries": []},
     "CreateAcls": lambda v: {"Creations": []},
     "DeleteAcls": lambda v: {"Filters": []},
+    "DescribeUserScramCredentials": lambda v: {"Users": []},
+    "AlterUserScramCredentials": lambda v: {},
+    "SaslHandshake": lambda v: {"Mechanism": "PLAIN"},
+    "SaslAuthenticate": lambda v: {},
     "FindCoordinator": lambda v: {"Key": NOWHERE} if v < 4 else {
         "CoordinatorKeys": [NOWHERE]},
     "JoinGroup": lambda v: {"GroupId": "", "SessionTimeoutMs": 6000,

@@ -83,13 +83,18 @@ static void both_sides_accept_only_the_right_password(void **state)
 
 static void first_messages_are_read_as_clients_send_them(void **state)
 {
-    static const char *const cases[][2] = {
-        {"n,,n=a=2Cb=3Dc,r=x", "a,b=c"}, {"n,,n=a,b=c,r=x", "a,b=c"},
-        {"n,a=bob,n=bob,r=x", "bob"},    {"y,,n=bob,r=x,k=v", "bob"},
-        {"n,a=boss,n=bob,r=x", NULL},    {"p=tls-unique,,n=bob,r=x", NULL},
-        {"n,,m=must,n=bob,r=x", NULL},   {"n,,n=,r=x", NULL},
-        {"n,,n=bob,r=", NULL},           {"n,,n=bob,r=a b", NULL},
-        {"n,,n=bob", NULL},              {"", NULL}};
+    static const char *const cases[][2] = {{"n,,n=a=2Cb=3Dc,r=x", "a,b=c"},
+                                           {"n,,n=a,b=c,r=x", "a,b=c"},
+                                           {"n,a=bob,n=bob,r=x", "bob"},
+                                           {"y,,n=bob,r=x,k=v", "bob"},
+                                           {"n,a=boss,n=bob,r=x", NULL},
+                                           {"p=tls-unique,,n=bob,r=x", NULL},
+                                           {"n,,m=must,n=bob,r=x", NULL},
+                                           {"n,,n=,r=x", NULL},
+                                           {"n,,n=bob,r=", NULL},
+                                           {"n,,n=bob,r=a b", NULL},
+                                           {"n,,n=bob", NULL},
+                                           {"", NULL}};
 
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         struct scram_server server;
