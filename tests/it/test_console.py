@@ -17,6 +17,7 @@ CONFIGS = "kafka.admin.ConfigCommand"  # of setup-configs
 # The scripts by which users know them.
 SCRIPTS = {
     CONFIGS: "kafka-configs",
+    "AclCommand": "kafka-acls",
     "BrokerApiVersionsCommand": "kafka-broker-api-versions",
     "ClusterTool": "kafka-cluster",
     "ConsoleProducer": "kafka-console-producer",

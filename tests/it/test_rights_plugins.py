@@ -1,0 +1,93 @@
+"""Plugins see who produces and who consumes; dead letters need their own ACL."""
+import pytest
+
+import acls
+import calls
+import records
+import secure
+from acls import READ, WRITE, acl
+from secure import BOSS
+from test_plugin_kit import Kit
+
+pytestmark = pytest.mark.ours
+
+STAMP = """local function who(ctx)
+  local roles = {}
+  for role in pairs(ctx.roles) do roles[#roles + 1] = role end
+  table.sort(roles)
+  return ctx.principal .. "[" .. table.concat(roles, ",") .. "]"
+end
+return { api = 1, kind = "serializer",
+  on_produce = function(record, ctx)
+    if record.value == "bad" then return tm.dead_letter("bad") end
+    return "from " .. who(ctx)
+  end,
+  on_fetch = function(record, ctx) return record.value .. " to " .. who(ctx) end }
+"""
+CONFIG = """topics = {
+  notes = { serializers = { "stamp" } },
+  users = { serializers = {
+    { "redact", mask = { "email" }, on = "fetch", except = { "Role:support" } } } },
+}
+"""
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("rights")
+    (folder / "plugins").mkdir()
+    (folder / "plugins/stamp.lua").write_text(STAMP)
+    (folder / "config.lua").write_text(CONFIG)
+    with secure.running(CONFIG=str(folder / "config.lua")) as started:
+        started.add_user("shop")
+        started.add_user("helper", "--role", "support", "--role", "eu")
+        with started.connect(BOSS) as boss:
+            acls.create(boss, acl("shop", WRITE, "notes"), acl("shop", WRITE, "users"),
+                        acl("User:*", READ, "*"), acl("User:*", READ, "notes*"))
+        yield started
+
+
+def write(connection, topic, value):
+    secure.wait_for(lambda: calls.produce(
+        connection, topic, records.batch([value]))["ErrorCode"] == 0)
+
+
+def read(connection, topic):
+    part = calls.fetch(connection, topic)
+    return part["ErrorCode"] or [value.decode() for b in records.batches(
+        part["Records"]) for _, _, value in b.records()]
+
+
+def test_hooks_get_the_principal_and_its_roles(site):
+    with site.connect("shop") as shop, site.connect("helper") as helper:
+        write(shop, "notes", b"x")
+        assert read(helper, "notes") == [
+            "from User:shop[] to User:helper[eu,support]"]
+        assert read(shop, "notes") == ["from User:shop[] to User:shop[]"]
+
+
+def test_only_the_excepted_role_reads_a_masked_field(site):
+    with site.connect("shop") as shop, site.connect("helper") as helper, \
+            site.connect(BOSS) as boss:
+        write(shop, "users", b'{"email":"a@b"}')
+        for reader, email in ((helper, "a@b"), (shop, "***"), (helper, "a@b"),
+                              (boss, "***")):
+            assert read(reader, "users") == [f'{{"email":"{email}"}}']
+
+
+def test_dead_letters_are_read_only_with_their_exact_name(site):
+    with site.connect("shop") as shop, site.connect(BOSS) as boss:
+        write(shop, "notes", b"bad")
+        assert read(shop, "notes.dlq") == 29
+        acls.create(boss, acl("shop", READ, "notes.dlq"))
+        assert read(shop, "notes.dlq") == ["bad"]
+        assert b"tidemark.dlq.principal" + records.field(b"User:shop") in (
+            calls.fetch(shop, "notes.dlq")["Records"])
+
+
+def test_plugin_run_takes_a_principal_and_roles(tmp_path):
+    kit = Kit(tmp_path)
+    kit.plugin("stamp", STAMP)
+    row, = kit.rows("run", "stamp", "--principal", "User:a",
+                    "--role", "y", "--role", "x", given="x")
+    assert row["value"] == "from User:a[x,y] to User:a[x,y]"
