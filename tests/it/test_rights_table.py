@@ -254,7 +254,7 @@ def state(boss, names):
         boss.call("DescribeGroups", 5, Groups=[names.group]),
         boss.call("DescribeConfigs", 4, **configs(2, names.topic)),
         boss.call("DescribeConfigs", 4, **configs(4, "1")),
-        acls.describe(boss),
+        acls.describe(boss), boss.call("DescribeClientQuotas", 1),
         boss.call("DescribeUserScramCredentials", 0, Users=None)]
 
 
@@ -273,7 +273,7 @@ def real(boss):
 
 
 def test_each_served_request_has_a_row(boss):
-    assert set(served(boss)) - set(TABLE) == set()
+    assert set(served(boss)) == set(TABLE)
 
 
 def test_nothing_but_the_handshake_is_served_before_a_login(
