@@ -15,7 +15,7 @@ from acls import (ALL, ALTER, ALTER_CONFIGS, CREATE, DELETE, DENY, DESCRIBE,
 from secure import (BOSS, PASSWORD, java_settings, properties,  # noqa: F401
                     secure, start_secure, wait_for)
 from test_console import tool
-from test_http import LISTENER, Pages
+from test_http import LISTENER, Pages, value
 from test_rights_table import errors, found, make
 
 pytestmark = pytest.mark.ours
@@ -277,18 +277,26 @@ def test_filters_describe_and_delete_acls(boss, me):
     assert matched() == [2, 4, 5, 6]
 
 
-def test_kafka_acls_adds_lists_and_removes(secure, boss, me):  # noqa: F811
-    settings = secure.write(properties(
-        java_settings(secure, BOSS, PASSWORD, "SCRAM-SHA-512")))
+def kafka_acls(site, *args):
+    settings = site.write(properties(
+        java_settings(site, BOSS, PASSWORD, "SCRAM-SHA-512")))
+    return tool("AclCommand", "--bootstrap-server", site.bootstrap,
+                "--command-config", settings, *args)
 
-    def run(*args):
-        return tool("AclCommand", "--bootstrap-server", secure.bootstrap,
-                    "--command-config", settings, "--topic", me, *args)
 
-    run("--add", "--allow-principal", f"User:{me}", "--producer")
-    assert len(acls.describe(boss, ResourceNameFilter=me)) == 3
-    assert f"principal=User:{me}, host=*, operation=WRITE" in run("--list")
-    run("--remove", "--force")
+def test_kafka_acls_adds_the_rights_of_a_producer(secure, boss, me):  # noqa: F811
+    kafka_acls(secure, "--add", "--allow-principal", f"User:{me}", "--producer",
+               "--topic", me)
+    assert acls.describe(boss, ResourceNameFilter=me) == [
+        acl(me, operation, me) for operation in (WRITE, CREATE, DESCRIBE)]
+
+
+@pytest.mark.slow
+def test_kafka_acls_lists_and_removes(secure, boss, me):  # noqa: F811
+    acls.create(boss, acl(me, WRITE, me))
+    assert f"principal=User:{me}, host=*, operation=WRITE" in kafka_acls(
+        secure, "--list", "--topic", me)
+    kafka_acls(secure, "--remove", "--force", "--topic", me)
     assert acls.describe(boss, ResourceNameFilter=me) == []
 
 
@@ -342,8 +350,8 @@ def test_the_audit_mode_allows_all_but_changes_of_security(start_secure):  # noq
         assert errors(shop.call("DescribeUserScramCredentials", 0, Users=None)) == {31}
     site.await_log("audit mode: would deny Produce of User:shop")
     metrics = Pages(site.broker).metrics()
-    assert metrics["tidemark_access_would_deny_total"] == 2
-    assert metrics["tidemark_access_denied_total"] == 3
+    assert value(metrics, "access_would_deny_total") == 2
+    assert value(metrics, "access_denied_total") == 3
 
 
 @pytest.mark.parametrize("client", [clients.CONFLUENT], ids=lambda c: c.name)
