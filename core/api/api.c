@@ -5,13 +5,6 @@
  * are pinned until it has left. */
 #include "api/api.h"
 
-#include "api/authorize.h"
-#include "api/fetch_sessions.h"
-#include "api/handover.h"
-#include "api/producer_ids.h"
-#include "api/session.h"
-#include "api/throttle.h"
-#include "base/mem.h"
 #include "base/trace.h"
 #include "log/log.h"
 #include "wire/envelope.h"
@@ -19,46 +12,6 @@
 #include <arpa/inet.h>
 
 enum { CLOSED_LINES_A_SECOND = 10 }; /* of one loop */
-
-struct api *api_open(const struct api_options *options)
-{
-    struct api *api = MEM_NEW(struct api);
-    unsigned loops = loops_count(options->loops);
-
-    api->options = *options;
-    api->sessions = mem_zalloc(loops * sizeof(struct fetch_sessions *));
-    api->authorize = mem_zalloc(loops * sizeof(struct authorize_loop *));
-    for (unsigned i = 0; i < loops; i++) {
-        api->authorize[i] = authorize_open();
-        api->sessions[i] =
-            fetch_sessions_open(loop_env(loops_at(options->loops, i)),
-                                (options->fetch_sessions + loops - 1) / loops,
-                                FETCH_SESSION_PARTITIONS_MAX / loops);
-    }
-    api->gates = mem_zalloc(loops * sizeof(*api->gates));
-    api->producer_ids = producer_ids_open(options->controller, options->node_id,
-                                          options->producer_id_block);
-    api->handover = handover_open(options->controller);
-    api->logins = sessions_open(options);
-    api->throttle = throttle_open();
-    return api;
-}
-
-void api_free(struct api *api)
-{
-    for (unsigned i = 0; i < loops_count(api->options.loops); i++) {
-        fetch_sessions_close(api->sessions[i]);
-        authorize_free(api->authorize[i]);
-    }
-    mem_free(api->authorize);
-    mem_free(api->sessions);
-    mem_free(api->gates);
-    producer_ids_close(api->producer_ids);
-    handover_close(api->handover);
-    sessions_close(api->logins);
-    throttle_free(api->throttle);
-    mem_free(api);
-}
 
 void api_tell_closed(struct api_request *r, const char *text)
 {
@@ -182,35 +135,6 @@ void api_close(struct api_request *r)
 const struct api_listener *api_listener(const struct api_request *r)
 {
     return &r->api->options.listeners[conn_listener(r->request->conn)];
-}
-
-struct author api_author(const struct api_request *r)
-{
-    return (struct author){.principal = api_principal(r)->name,
-                           .client_id = r->client_id,
-                           .address = str_of(conn_peer(r->request->conn))};
-}
-
-struct plugin_context api_plugin_context(const struct api_request *r,
-                                         struct str topic)
-{
-    struct author author = api_author(r);
-    struct str peer = author.address;
-    const struct str *roles;
-    int32_t roles_count =
-        authorizer_roles(authorize_auth(r), api_principal(r), r->arena, &roles);
-
-    while (peer.len > 0 && peer.ptr[peer.len - 1] != ':') {
-        peer.len--; /* the port */
-    }
-    return (struct plugin_context){
-        .topic = topic,
-        .client_id = author.client_id,
-        .principal = author.principal,
-        .roles = roles,
-        .roles_count = roles_count,
-        .host = str_sub(peer.ptr, MAX(peer.len, (size_t)1) - 1),
-        .listener = str_of(api_listener(r)->name)};
 }
 
 enum err api_change_err(enum err err)

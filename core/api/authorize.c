@@ -223,12 +223,6 @@ enum err authorize_cluster(struct api_request *r, struct str *text)
     return authorize(r, ACL_CLUSTER, STR_LIT(ACL_CLUSTER_NAME), text);
 }
 
-enum err authorize_access(struct api_request *r, const struct access *access,
-                          struct str *text)
-{
-    return authorize_check(r, access, ACL_OPERATION_UNKNOWN, text);
-}
-
 enum err authorize_security(struct api_request *r, struct str *text)
 {
     if (!authorize_is_off(authorize_auth(r))) {

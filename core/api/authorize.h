@@ -50,10 +50,6 @@ MUST_USE enum err authorize_cluster(struct api_request *r, struct str *text);
 MUST_USE enum err authorize_topic(struct api_request *r,
                                   const struct lookup_topic *named,
                                   struct str *text);
-/* The same for an operation that is not the row's. */
-MUST_USE enum err authorize_access(struct api_request *r,
-                                   const struct access *access,
-                                   struct str *text);
 /* For requests about ACLs and users: authorize_cluster(), but with the mode
  * "off" it gives ERR_SECURITY_DISABLED. */
 MUST_USE enum err authorize_security(struct api_request *r, struct str *text);
@@ -67,7 +63,7 @@ MUST_USE enum err authorize_creation(struct api_request *r, struct str topic);
 /* Whether a list may have this item: authorize() would allow it. */
 bool authorize_lists(const struct api_request *r, enum acl_resource resource,
                      struct str name);
-/* Whether authorize_access() would allow it. */
+/* The same for an operation that is not the row's. */
 bool authorize_permits(const struct api_request *r,
                        enum acl_operation operation, enum acl_resource resource,
                        struct str name);

@@ -19,12 +19,13 @@ from test_http import LISTENER, Pages, value
 from test_rights_table import errors, found, make
 
 pytestmark = pytest.mark.ours
+# ruff: noqa: F811
 
 ONE = records.batch([b"one"])
 
 
 @pytest.fixture(scope="module")
-def boss(secure):  # noqa: F811
+def boss(secure):
     with secure.connect(BOSS) as connection:
         yield connection
 
@@ -38,7 +39,7 @@ def me(boss):
 
 
 @pytest.fixture
-def user(secure, me):  # noqa: F811
+def user(secure, me):
     with secure.connect(me) as connection:
         yield connection
 
@@ -197,7 +198,7 @@ def test_a_session_checks_its_topics_in_every_fetch(boss, me, user, pair):
     assert fetched(answer) == {mine: [0], other: 29}
 
 
-def test_a_session_belongs_to_its_principal(secure, boss, me, pair):  # noqa: F811
+def test_a_session_belongs_to_its_principal(secure, boss, me, pair):
     session = boss.call("Fetch", 11, **fetch_all(
         [pair[1].topic], SessionEpoch=0))["SessionId"]
     for _ in range(2):  # one of them is on the session's loop
@@ -212,7 +213,7 @@ def test_a_session_belongs_to_its_principal(secure, boss, me, pair):  # noqa: F8
 
 
 def test_a_waiting_fetch_gets_nothing_after_its_right_is_gone(
-        secure, boss, me, user, pair):  # noqa: F811
+        secure, boss, me, user, pair):
     mine = pair[0].topic
     acls.create(boss, acl(me, READ, mine))
     user.send("Fetch", 11, **calls.to_fetch(mine, 1, wait=60000, low=1))
@@ -284,7 +285,7 @@ def kafka_acls(site, *args):
                 "--command-config", settings, *args)
 
 
-def test_kafka_acls_adds_the_rights_of_a_producer(secure, boss, me):  # noqa: F811
+def test_kafka_acls_adds_the_rights_of_a_producer(secure, boss, me):
     kafka_acls(secure, "--add", "--allow-principal", f"User:{me}", "--producer",
                "--topic", me)
     assert acls.describe(boss, ResourceNameFilter=me) == [
@@ -292,7 +293,7 @@ def test_kafka_acls_adds_the_rights_of_a_producer(secure, boss, me):  # noqa: F8
 
 
 @pytest.mark.slow
-def test_kafka_acls_lists_and_removes(secure, boss, me):  # noqa: F811
+def test_kafka_acls_lists_and_removes(secure, boss, me):
     acls.create(boss, acl(me, WRITE, me))
     assert f"principal=User:{me}, host=*, operation=WRITE" in kafka_acls(
         secure, "--list", "--topic", me)
@@ -324,7 +325,7 @@ def test_without_security_the_requests_about_acls_are_disabled(raw):
                      "ErrorCode") == [54]
 
 
-def test_a_repeated_denial_is_logged_once(secure, me, user, pair):  # noqa: F811
+def test_a_repeated_denial_is_logged_once(secure, me, user, pair):
     for _ in range(20):
         part = calls.produce(user, pair[0].topic, ONE)
     assert part["ErrorMessage"] == (
@@ -337,7 +338,7 @@ def test_a_repeated_denial_is_logged_once(secure, me, user, pair):  # noqa: F811
     assert len(re.findall(line, secure.broker.log())) == 1
 
 
-def test_the_audit_mode_allows_all_but_changes_of_security(start_secure):  # noqa: F811
+def test_the_audit_mode_allows_all_but_changes_of_security(start_secure):
     site = start_secure(**{"security.mode": "audit", **LISTENER})
     with site.connect(BOSS) as boss:
         acls.add_users(boss, "shop")
@@ -355,7 +356,7 @@ def test_the_audit_mode_allows_all_but_changes_of_security(start_secure):  # noq
 
 
 @pytest.mark.parametrize("client", [clients.CONFLUENT], ids=lambda c: c.name)
-def test_a_real_client_needs_only_write_and_read(secure, boss, me, client):  # noqa: F811
+def test_a_real_client_needs_only_write_and_read(secure, boss, me, client):
     calls.create(boss, me)
     acls.create(boss, acl(me, WRITE, me), acl(me, READ, me), acl(me, READ, "*", GROUP))
     mine = secure.client(client, me, mechanism="SCRAM-SHA-256")

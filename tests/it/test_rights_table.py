@@ -21,6 +21,7 @@ from secure import BOSS, secure  # noqa: F401
 from wire import APIS, NO_UUID, Closed
 
 pytestmark = pytest.mark.ours
+# ruff: noqa: F811
 
 # Names that exist. Each has a missing twin, with "fake" in place of "real".
 SECRETS = ("real-wages", "real-clerks", "real-user", "real-prefix")
@@ -259,7 +260,7 @@ def state(boss, names):
 
 
 @pytest.fixture(scope="module")
-def boss(secure):  # noqa: F811
+def boss(secure):
     with secure.connect(BOSS) as connection:
         acls.add_users(connection, "nobody", "walker", "real-user")
         acls.create(connection, acls.acl("real-user", ALL, "real-prefix*"),
@@ -277,7 +278,7 @@ def test_each_served_request_has_a_row(boss):
 
 
 def test_nothing_but_the_handshake_is_served_before_a_login(
-        secure, boss, real):  # noqa: F811
+        secure, boss, real):
     before = state(boss, real)
     for name, version, one in each_case(boss):
         if name not in HANDSHAKE and one is TABLE[name][0]:
@@ -303,7 +304,7 @@ def check_denial(nobody, name, version, one, real):
 
 
 def test_a_user_without_rights_learns_nothing_and_changes_nothing(
-        secure, boss, real):  # noqa: F811
+        secure, boss, real):
     before = state(boss, real)
     with secure.connect("nobody") as nobody:
         for name, version, one in each_case(boss):
@@ -339,7 +340,7 @@ def check_needs(boss, walker, name, version, one, names):
     return errors(answer) & set(DENIED.values())
 
 
-def test_a_request_needs_exactly_the_rights_of_its_row(secure, boss):  # noqa: F811
+def test_a_request_needs_exactly_the_rights_of_its_row(secure, boss):
     newest = {(name, id(one)): (name, version, one)
               for name, version, one in each_case(boss) if one.needs}
     shared = make(boss, "shared", "shared")
