@@ -7,8 +7,8 @@
 -- Dead letters are not masked: they are stored as they were sent.
 --
 -- By default the topic never has the fields. With on = "fetch" they are stored,
--- and hidden from all consumers but those in except = { "Role:support" }. A path
--- applies to every item of the arrays on its way. A value that cannot be
+-- and hidden from all consumers but those in except = { "Role:support" }. A
+-- path applies to every item of the arrays on its way. A value that cannot be
 -- searched is refused; on fetch it becomes null.
 local rewrite = tm.json.rewrite
 local rules = {} ---@type table<string, string|boolean>

@@ -21,6 +21,7 @@ struct access {
     struct str name; /* of the cluster: ACL_CLUSTER_NAME */
 };
 
+/* The operation on the cluster. */
 static inline struct access access_to_cluster(enum acl_operation operation)
 {
     return (struct access){operation, ACL_CLUSTER, STR_LIT(ACL_CLUSTER_NAME)};

@@ -24,10 +24,10 @@ security = {{ mode = "enforce", superusers = {{ "User:ANONYMOUS" }},
 
 def fetch_all(connection):
     """{partition: its error, or its keys} of the partitions that it leads."""
-    answer = connection.call("Fetch", 11, ReplicaId=-1, MaxBytes=1 << 24, Topics=[{
-        "Topic": "orders", "Partitions": [
-            {"Partition": p, "PartitionMaxBytes": 1 << 16}
-            for p in range(PARTITIONS)]}])
+    wanted = [{"Partition": p, "PartitionMaxBytes": 1 << 16}
+              for p in range(PARTITIONS)]
+    answer = connection.call("Fetch", 11, MaxBytes=1 << 24, Topics=[
+        {"Topic": "orders", "Partitions": wanted}])
     return {p["PartitionIndex"]: p["ErrorCode"] or [
         int(key) for b in records.batches(p["Records"] or b"")
         for _, key, _ in b.records()]
@@ -47,7 +47,8 @@ def test_a_partitioner_on_three_brokers_keeps_the_rights(new_cluster):
     for node in cluster:
         (node.folder / "pw").touch(0o600)
         (node.folder / "pw").write_text(secure.PASSWORD)
-        node.settings |= {"listeners.2.name": "APPS", "listeners.2.sasl": "true",
+        node.settings |= {"listeners.2.name": "APPS",
+                          "listeners.2.sasl": "true",
                           "listeners.2.bind": cluster.network.address()}
     cluster.start()
     cluster[1].cli("apply", "--yes")
@@ -56,20 +57,22 @@ def test_a_partitioner_on_three_brokers_keeps_the_rights(new_cluster):
                               key=[b"%d" % p for p in range(PARTITIONS)])
 
     def send(shop, lane):
-        return calls.produce(shop, "orders", everybody, partition=lane)["ErrorCode"]
+        return calls.produce(shop, "orders", everybody,
+                             partition=lane)["ErrorCode"]
 
     with contextlib.ExitStack() as stack:
         shops = [stack.enter_context(Connection(n.settings["listeners.2.bind"]))
                  for n in cluster]
         for shop in shops:
             secure.log_in(shop, "shop")
-        # A broker that does not lead the partition says no more than its leader.
+        # Also the brokers that do not lead the partition deny it.
         assert {send(shop, 0) for shop in shops} == {29}
         with cluster[2].connect() as boss:
-            acls.create(boss, acl("Role:eu", WRITE, "orders"), acl("shop", READ, "ord*"))
+            acls.create(boss, acl("Role:eu", WRITE, "orders"),
+                        acl("shop", READ, "ord*"))
         for node, shop in zip(cluster, shops, strict=True):
             lane = next(p for p in range(PARTITIONS)
-                        if cluster.partition("orders", p)["LeaderId"] == node.id)
+                        if cluster.leader("orders", p) is node)
             until("the batch is stored", lambda s=shop, p=lane: send(s, p) == 0)
         until("each partition has its records", lambda: {
             p: set(keys) for p, keys in read_everywhere(shops).items()

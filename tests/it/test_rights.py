@@ -1,5 +1,5 @@
-"""Rights beyond one request of one item, which test_rights_table.py has: lists,
-sessions, changes on open connections, the modes, and the requests about ACLs."""
+"""Rights in lists and sessions, changes on open connections, the modes, and the
+requests about ACLs. test_rights_table.py has the right of each request."""
 import re
 import uuid
 
@@ -10,8 +10,8 @@ import calls
 import clients
 import records
 from acls import (ALL, ALTER, ALTER_CONFIGS, CREATE, DELETE, DENY, DESCRIBE,
-                  DESCRIBE_CONFIGS, GROUP, LITERAL, MATCH, PREFIXED, READ, TOPIC,
-                  WRITE, acl)
+                  DESCRIBE_CONFIGS, GROUP, LITERAL, MATCH, PREFIXED, READ,
+                  TOPIC, WRITE, acl)
 from secure import (BOSS, PASSWORD, java_settings, properties,  # noqa: F401
                     secure, start_secure, wait_for)
 from test_console import tool
@@ -46,7 +46,7 @@ def user(secure, me):
 
 @pytest.fixture
 def pair(boss, me):
-    """Two topics with a record each, and the group `me` with offsets in both."""
+    """Two topics with a record each; the group `me` has offsets in both."""
     return make(boss, f"{me}-open", me), make(boss, f"{me}-shut", me)
 
 
@@ -71,13 +71,15 @@ def test_the_items_of_a_request_are_allowed_one_by_one(boss, me, user, pair):
     acls.create(boss, acl(me, ALL, f"{me}*"), acl(me, ALL, me, GROUP),
                 acl(me, ALL, other, permission=DENY))
     answer = user.call("Produce", 9, Acks=-1, TimeoutMs=10000, TopicData=[
-        {"Name": t, "PartitionData": [{"Records": ONE}]} for t in (other, mine)])
+        {"Name": t, "PartitionData": [{"Records": ONE}]}
+        for t in (other, mine)])
     assert {t["Name"]: errors(t) for t in answer["Responses"]} == {
         mine: set(), other: {29}}
     assert fetched(user.call("Fetch", 11, **fetch_all([other, mine]))) == {
         mine: [0, 1], other: 29}
     answer = user.call("OffsetCommit", 7, GroupId=me, Topics=[
-        {"Name": t, "Partitions": [{"CommittedOffset": 2}]} for t in (other, mine)])
+        {"Name": t, "Partitions": [{"CommittedOffset": 2}]}
+        for t in (other, mine)])
     assert {t["Name"]: errors(t) for t in answer["Topics"]} == {
         mine: set(), other: {29}}
     assert calls.committed(boss, me) == {(mine, 0): 2, (other, 0): 1}
@@ -140,8 +142,10 @@ def test_answers_tell_the_operations_that_the_user_may_do(boss, me, user, pair):
                            IncludeAuthorizedOperations=True),
                  "AuthorizedOperations") == [bits(READ, DESCRIBE)]
     acls.create(boss, acl(me, ALTER))
-    assert user.call("DescribeCluster", 1, IncludeClusterAuthorizedOperations=True)[
-        "ClusterAuthorizedOperations"] == bits(CREATE, ALTER, DESCRIBE)
+    answer = user.call("DescribeCluster", 1,
+                       IncludeClusterAuthorizedOperations=True)
+    assert answer["ClusterAuthorizedOperations"] == bits(
+        CREATE, ALTER, DESCRIBE)
 
 
 def test_automatic_creation_needs_create(boss, me, user):
@@ -183,7 +187,8 @@ def test_an_acl_applies_to_its_host_only(boss, me, user, pair):
     assert calls.produce(user, mine, ONE)["ErrorCode"] == 29
     acls.create(boss, acl(me, WRITE, mine, host="127.0.0.0/8"))
     assert calls.produce(user, mine, ONE)["ErrorCode"] == 0
-    acls.create(boss, acl("User:*", ALL, mine, permission=DENY, host="127.0.0.1"))
+    acls.create(boss,
+                acl("User:*", ALL, mine, permission=DENY, host="127.0.0.1"))
     assert calls.produce(user, mine, ONE)["ErrorCode"] == 29
 
 
@@ -255,7 +260,8 @@ def test_unknown_numbers_are_invalid(boss, me):
 def test_filters_describe_and_delete_acls(boss, me):
     made = [acl(me, READ, "ab"), acl(me, WRITE, "ab", host="10.0.0.1"),
             acl(me, ALL, "a*", permission=DENY), acl(me, READ, "ab*"),
-            acl(me, READ, "*"), acl(me, READ, "abc"), acl(me, READ, "ab", GROUP)]
+            acl(me, READ, "*"), acl(me, READ, "abc"),
+            acl(me, READ, "ab", GROUP)]
     acls.create(boss, *made)
 
     def matched(**fields):
@@ -274,8 +280,25 @@ def test_filters_describe_and_delete_acls(boss, me):
         acls.matching(PrincipalFilter=f"User:{me}", **fields) for fields in (
             name, {"Operation": WRITE}, {"ResourceNameFilter": "none"})])
     assert not errors(answer)
-    assert [len(r["MatchingAcls"]) for r in answer["FilterResults"]] == [3, 1, 0]
+    assert list(map(len, found(answer, "MatchingAcls"))) == [3, 1, 0]
     assert matched() == [2, 4, 5, 6]
+
+
+@pytest.mark.slow
+def test_a_request_has_at_most_ten_thousand_acls(start_secure):
+    many = [acl("shop", READ, f"t{i}") for i in range(10001)]
+    with start_secure().connect(BOSS) as boss:
+        assert errors(boss.call("CreateAcls", 3, Creations=many)) == {44}
+        acls.create(boss, *many[1:])
+        acls.create(boss, many[0])
+        for filters in ([acls.matching()],
+                        [acls.matching(HostFilter="none")] * 1000):
+            assert errors(boss.call("DeleteAcls", 3, Filters=filters)) == {42}
+        assert not errors(boss.call("DeleteAcls", 3, Filters=[
+            acls.matching(ResourceTypeFilter=TOPIC, PatternTypeFilter=LITERAL,
+                          ResourceNameFilter=one["ResourceName"])
+            for one in many[1:]]))
+        assert acls.describe(boss) == many[:1]
 
 
 def kafka_acls(site, *args):
@@ -310,7 +333,8 @@ def authorizer(connection):
 def test_tools_can_read_that_security_is_on(boss):
     shown = authorizer(boss)
     assert shown["authorizer.class.name"].endswith(".StandardAuthorizer")
-    assert shown["sasl.enabled.mechanisms"] == "SCRAM-SHA-256,SCRAM-SHA-512,PLAIN"
+    assert shown["sasl.enabled.mechanisms"] == (
+        "SCRAM-SHA-256,SCRAM-SHA-512,PLAIN")
     assert shown["listener.security.protocol.map"].endswith(":SASL_SSL")
 
 
@@ -319,7 +343,8 @@ def test_without_security_the_requests_about_acls_are_disabled(raw):
     for version in 1, 2, 3:
         assert found(raw.call("DescribeAcls", version, **acls.matching()),
                      "ErrorCode") == [54]
-        assert found(raw.call("CreateAcls", version, Creations=[acl("a", ALL)] * 2),
+        assert found(raw.call("CreateAcls", version,
+                              Creations=[acl("a", ALL)] * 2),
                      "ErrorCode") == [54, 54]
         assert found(raw.call("DeleteAcls", version, Filters=[acls.matching()]),
                      "ErrorCode") == [54]
@@ -344,11 +369,14 @@ def test_the_audit_mode_allows_all_but_changes_of_security(start_secure):
         acls.add_users(boss, "shop")
         calls.create(boss, "wages")
     with site.connect("shop") as shop:
-        assert found(shop.call("Metadata", 12, Topics=None), "Name") == ["wages"]
+        assert found(shop.call("Metadata", 12, Topics=None),
+                     "Name") == ["wages"]
         calls.append(shop, "wages", ONE, ONE)
-        assert errors(shop.call("CreateAcls", 3, Creations=[acl("shop", ALL)])) == {31}
+        assert errors(shop.call(
+            "CreateAcls", 3, Creations=[acl("shop", ALL)])) == {31}
         assert errors(shop.call("DescribeAcls", 3, **acls.matching())) == {31}
-        assert errors(shop.call("DescribeUserScramCredentials", 0, Users=None)) == {31}
+        assert errors(shop.call(
+            "DescribeUserScramCredentials", 0, Users=None)) == {31}
     site.await_log("audit mode: would deny Produce of User:shop")
     metrics = Pages(site.broker).metrics()
     assert value(metrics, "access_would_deny_total") == 2
@@ -358,7 +386,8 @@ def test_the_audit_mode_allows_all_but_changes_of_security(start_secure):
 @pytest.mark.parametrize("client", [clients.CONFLUENT], ids=lambda c: c.name)
 def test_a_real_client_needs_only_write_and_read(secure, boss, me, client):
     calls.create(boss, me)
-    acls.create(boss, acl(me, WRITE, me), acl(me, READ, me), acl(me, READ, "*", GROUP))
+    acls.create(boss, acl(me, WRITE, me), acl(me, READ, me),
+                acl(me, READ, "*", GROUP))
     mine = secure.client(client, me, mechanism="SCRAM-SHA-256")
     sent = clients.plain_records(me, 3)
     mine.produce(secure.bootstrap, me, sent)

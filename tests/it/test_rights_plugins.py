@@ -1,4 +1,4 @@
-"""Plugins see who produces and who consumes; dead letters need their own ACL."""
+"""Plugins see their client; dead letters need their own ACL."""
 import pytest
 
 import acls
@@ -22,12 +22,15 @@ return { api = 1, kind = "serializer",
     if record.value == "bad" then return tm.dead_letter("bad") end
     return "from " .. who(ctx)
   end,
-  on_fetch = function(record, ctx) return record.value .. " to " .. who(ctx) end }
+  on_fetch = function(record, ctx)
+    return record.value .. " to " .. who(ctx)
+  end }
 """
 CONFIG = """topics = {
   notes = { serializers = { "stamp" } },
   users = { serializers = {
-    { "redact", mask = { "email" }, on = "fetch", except = { "Role:support" } } } },
+    { "redact", mask = { "email" }, on = "fetch",
+      except = { "Role:support" } } } },
 }
 """
 
@@ -42,7 +45,8 @@ def site(tmp_path_factory):
         started.add_user("shop")
         started.add_user("helper", "--role", "support", "--role", "eu")
         with started.connect(BOSS) as boss:
-            acls.create(boss, acl("shop", WRITE, "notes"), acl("shop", WRITE, "users"),
+            acls.create(boss, acl("shop", WRITE, "notes"),
+                        acl("shop", WRITE, "users"),
                         acl("User:*", READ, "*"), acl("User:*", READ, "notes*"))
         yield started
 

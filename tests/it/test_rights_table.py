@@ -115,7 +115,8 @@ TABLE = {
         (GROUP, READ), (TOPIC, READ))],
     "OffsetFetch": [
         row(offset_fetch, (GROUP, DESCRIBE), (TOPIC, DESCRIBE)),
-        row(lambda n: offset_fetch(n, named=False), (GROUP, DESCRIBE), since=2)],
+        row(lambda n: offset_fetch(n, named=False), (GROUP, DESCRIBE),
+            since=2)],
     "FindCoordinator": [
         row(lambda n: {"Key": n.group, "CoordinatorKeys": [n.group]},
             (GROUP, DESCRIBE)),
@@ -128,7 +129,8 @@ TABLE = {
     "Heartbeat": [row(lambda n: {"GroupId": n.group}, (GROUP, READ))],
     "LeaveGroup": [row(lambda n: {"GroupId": n.group}, (GROUP, READ))],
     "SyncGroup": [row(lambda n: {
-        "GroupId": n.group, "ProtocolType": "consumer", "ProtocolName": "range"},
+        "GroupId": n.group, "ProtocolType": "consumer",
+        "ProtocolName": "range"},
         (GROUP, READ))],
     "DescribeGroups": [row(lambda n: {"Groups": [n.group]}, (GROUP, DESCRIBE))],
     "ListGroups": [row(lambda n: {})],
@@ -164,7 +166,8 @@ TABLE = {
                             error_since=3)],
     "CreatePartitions": [row(lambda n: {"TimeoutMs": 10000, "Topics": [
         {"Name": n.topic, "Count": 2, "Assignments": None}]}, (TOPIC, ALTER))],
-    "DeleteGroups": [row(lambda n: {"GroupsNames": [n.group]}, (GROUP, DELETE))],
+    "DeleteGroups": [
+        row(lambda n: {"GroupsNames": [n.group]}, (GROUP, DELETE))],
     "ElectLeaders": [
         row(lambda n: {"TopicPartitions": [
             {"Topic": n.topic, "Partitions": [0]}]}, (CLUSTER, ALTER)),
@@ -176,7 +179,8 @@ TABLE = {
     "ListPartitionReassignments": [
         row(lambda n: {"Topics": None}, (CLUSTER, DESCRIBE))],
     "OffsetDelete": [row(lambda n: {"GroupId": n.group, "Topics": [
-        {"Name": n.topic, "Partitions": [{}]}]}, (GROUP, DELETE), (TOPIC, READ))],
+        {"Name": n.topic, "Partitions": [{}]}]},
+        (GROUP, DELETE), (TOPIC, READ))],
     "DescribeClientQuotas": [row(lambda n: {}, (CLUSTER, DESCRIBE_CONFIGS))],
     "AlterClientQuotas": [row(lambda n: {"Entries": [{
         "Entity": [{"EntityType": "user", "EntityName": "somebody"}],
@@ -313,7 +317,7 @@ def test_a_user_without_rights_learns_nothing_and_changes_nothing(
             if errors(answer) and texts:
                 assert re.match(
                     r"access denied: User:nobody needs \w+ on "
-                    r'(the cluster|\w+ "[\w-]+")$', texts[0] or ""), (name, texts)
+                    r'(the cluster|\w+ "[\w-]+")$', texts[0] or ""), name
     assert state(boss, real) == before
 
 
@@ -349,6 +353,6 @@ def test_a_request_needs_exactly_the_rights_of_its_row(secure, boss):
             names = (make(boss, f"doomed-{number}", f"doomed-{number}")
                      if "Delete" in name else shared)
             # Without transactions, each transactional id gets this error.
-            refuses = name == "InitProducerId" and one.needs[0][0] == TRANSACTION
+            refuses = one is TABLE["InitProducerId"][1]
             assert check_needs(boss, walker, name, version, one, names) == (
                 {53} if refuses else set()), name
