@@ -87,16 +87,13 @@ static void user_add_keys(struct user_job *user, enum scram_mechanism mechanism)
 {
     const struct jsontree *old =
         user->job.keep_old_ms > 0 ? user_find_password(user, mechanism) : NULL;
-    size_t bytes = scram_key_bytes(mechanism);
-    char *secret = arena_raw(user->arena, 2 * bytes);
     char *salt = arena_raw(user->arena, SCRAM_SALT_BYTES);
     struct auth_change change = {
         .kind = AUTH_SET_PASSWORD,
         .name = user->name,
         .password = {.mechanism = (enum auth_mechanism)mechanism,
                      .iterations = SCRAM_ITERATIONS,
-                     .salt = str_sub(salt, SCRAM_SALT_BYTES)},
-        .secret = str_sub(secret, 2 * bytes)};
+                     .salt = str_sub(salt, SCRAM_SALT_BYTES)}};
     struct scram_keys keys;
 
     must(getrandom(salt, SCRAM_SALT_BYTES, 0) == SCRAM_SALT_BYTES);
@@ -117,8 +114,7 @@ static void user_add_keys(struct user_job *user, enum scram_mechanism mechanism)
     scram_keys_of_password(mechanism, str_of(user->password),
                            change.password.salt, change.password.iterations,
                            &keys);
-    memcpy(secret, keys.stored_key, bytes);
-    memcpy(secret + bytes, keys.server_key, bytes);
+    change.secret = scram_secret(&keys, user->arena);
     security_job_add(&user->job, &change);
 }
 

@@ -37,11 +37,7 @@ static void change_add_keys(const struct policy_item *item,
 {
     for (size_t i = 0; i < AUTH_MECHANISMS; i++) {
         const struct scram_keys *keys = &item->keys[i];
-        size_t bytes = scram_key_bytes(keys->mechanism);
-        char *secret = arena_raw(arena, 2 * bytes);
 
-        memcpy(secret, keys->stored_key, bytes);
-        memcpy(secret + bytes, keys->server_key, bytes);
         if (i > 0) {
             out[i] = out[0];
             out[i].condition = AUTH_ALWAYS;
@@ -49,7 +45,7 @@ static void change_add_keys(const struct policy_item *item,
         out[i].password.mechanism = (enum auth_mechanism)keys->mechanism;
         out[i].password.iterations = keys->iterations;
         out[i].password.salt = scram_salt(keys);
-        out[i].secret = str_sub(secret, 2 * bytes);
+        out[i].secret = scram_secret(keys, arena);
     }
 }
 
