@@ -53,7 +53,7 @@ static enum err security_read_changes(struct admin_call *call,
         struct auth_change *change = &changes[out->changes_count++];
 
         err = auth_json_read_change(at, &call->arena, change, &out->why);
-        change->origin = (struct auth_origin){.by = by};
+        change->origin.by = by;
         /* The caller's clock may differ from ours. */
         if (change->password.old_end_ms != 0) {
             change->password.old_end_ms = env_wall_ms(loop_env(loop)) + keep_ms;

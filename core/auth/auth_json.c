@@ -7,13 +7,11 @@
 #include <inttypes.h>
 
 static const char *const json_kinds[] = {
-    [AUTH_SET_MODE] = "set_mode",
     [AUTH_ADD_SUPERUSER] = "add_superuser",
     [AUTH_REMOVE_SUPERUSER] = "remove_superuser",
     [AUTH_ADD_USER] = "add_user",
     [AUTH_REMOVE_USER] = "remove_user",
     [AUTH_SET_PASSWORD] = "set_password",
-    [AUTH_REMOVE_PASSWORD] = "remove_password",
     [AUTH_ADD_ROLE] = "add_role",
     [AUTH_REMOVE_ROLE] = "remove_role",
     [AUTH_ADD_ACL] = "add_acl",
@@ -87,8 +85,10 @@ struct acl auth_json_read_acl(const struct jsontree *object)
         .permission = acl_permission_of(json_text(object, "permission"))};
 }
 
-static void json_write_place(FILE *out, const struct auth_origin *origin)
+void auth_json_write_origin(FILE *out, const struct auth_origin *origin)
 {
+    json_write_text(out, "by", origin->by.principal);
+    fprintf(out, ",\"at\":%" PRId64, origin->at_ms);
     if (origin->is_declared) {
         json_write_text(out, "file",
                         str_is_null(origin->by.file) ? STR_LIT("config.lua")
@@ -97,13 +97,6 @@ static void json_write_place(FILE *out, const struct auth_origin *origin)
     } else {
         fputs(",\"file\":null,\"line\":null", out);
     }
-}
-
-void auth_json_write_origin(FILE *out, const struct auth_origin *origin)
-{
-    json_write_text(out, "by", origin->by.principal);
-    fprintf(out, ",\"at\":%" PRId64, origin->at_ms);
-    json_write_place(out, origin);
 }
 
 static void json_write_password(FILE *out, const struct auth_change *change)
@@ -125,10 +118,7 @@ void auth_json_write_change(FILE *out, const struct auth_change *change)
 
     fprintf(out, "{\"kind\":\"%s\",\"condition\":\"%s\"", json_kinds[kind],
             json_conditions[change->condition]);
-    json_write_place(out, &change->origin);
-    if (kind == AUTH_SET_MODE) {
-        json_write_text(out, "mode", str_of(auth_mode_name(change->mode)));
-    } else if (kind == AUTH_ADD_ACL || kind == AUTH_REMOVE_ACL) {
+    if (kind == AUTH_ADD_ACL || kind == AUTH_REMOVE_ACL) {
         fputc(',', out);
         auth_json_write_acl(out, &change->acl);
     } else if (kind == AUTH_SET_QUOTA) {
@@ -141,7 +131,7 @@ void auth_json_write_change(FILE *out, const struct auth_change *change)
     }
     if (kind == AUTH_ADD_ROLE || kind == AUTH_REMOVE_ROLE) {
         json_write_text(out, "role", change->role);
-    } else if (kind == AUTH_SET_PASSWORD || kind == AUTH_REMOVE_PASSWORD) {
+    } else if (kind == AUTH_SET_PASSWORD) {
         json_write_password(out, change);
     }
     fputc('}', out);
@@ -169,7 +159,6 @@ enum err auth_json_read_change(const struct jsontree *object,
                          json_text(object, "kind"));
     int condition = json_find(json_conditions, ARRAY_COUNT(json_conditions),
                               json_text(object, "condition"));
-    struct str file = json_text(object, "file");
 
     if (kind < 0 || condition < 0) {
         return why_set(why, ERR_INVALID,
@@ -179,9 +168,6 @@ enum err auth_json_read_change(const struct jsontree *object,
     *out = (struct auth_change){
         .kind = (enum auth_change_kind)kind,
         .condition = (enum auth_condition)condition,
-        .origin = {.by = {.file = file, .line = json_int32(object, "line")},
-                   .is_declared = !str_is_null(file)},
-        .mode = auth_mode_of(json_text(object, "mode")),
         .name = json_text(object, "name"),
         .role = json_text(object, "role"),
         .acl = auth_json_read_acl(object),

@@ -16,11 +16,12 @@ struct acl auth_json_read_acl(const struct jsontree *object);
  * line are null unless a config declares the item. */
 void auth_json_write_origin(FILE *out, const struct auth_origin *origin);
 
-/* Writes an object. Of the origin it has only file and line. It contains the
- * secret, so it must not be shown or logged. */
+/* Writes a change of a user, superuser, role, password, ACL or quota as an
+ * object, without its origin. It contains the secret, so it must not be shown
+ * or logged. */
 void auth_json_write_change(FILE *out, const struct auth_change *change);
-/* The reverse. Texts are borrowed or in the arena. It refuses the kinds that
- * only a broker may propose: AUTH_SET_CA and AUTH_FORGET_SEALED.
+/* The reverse. Texts are borrowed or in the arena. It refuses all other
+ * kinds of changes.
  * Errors: ERR_INVALID, and those of auth_change_check(). */
 MUST_USE enum err auth_json_read_change(const struct jsontree *object,
                                         struct arena *arena,

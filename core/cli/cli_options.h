@@ -7,8 +7,8 @@
 #define CLI_PROFILE                                                            \
     {                                                                          \
         "profile", "PROFILE",                                                  \
-            "a saved cluster and login (default: TIDEMARK_PROFILE,\nelse "     \
-            "that of `tidemark profile use`)"                                  \
+            "a saved cluster and login (default: that of\nTIDEMARK_PROFILE "   \
+            "or of `tidemark profile use`)"                                    \
     }
 
 /* Of commands that use Kafka's protocol: cli_connect() reads them. */

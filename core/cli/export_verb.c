@@ -195,7 +195,10 @@ static int export_verb_remote(const struct args *args,
 
     export_verb_write_request(args, memtext_open(&request));
     err = job_ask(place, memtext_get(&request), &answer, &why);
-    if (err == ERR_DENIED || err == ERR_UNSUPPORTED) {
+    /* Apache Kafka closes the connection at every verb. */
+    if (err == ERR_DENIED || err == ERR_UNSUPPORTED ||
+        (err == ERR_CLOSED && ask(place, STR_LIT("{\"verb\":\"help\"}"), NULL,
+                                  NULL, NULL) == ERR_CLOSED)) {
         answer.code = export_verb_server(args);
     } else if (err) {
         answer.code = cli_failed(&why);
@@ -240,6 +243,11 @@ int export_verb(const struct args *args)
     if (code != ARGS_DONE) {
         return code;
     }
-    return profile != NULL ? export_verb_remote(args, profile)
-                           : export_verb_here(args);
+    if (profile == NULL) {
+        return export_verb_here(args);
+    }
+    return credentials_use_sasl(&profile->credentials) ||
+                   profile->credentials.cert_file != NULL
+               ? export_verb_remote(args, profile)
+               : export_verb_server(args);
 }

@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 #include <strings.h>
+#include <unistd.h>
 
 /* Takes the first HOST:PORT off the list. False: the list is empty. */
 static bool profile_next_server(const char **list, struct str *host,
@@ -71,6 +72,18 @@ static enum err profile_load(const char *name, struct arena *arena,
     return *out == NULL ? ERR_NOT_FOUND : ERR_NONE;
 }
 
+/* A default is easy to forget, and may be the production cluster. */
+static void profile_announce(const struct profile *profile)
+{
+    static bool is_announced;
+
+    if (!is_announced && isatty(STDERR_FILENO)) {
+        fprintf(stderr, "using profile \"%s\" (%s)\n", profile->name,
+                profile->servers);
+    }
+    is_announced = true;
+}
+
 int profile_choose(const struct args *args, const struct profile **out)
 {
     const char *named = args_value(args, "profile");
@@ -99,6 +112,9 @@ int profile_choose(const struct args *args, const struct profile **out)
             return ARGS_DONE;
         }
         profile->servers = servers;
+    }
+    if (profile != NULL && named == NULL) {
+        profile_announce(profile);
     }
     *out = profile;
     return ARGS_DONE;

@@ -4,8 +4,6 @@
 #include "base/units.h"
 #include "cli_security/security_job.h"
 
-#include <inttypes.h>
-
 static struct auth_change quota_read_entity(struct security_job *job)
 {
     struct auth_change change = {
@@ -53,6 +51,31 @@ static const struct security_row *quota_find(struct security_job *job,
     return row;
 }
 
+static void quota_print_rate(const char *name, int64_t bytes,
+                             struct arena *arena)
+{
+    if (bytes > 0) {
+        printf("  %s: %s/s on each broker\n", name,
+               units_size_text(arena, bytes));
+    } else if (bytes == 0) {
+        printf("  %s: removed\n", name);
+    }
+}
+
+static void quota_print(const struct auth_quota *quota, struct arena *arena)
+{
+    fputs("quota of", stdout);
+    if (!str_is_null(quota->user)) {
+        printf(" user \"%.*s\"", STR_ARG(quota->user));
+    }
+    if (!str_is_null(quota->client_id)) {
+        printf(" client id \"%.*s\"", STR_ARG(quota->client_id));
+    }
+    putchar('\n');
+    quota_print_rate("produce", quota->produce, arena);
+    quota_print_rate("consume", quota->consume, arena);
+}
+
 /* result: "set" or "removed". */
 static int quota_send(struct security_job *job,
                       const struct auth_change *change,
@@ -67,7 +90,7 @@ static int quota_send(struct security_job *job,
         print_json_text(stdout, change->quota.client_id);
         printf(",\"%s\":true}\n", result);
     } else if (security_job_prints_text(job)) {
-        printf("%.*s\n", STR_ARG(auth_change_text(change, job->args->arena)));
+        quota_print(&change->quota, job->args->arena);
     }
     if (job->code == ARGS_DONE && old != NULL) {
         security_row_warn_declared(old->tree, "this quota", job->args->arena);

@@ -37,15 +37,15 @@
     "A name that ends with * is a prefix. Resources may be repeated."
 
 #define QUOTA_ENTITY                                                           \
-    {"user", "NAME", "this user; '*': each user without a quota of its own"},  \
+    {"user", "NAME", "this user; '*': each without a quota of its own"},       \
     {                                                                          \
         "client-id", "ID",                                                     \
-            "this client id; '*': each id without a quota of its own"          \
+            "this client id; '*': each without a quota of its own"             \
     }
 
 static const struct args_option user_add_options[] = {
     {"write", "TOPIC",
-     "allows it to write this topic; 'orders*' is a prefix;\nmay be repeated"},
+     "allows it to write this topic; 'orders*' is a\nprefix; may be repeated"},
     {"read", "TOPIC", "allows it to read this topic, in the same way"},
     {"group", "GROUP", "allows it to consume in this group, in the same way"},
     USER_ROLE,
@@ -96,8 +96,8 @@ static const struct args_option acl_remove_options[] = {
     ACL_RESOURCES,
     {"host", "ADDRESS", "only ACLs with this host"},
     {"deny", NULL,
-     "remove only denials; without it they stay, unless\nthe command names "
-     "just a denial"},
+     "remove denials instead; not needed if operation\nand resource match only "
+     "denials"},
     SECURITY_YES,
     CLI_JSON,
     CLI_DATA,
@@ -143,8 +143,9 @@ static const struct args_option profile_add_options[] = {
     {"password-file", "FILE",
      "a file with its password; - is standard input\n(default: ask on the "
      "terminal)"},
-    {"mechanism", "SCRAM-SHA-512|SCRAM-SHA-256|PLAIN",
-     "\n(default: the first of these that the broker offers)"},
+    {"mechanism", "NAME",
+     "SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN (default: the\nfirst of these that "
+     "the broker offers)"},
     {"token-file", "FILE",
      "log in with the OAuth token in this file, which is\nread again for each "
      "login"},

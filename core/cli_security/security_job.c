@@ -78,6 +78,15 @@ static void job_check_utf8(struct security_job *job)
             security_job_misused(job, "\"%s\" is not UTF-8", args->operands[i]);
         }
     }
+    for (size_t i = 0; i < args->given_count; i++) {
+        const struct args_given *given = &args->given[i];
+
+        if (given->value != NULL && !text_is_utf8(str_of(given->value)) &&
+            strcmp(given->option->value, "FILE") != 0 &&
+            strcmp(given->option->value, "FOLDER") != 0) {
+            security_job_misused(job, "--%s is not UTF-8", given->option->name);
+        }
+    }
 }
 
 const struct security_row *security_job_ask(struct security_job *job,

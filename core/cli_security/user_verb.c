@@ -6,6 +6,7 @@
 #include "admin/security_verbs.h"
 #include "auth/auth_json.h"
 #include "base/base64.h"
+#include "base/escape.h"
 #include "base/must.h"
 #include "base/scram.h"
 #include "base/units.h"
@@ -262,6 +263,16 @@ static void user_check_new(struct user_job *user)
                              "name, or use `tidemark acl allow`",
                              user->principal.ptr);
     }
+    /* `user list` could not tell such a name from a role. */
+    if (strncmp(user->name.ptr, "Role:", 5) == 0) {
+        security_job_misused(&user->job,
+                             "a role is not a user, and needs no adding: give "
+                             "it to users with --role");
+    }
+    if (escape_safe_bytes(user->name) < user->name.len ||
+        strpbrk(user->name.ptr, "\n\t") != NULL) {
+        security_job_misused(&user->job, "the name has a control character");
+    }
     if (args_has(user->job.args, "no-password") &&
         args_has(user->job.args, "password-file")) {
         security_job_misused(&user->job, "give --no-password or "
@@ -305,6 +316,10 @@ int user_verb_add(const struct args *args)
     if (security_job_prints_text(&user.job)) {
         printf("added user \"%s\"\n", user.name.ptr);
         user_print_rights(&user);
+        if (args_has(args, "write") && !args_has(args, "superuser")) {
+            puts("Writing does not create a topic: use `tidemark topic create` "
+                 "or config.lua.");
+        }
     }
     user_print_login(&user, "added", &settings);
     user_print_hints(&user);

@@ -2,8 +2,8 @@
  *
  * The functions are fixed; the tables give them the commands, and for each
  * command its options ("--server=HOST:PORT") and its operand ("TOPIC"). What
- * is offered follows from the word for a value: FILE, FOLDER, TOPIC, GROUP, or
- * words with "|" between them. */
+ * is offered follows from the word for a value: FILE, FOLDER, TOPIC, GROUP,
+ * PROFILE, or words with "|" between them. */
 #include "help/help.h"
 
 #include <stdio.h>
@@ -14,14 +14,16 @@ static const char bash_start[] =
     "# Prints the topics or groups of the broker that the command line names.\n"
     "# Names that a shell would not take as they are are left out: clients\n"
     "# choose the names of groups.\n"
-    "_tidemark_names() { # topic|group\n"
+    "_tidemark_names() { # topic|group|profile\n"
     "    local server=() i\n"
     "    for ((i = 1; i < ${#words[@]} - 1; i++)); do\n"
     "        case ${words[i]} in\n"
-    "        --server) server=(--server \"${words[i + 1]}\") ;;\n"
-    "        --server=*) server=(\"${words[i]}\") ;;\n"
+    "        --server | --profile | --data) server+=(\"${words[@]:i:2}\") ;;\n"
+    "        --server=* | --profile=* | --data=*) server+=(\"${words[i]}\") "
+    ";;\n"
     "        esac\n"
     "    done\n"
+    "    [[ $1 != profile ]] || server=()\n"
     "    timeout 2 \"$program\" \"$1\" list --json \"${server[@]}\" 2> "
     "/dev/null |\n"
     "        sed -n "
@@ -43,6 +45,7 @@ static const char bash_start[] =
     "        done < <(\n"
     "            case $1 in\n"
     "            TOPIC*) _tidemark_names topic ;;\n"
+    "            PROFILE*) _tidemark_names profile ;;\n"
     "            GROUP*) _tidemark_names group ;;\n"
     "            *'|'*) printf '%s\\n' \"${1//|/$'\\n'}\" ;;\n"
     "            esac\n"

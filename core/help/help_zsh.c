@@ -10,12 +10,15 @@ static const char zsh_start[] =
     "# Completion of tidemark for zsh, made by `tidemark help --zsh`.\n"
     "\n"
     "# Offers the topics or groups of the broker that the command line names.\n"
-    "_tidemark_names() { # topic|group\n"
+    "_tidemark_names() { # topic|group|profile\n"
     "    local -a names server\n"
-    "    local at=${words[(I)--server]}\n"
-    "    (( at == 0 )) || server=(--server \"${(Q)words[at + 1]}\")\n"
-    "    at=${words[(I)--server=*]}\n"
-    "    (( at == 0 )) || server=(\"${(Q)words[at]}\")\n"
+    "    local at option\n"
+    "    [[ $1 == profile ]] || for option in --server --profile --data; do\n"
+    "        at=${words[(I)$option]}\n"
+    "        (( at == 0 )) || server+=($option \"${(Q)words[at + 1]}\")\n"
+    "        at=${words[(I)$option=*]}\n"
+    "        (( at == 0 )) || server+=(\"${(Q)words[at]}\")\n"
+    "    done\n"
     "    names=(${(f)\"$(timeout 2 $program $1 list --json $server "
     "2> /dev/null |\n"
     "        sed -n "
@@ -24,6 +27,7 @@ static const char zsh_start[] =
     "}\n"
     "_tidemark_topics() { _tidemark_names topic }\n"
     "_tidemark_groups() { _tidemark_names group }\n"
+    "_tidemark_profiles() { _tidemark_names profile }\n"
     "\n"
     "_tidemark() {\n"
     "    local program=${words[1]/#\\~/$HOME}\n"
@@ -51,7 +55,8 @@ static void zsh_print_action(const char *value)
     } actions[] = {{"FILE", "_files"},
                    {"FOLDER", "_files -/"},
                    {"TOPIC", "_tidemark_topics"},
-                   {"GROUP", "_tidemark_groups"}};
+                   {"GROUP", "_tidemark_groups"},
+                   {"PROFILE", "_tidemark_profiles"}};
 
     value += value[0] == '['; /* it may be left out */
     for (size_t i = 0; i < ARRAY_COUNT(actions); i++) {

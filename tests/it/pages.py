@@ -23,6 +23,10 @@ FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.S | re.M)
 # The reader's broker has port 9092, and the test's broker a free port.
 SHELL = """set -euo pipefail
 tidemark() {
+    case "${SECURE-} $*" in
+    '1 profile '* | 1*--profile*) "$TIDEMARK" "$@"; return ;;
+    1*) "$TIDEMARK" "$@" --data data; return ;;
+    esac
     case "$1 ${2-}" in
     topic* | produce* | consume* | doctor* | dlq* | 'group list' | \\
         'group describe' | 'plugin replay')
@@ -57,22 +61,25 @@ class Reader:
     def __init__(self, path):
         self.path = path
         self.broker = None
+        self.secure = {}  # the environment of a broker with a login
         self.warning = ""  # a pattern of the only text that stderr may have
         shutil.copytree(ROOT / "plugins", path / "plugins")
         shutil.copy(ROOT / "config.lua", path)
         (path / "core").symlink_to(ROOT / "core")
 
-    def serve(self, start_broker, config=None):
+    def serve(self, start_broker, config=None, secure=False):
+        self.secure = {"SECURE": "1"} if secure else {}
         if config is not None:
             (self.path / "config.lua").write_text(config)
         self.broker = start_broker(
-            CONFIG=str(self.path / "config.lua"),
+            CONFIG=str(self.path / "config.lua"), **self.secure,
             **{"coordinator.initial_rebalance_delay": "0s"})
         (self.path / "data").symlink_to(self.broker.dir())
         return self
 
     def run(self, command, shown=""):
-        env = {**os.environ, "TIDEMARK": str(PROGRAM),
+        env = {**os.environ, "TIDEMARK": str(PROGRAM), **self.secure,
+               "XDG_CONFIG_HOME": str(self.path / "home"),
                "PYTHON": str(BUILD / "new/bin/python")}
         env.pop("DATA_DIR", None)  # config.lua would find the shared broker
         if self.broker:

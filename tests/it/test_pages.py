@@ -111,6 +111,21 @@ def test_the_examples_print_what_the_page_shows(path, tmp_path, start_broker):
     Reader(tmp_path).serve(start_broker).follow(page(path))
 
 
+def test_a_user_is_added_denied_and_granted(tmp_path, start_broker):
+    reader = Reader(tmp_path).serve(start_broker, secure=True)
+    text = page("core/docs/security.md").replace(
+        "localhost:9092", reader.broker.bootstrap)
+    before, after = text.split("Save the two programs")
+    reader.follow(before)
+    pasted = "".join(re.findall(r'^\w+=".*",\n',
+                                (tmp_path / "ada.txt").read_text(), re.M))
+    for name in "producer.py", "consumer.py":
+        (tmp_path / name).write_text(re.sub(
+            r" *bootstrap_servers=.*\n", lambda _: pasted,
+            page(f"core/docs/tutorial/{name}")))
+    reader.follow(after)
+
+
 def test_the_tutorial_quotes_its_files():
     quotes = re.findall(r"\(tutorial/([\w.-]+)\).*\n\n```(?:lua|python)\n"
                         r"((?s:.*?))```", page(TUTORIAL))

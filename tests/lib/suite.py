@@ -8,6 +8,10 @@ import pytest
 
 FAST = os.environ.get("FAST", "0") != "0"
 
+# A developer's default profile would send commands to a real cluster.
+os.environ["XDG_CONFIG_HOME"] = "/nonexistent"
+os.environ.pop("TIDEMARK_PROFILE", None)
+
 
 class SetupFailed(Exception):
     """The machine, not the broker, kept a test from starting. This is the only
