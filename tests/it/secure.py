@@ -11,7 +11,9 @@ import hmac
 import json
 import os
 import pathlib
+import re
 import ssl
+import struct
 import subprocess
 import time
 import uuid
@@ -117,6 +119,19 @@ def log_in(connection, user, password=PASSWORD, mechanism="SCRAM-SHA-256"):
     return answer["SessionLifetimeMs"]
 
 
+def ask_verb(connection, request):
+    """All lines of the answer to a verb, by request 10000."""
+    piece = json.dumps(request).encode() + b"\n"
+    answer = b""
+    while not re.search(rb'^{"(done|error)":.*\n\Z', answer, re.M):
+        frame = struct.pack(">hhihi", 10000, 0, 0, 0, len(piece)) + piece
+        connection.socket.sendall(struct.pack(">i", len(frame)) + frame)
+        piece, got = b"", connection.receive_frame()[1][4:]
+        assert got, answer
+        answer += got
+    return [json.loads(line) for line in answer.splitlines()]
+
+
 def connect_tls(bootstrap, ca, cert=None, key=None, **options):
     """A raw connection after its TLS handshake."""
     context = ssl.create_default_context(cafile=ca)
@@ -148,7 +163,7 @@ class Secure:
 
     def write(self, text):
         """A new private file beside the data folder."""
-        path = pathlib.Path(self.broker.handle) / uuid.uuid4().hex
+        path = pathlib.Path(self.broker.handle) / f"f{uuid.uuid4().hex}"
         path.touch(0o600)
         path.write_text(text, encoding="utf-8")
         return path
@@ -156,6 +171,10 @@ class Secure:
     def add_user(self, name, *flags, password=PASSWORD):
         return self.run("user", "add", name, "--password-file",
                         self.write(password), *flags)
+
+    def remote(self, user=BOSS):
+        return Remote(pathlib.Path(self.broker.handle) / f"u{uuid.uuid4().hex}",
+                      self.bootstrap, self.ca, user)
 
     def connect(self, user=None, password=PASSWORD, mechanism="SCRAM-SHA-256",
                 **options):
@@ -203,6 +222,38 @@ class Secure:
                 f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={url}")
         return dataclasses.replace(
             client, environment=tuple(environment.items()))
+
+
+class Remote:
+    """A user on another machine: a folder of its own, and a default profile."""
+
+    def __init__(self, folder, bootstrap, ca, user):
+        self.folder = pathlib.Path(folder)
+        self.folder.mkdir(parents=True, exist_ok=True)
+        self.env = {**os.environ, "XDG_CONFIG_HOME": str(self.folder),
+                    "HOME": str(self.folder)}
+        (self.folder / "password").touch(0o600)
+        (self.folder / "password").write_text(PASSWORD)
+        self.run("profile", "add", "p", "--server", bootstrap, "--ca", ca,
+                 "--user", user, "--password-file", "password", code=0)
+        self.env["TIDEMARK_PROFILE"] = "p"
+
+    def start(self, *args):
+        return subprocess.Popen(
+            [clients.PROGRAM, *map(str, args)], cwd=self.folder, env=self.env,
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE, text=True, errors="surrogateescape")
+
+    def run(self, *args, code=None):
+        """(exit code, stdout, stderr). With --data it uses no profile."""
+        with self.start(*args) as process:
+            out, error = process.communicate(timeout=100)
+        assert code in (None, process.returncode), (args, out, error)
+        return process.returncode, out, error
+
+    def rows(self, query):
+        out = self.run("sql", "--json", query, code=0)[1]
+        return [json.loads(line) for line in out.splitlines()]
 
 
 def properties(settings):

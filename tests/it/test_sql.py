@@ -236,6 +236,7 @@ class Terminal:
     """The prompt, as somebody types into it."""
 
     def __init__(self, folder, home, **locale):
+        """folder: None uses the default profile."""
         self.said = ""
         self.decoder = codecs.getincrementaldecoder("utf-8")()
         self.pid, self.fd = pty.fork()
@@ -243,7 +244,8 @@ class Terminal:
             for name in ("LANG", "LC_ALL", "LC_CTYPE"):
                 os.environ.pop(name, None)
             os.environ.update(HOME=str(home), TERM="xterm", **locale)
-            os.execv(clients.PROGRAM, ["tidemark", "sql", "--data", folder])
+            os.execv(clients.PROGRAM, ["tidemark", "sql",
+                                       *(["--data", folder] if folder else [])])
 
     def wait(self, text):
         """Gives what came up to this text."""
