@@ -347,11 +347,11 @@ static const struct args_command cli_table[] = {
     {.name = "sql",
      .operands = "[QUERY]",
      .operands_max = ARGS_ANY, /* the verb says that quotes are missing */
-     .about =
-         "Asks a broker on this machine with SQL. Tables tell what it "
-         "stores and what it\ndoes now: topics, partitions, lag, members, "
-         "connections and others; .tables\nlists them. A query only reads. "
-         "Without one, a prompt asks for queries.",
+     .about = "Asks a broker with SQL. Tables tell what it stores and what it "
+              "does now:\ntopics, partitions, lag, members, connections and "
+              "others; .tables lists them.\nA query only reads. Without one, a "
+              "prompt asks for queries. With a profile,\nthe tables show only "
+              "the topics and groups that its user may describe.",
      .example = "tidemark sql \"select * from lag where lag > 0\"",
      OPTIONS(cli_sql_options),
      .run = sql_verb},

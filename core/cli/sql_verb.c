@@ -1,7 +1,8 @@
-/* sql_verb.c - sql: asks a broker on this machine with SQL.
+/* sql_verb.c - sql: asks a broker with SQL.
  *
- * The engine (core/sql) runs in this process, and gets the rows of live tables
- * from the broker by its socket. */
+ * On the broker's machine, the engine (core/sql) runs in this process, and gets
+ * the rows of live tables through admin.sock. With a profile it runs in a job
+ * of the broker, and this process only prints. */
 #include "base/escape.h"
 #include "base/mem.h"
 #include "base/streams.h"

@@ -120,12 +120,17 @@ static enum err query_read_rights(struct query *query, struct why *why)
 static enum err query_run(struct query *query, struct str text,
                           int64_t memory_bytes, struct sql_mistake *mistake)
 {
-    struct sql_viewer viewer = {.may_describe = query_may_describe,
-                                .require_cluster = query_require_cluster,
-                                .require_records = query_require_records,
-                                .arg = query,
-                                .is_superuser = authorizer_is_superuser(
-                                    query->auth, &query->job->principal)};
+    struct access alter = access_to_cluster(ACL_ALTER);
+    struct sql_viewer viewer = {
+        .may_describe = query_may_describe,
+        .require_cluster = query_require_cluster,
+        .require_records = query_require_records,
+        .arg = query,
+        .may_alter_cluster =
+            authorizer_decide(query->auth, &query->job->principal, &alter)
+                .is_allowed,
+        .is_superuser =
+            authorizer_is_superuser(query->auth, &query->job->principal)};
     struct sql_options options = {.source = &query->broker,
                                   .memory_bytes = memory_bytes,
                                   .viewer = &viewer};

@@ -12,6 +12,8 @@
 #include "settings/settings.h"
 #include "wire/writer.h"
 
+enum { SETTINGS_SENT_VERSION = 1 };
+
 /* Zero is valid. Set it as the sender of a struct settings_input. */
 struct settings_sender {
     struct arena arena; /* private, all */

@@ -100,6 +100,18 @@ static struct str filter_bytes(sqlite3_stmt *row, int column)
                    (size_t)sqlite3_column_bytes(row, column));
 }
 
+/* Whether this value of config_history.name stands for a plugin. Such a row has
+ * its options, and so needs the right of the plugin tables. */
+static bool filter_is_plugin_change(struct str name)
+{
+    const struct str assignor = STR_LIT("assignor");
+
+    return str_eq(name, STR_LIT("partitioner")) ||
+           str_eq(name, STR_LIT("shadow_partitioner")) ||
+           str_eq(name, STR_LIT("serializers")) ||
+           str_eq(str_sub(name.ptr, MIN(name.len, assignor.len)), assignor);
+}
+
 static bool filter_shows_row(const struct filter *filter,
                              const struct table_rule *rule, sqlite3_stmt *row)
 {
@@ -108,15 +120,19 @@ static bool filter_shows_row(const struct filter *filter,
     for (int i = 0; i < sqlite3_column_count(row); i++) {
         int type = sqlite3_column_type(row, i);
         struct str column = str_of(sqlite3_column_name(row, i));
+        bool is_name = str_eq(column, STR_LIT("name"));
 
-        if (type == SQLITE_TEXT || type == SQLITE_BLOB) {
-            row_names_take(&names,
-                           rule->name_is_topic &&
-                                   str_eq(column, STR_LIT("name"))
-                               ? STR_LIT("topic")
-                               : column,
-                           filter_bytes(row, i));
+        if (type != SQLITE_TEXT && type != SQLITE_BLOB) {
+            continue;
         }
+        if (is_name && !filter->viewer->may_alter_cluster &&
+            strcmp(rule->table, "config_history") == 0 &&
+            filter_is_plugin_change(filter_bytes(row, i))) {
+            return false;
+        }
+        row_names_take(
+            &names, is_name && rule->name_is_topic ? STR_LIT("topic") : column,
+            filter_bytes(row, i));
     }
     return row_names_are_shown(&names, filter->viewer);
 }

@@ -221,10 +221,10 @@ static enum err records_check_topic(struct records_cursor *cursor)
 {
     const struct sql_viewer *viewer = cursor->options->viewer;
     struct partition_range ignored;
-    enum err err = viewer == NULL ? ERR_NONE
-                                  : viewer->require_records(viewer->arg,
-                                                            cursor->query.topic,
-                                                            &cursor->why);
+    enum err err = viewer == NULL
+                       ? ERR_NONE
+                       : viewer->require_records(
+                             viewer->arg, str_of(cursor->topic), &cursor->why);
 
     if (err || !cursor->query.is_named) {
         return err;

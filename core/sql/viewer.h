@@ -15,6 +15,7 @@ struct sql_viewer {
                                 const char *table, struct why *why);
     enum err (*require_records)(void *arg, struct str topic, struct why *why);
     void *arg;
+    bool may_alter_cluster;
     bool is_superuser;
 };
 

@@ -135,12 +135,15 @@ def test_an_analyst_needs_no_right_on_the_cluster(shop):
         "live_group_state('wages-live') as c, live_group_ids() as d, "
         "(select count(*) from main.topics where name glob '*wages*') as e") == [
         {"a": None, "b": None, "c": "Empty", "d": '["billing-live"]', "e": 0}]
+    history = "select distinct name from topic_history order by 1"
+    assert ann.rows(history) == [{"name": "retention.ms"}, {"name": "topic"}]
+    assert {"name": "serializers"} in shop.users["ops"].rows(history)
     assert ann.rows("pragma database_list")[0]["file"] == ""
 
 
 @pytest.mark.parametrize("table, right", [
     ("brokers", "describe"), ("main.acls", "describe"), ("settings", "alter"),
-    ("plugin_files", "alter"),
+    ("plugin_files", "alter"), ("audit", "alter"),
     *(pytest.param(t, "alter", marks=pytest.mark.slow) for t in OF_PLUGINS)])
 def test_other_tables_need_a_right_on_the_cluster(shop, table, right):
     error = shop.users["ann"].run(
@@ -167,6 +170,8 @@ def test_records_need_read_and_masked_records_need_more(shop):
         "nobody", "wages")
     assert 'needs read on topic "orders.dlq"' in read("ops", "orders.dlq")
     assert "needs alter on the cluster" in read("ann", "orders.masked")
+    assert "a@b.c" not in shop.users["ann"].run(
+        "sql", "select value from records where topic = 'orders.dlq' || char(0)")[1]
     assert read("ops", "orders.masked", 0).count("a@b.c") == 2  # has the role
     assert read(BOSS, "orders.masked", 0).count("a@b.c") == 1
 

@@ -1,0 +1,66 @@
+"""`sql`, `plan` and `apply` from another machine, on a broker that lacks the
+partitions in question."""
+import time
+
+import pytest
+
+from calls import produce
+from cluster import Cluster, until
+from records import batch
+from secure import PASSWORD, Remote, connect_tls, log_in
+
+CONFIG = """topics = {
+  mails = { partitions = 3, replication_factor = 1, serializers = {
+    { "redact", mask = { "to" }, on = "fetch", except = { "Role:support" } } } },
+  wages = { partitions = 3, replication_factor = 1, partitioner = "first" },
+}"""
+
+
+@pytest.fixture(scope="module")
+def secure():
+    with Cluster(**{"listeners.1.tls": "auto",
+                    "listeners.1.sasl": "true"}) as cluster:
+        for node in cluster:
+            node.spawn()
+        for node in cluster:
+            assert node.serves(60), node.told()
+        until("all brokers are live", lambda: cluster[1].sql(
+            "select count(*) from brokers where state = 'live'") == [(3,)])
+        yield cluster
+
+
+def test_ci_applies_plugins_and_reads_records_of_all_brokers(secure):
+    first = secure[1]
+    first.cli("user", "add", "ci", "--password-file", "-", "--role", "support",
+              "--read", "mails", "--write", "mails", data=PASSWORD)
+    first.cli("acl", "allow", "User:ci", "alter", "--cluster")
+    ca = first.data / "ca.crt"
+    until("the CA is written", ca.exists)
+    ci = Remote(secure.folder / "ci", first.bootstrap, ca, "ci")
+    (ci.folder / "config.lua").write_text(CONFIG)
+    (ci.folder / "plugins").mkdir()
+    (ci.folder / "plugins/first.lua").write_text("return function() return 0 end")
+    assert ci.run("plan", code=2) == ci.run("plan", "--data", first.data)
+    ci.run("apply", "--yes", code=0)
+    ci.run("plan", code=0)
+
+    leaders = ci.rows("select topic, partition, leader from partitions")
+    assert {(p["topic"], p["leader"]) for p in leaders} == {
+        ("mails", node.id) for node in secure}
+    hour_ago = int(time.time() - 3600) * 1000
+    for p in leaders:
+        with connect_tls(secure[p["leader"]].bootstrap, ca) as raw:
+            log_in(raw, "ci")
+            until("the partition takes records", lambda p=p, raw=raw: produce(
+                raw, "mails", batch([b'{"to":"a@b.c"}'], timestamp=hour_ago),
+                partition=p["partition"])["ErrorCode"] == 0)
+    query = "select distinct partition, decoded from records where topic = 'mails'"
+    assert ci.rows(query) == [{"partition": p, "decoded": '{"to":"a@b.c"}'}
+                              for p in range(3)]
+    assert "a@b.c" not in first.cli("sql", query).stdout
+
+    (ci.folder / "config.lua").write_text(CONFIG.replace(
+        "mails = {", "mails = { config = { ['retention.ms'] = 1000 },"))
+    remote = ci.run("plan", code=2)
+    assert "3 records" in remote[1]
+    assert remote == ci.run("plan", "--data", first.data)
