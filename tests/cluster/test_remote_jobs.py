@@ -23,7 +23,7 @@ def secure():
         for node in cluster:
             node.spawn()
         for node in cluster:
-            assert node.serves(60), node.told()
+            node.wait_says("serves at")
         until("all brokers are live", lambda: cluster[1].sql(
             "select count(*) from brokers where state = 'live'") == [(3,)])
         yield cluster

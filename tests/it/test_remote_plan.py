@@ -173,3 +173,17 @@ def test_plan_needs_alter_and_export_falls_back_to_kafkas_requests(site):
     _, out, error = ann.run("export", "--json", code=0)
     assert [json.loads(line)["topic"] for line in out.splitlines()] == ["a"]
     assert "plugins of 1 topic are left out" in error
+
+
+def test_ci_declares_users_and_the_broker_reads_no_password(site):
+    (site.ci.folder / "shop.pw").touch(0o600)
+    site.write("""security = {
+        users = { shop = { password = secret "file:shop.pw" } },
+        acls = { { principal = "User:shop", topic = "a", allow = { "write" } } } }""")
+    for password in ("the first password", "the second password"):
+        (site.ci.folder / "shop.pw").write_text(password)
+        assert site.both("plan", "--out", "users.plan")[0] == 2
+        assert password not in (site.ci.folder / "users.plan").read_text()
+        site.ci.run("apply", "--yes", code=0)
+        assert site.both("plan")[0] == 0
+        site.secure.connect("shop", password).close()
