@@ -80,13 +80,17 @@ static void bounds_tick(int number)
     }
 }
 
-void sql_bounds_limit_process(int64_t bytes)
+void sql_bounds_lower_priority(void)
+{
+    (void)setpriority(PRIO_PROCESS, 0, BOUNDS_NICE);
+}
+
+void sql_bounds_limit_memory(int64_t bytes)
 {
     long pages = 0; /* of data and stack: the sixth number */
     FILE *file = fopen("/proc/self/statm", "re");
     struct rlimit limit;
 
-    (void)setpriority(PRIO_PROCESS, 0, BOUNDS_NICE);
     if (file == NULL) {
         return;
     }
@@ -112,8 +116,9 @@ void sql_bounds_start(struct sql *sql, int64_t timeout_ms, int64_t memory_bytes)
     if (sql_is_remote(sql)) {
         return;
     }
-    sql_bounds_limit_process(MIN(memory_bytes, INT64_MAX / 2) +
-                             BOUNDS_OTHER_BYTES);
+    sql_bounds_lower_priority();
+    sql_bounds_limit_memory(MIN(memory_bytes, INT64_MAX / 2) +
+                            BOUNDS_OTHER_BYTES);
     if (timeout_ms == 0) {
         return;
     }

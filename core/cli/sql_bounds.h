@@ -7,9 +7,10 @@
 
 #include "sql/sql.h"
 
-/* Lowers the priority of this process, and limits it to so many bytes beyond
- * the memory that it has now. */
-void sql_bounds_limit_process(int64_t bytes);
+/* Makes this process give way to the brokers of the machine. */
+void sql_bounds_lower_priority(void);
+/* Limits this process to so many bytes beyond the memory that it has now. */
+void sql_bounds_limit_memory(int64_t bytes);
 /* Once. timeout_ms: 0: none. Does nothing if a broker runs the queries. */
 void sql_bounds_start(struct sql *sql, int64_t timeout_ms,
                       int64_t memory_bytes);

@@ -167,7 +167,7 @@ static void job_limit(void)
     (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
     must(pthread_create(&watcher, NULL, job_watch_broker, NULL) == 0);
     must(pthread_detach(watcher) == 0);
-    sql_bounds_limit_process(JOB_MEMORY_BYTES);
+    sql_bounds_limit_memory(JOB_MEMORY_BYTES);
 }
 
 int job_main(void)
@@ -181,6 +181,8 @@ int job_main(void)
     (void)memtext_open(&job.rows);
     verb = jsontree_member(job.request, "verb")->text;
     if (str_eq(verb, STR_LIT("sql"))) {
+        /* Not for a plan, which must end in time on a busy broker too. */
+        sql_bounds_lower_priority();
         job_sql(&job);
     } else {
         job_run_printing(&job,

@@ -13,10 +13,20 @@
 
 enum { QUERY_MEMORY_BYTES_MIN = 1 << 20 };
 
+/* The last decision about a topic or a group. Tables are sorted by name, so the
+ * next row often has the same one. */
+struct query_decision {
+    char name[256];
+    size_t bytes; /* 0: there is none */
+    bool is_allowed;
+};
+
 struct query {
     struct job *job;
     struct sql_source broker;
     const struct auth *auth;
+    struct query_decision topic;
+    struct query_decision group;
     struct map granted; /* the requests to sql.require that have passed */
     int64_t rows_left;
     bool has_long_row;
@@ -27,11 +37,21 @@ struct query {
 static bool query_may_describe(void *arg, enum acl_resource resource,
                                struct str name)
 {
-    const struct query *query = arg;
+    struct query *query = arg;
+    struct query_decision *last =
+        resource == ACL_TOPIC ? &query->topic : &query->group;
+    struct access access = {ACL_DESCRIBE, resource, name};
 
-    return authorizer_decide(query->auth, &query->job->principal,
-                             &(struct access){ACL_DESCRIBE, resource, name})
-        .is_allowed;
+    if (last->bytes == 0 || !str_eq(name, str_sub(last->name, last->bytes))) {
+        last->is_allowed =
+            authorizer_decide(query->auth, &query->job->principal, &access)
+                .is_allowed;
+        last->bytes = name.len <= sizeof(last->name) ? name.len : 0;
+        if (last->bytes > 0) {
+            memcpy(last->name, name.ptr, last->bytes);
+        }
+    }
+    return last->is_allowed;
 }
 
 static enum err query_require(struct query *query, const char *member,

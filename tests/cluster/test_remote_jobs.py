@@ -35,7 +35,9 @@ def test_ci_applies_plugins_and_reads_records_of_all_brokers(secure):
               "--read", "mails", "--write", "mails", data=PASSWORD)
     first.cli("acl", "allow", "User:ci", "alter", "--cluster")
     ca = first.data / "ca.crt"
-    until("the CA is written", ca.exists)
+    until("each broker has the keys", lambda: all(
+        (node.data / name).exists() and node.sql("select name from users")
+        for node in secure for name in ("ca.crt", "seal.key")))
     ci = Remote(secure.folder / "ci", first.bootstrap, ca, "ci")
     (ci.folder / "config.lua").write_text(CONFIG)
     (ci.folder / "plugins").mkdir()

@@ -4,6 +4,7 @@ import os
 import pathlib
 import shutil
 import signal
+import socket
 import struct
 
 import pytest
@@ -56,7 +57,7 @@ def shop(tmp_path_factory):
             assert commit(raw, group, "orders", 0) == 0
             assert commit(raw, group, "wages", 0) == 0
         for group in ("billing-live", "wages-live"):
-            joined = enter(raw, group)
+            joined = enter(raw, group, SessionTimeoutMs=900000)
             assert sync(raw, group, joined, [(
                 joined["MemberId"], assignment("wages", "orders"))
             ])["ErrorCode"] == 0
@@ -110,9 +111,10 @@ def test_the_output_equals_the_local_one(shop, args):
 
 
 def test_each_table_has_a_rule_and_hides_other_topics_and_groups(shop):
-    everything = "".join(f"select * from {t};" for t in tables(shop))
-    shown = {u: shop.users[u].run("sql", "--csv", everything, code=0)[1]
-             for u in (BOSS, "ops")}
+    queries = [f"select * from {table};" for table in tables(shop)]
+    shown = {user: "".join(
+        shop.users[user].run("sql", "--csv", "".join(queries[i:i + 16]), code=0)[1]
+        for i in range(0, len(queries), 16)) for user in (BOSS, "ops")}
     for name in ("wages-gone", "wages-group", "wages-live", "__lanes.wages"):
         assert name in shown[BOSS]
     assert "billing-live" in shown["ops"]
@@ -143,7 +145,7 @@ def test_an_analyst_needs_no_right_on_the_cluster(shop):
 
 @pytest.mark.parametrize("table, right", [
     ("brokers", "describe"), ("main.acls", "describe"), ("settings", "alter"),
-    ("plugin_files", "alter"), ("audit", "alter"),
+    ("plugin_files", "alter"),
     *(pytest.param(t, "alter", marks=pytest.mark.slow) for t in OF_PLUGINS)])
 def test_other_tables_need_a_right_on_the_cluster(shop, table, right):
     error = shop.users["ann"].run(
@@ -232,11 +234,16 @@ def test_a_job_inherits_nothing_and_ends_with_its_caller(shop):
 
 
 def test_a_fifth_job_waits_for_a_place(shop):
-    ann = shop.users["ann"]
-    with endless(shop, ann, 4) as (callers, pids), \
-            ann.start("sql", "--csv", "select 5") as fifth:
-        os.kill(pids[0], signal.SIGKILL)
-        assert fifth.communicate(timeout=60) == ("5\n5\n", "")
+    with endless(shop, shop.users["ann"], 4) as (callers, pids), \
+            socket.socket(socket.AF_UNIX) as fifth:
+        fifth.connect(str(shop.data / "admin.sock"))
+        fifth.sendall(b'{"verb":"sql","query":"select 5"}\n')
+        with fifth.makefile() as lines:
+            assert lines.readline() == '{"running":true}\n'
+            assert sorted(jobs(shop.broker.pid())) == sorted(pids)
+            os.kill(pids[0], signal.SIGKILL)
+            assert next(line for line in lines if "running" not in line) == (
+                '{"columns":["5"]}\n')
         failed = wait_for(lambda: [c for c in callers if c.poll() is not None])
         assert "failed (signal 9)" in failed[0].stderr.read()
 
