@@ -28,36 +28,35 @@ struct jwks {
     struct jwks_key items[JWKS_KEYS_MAX];
 };
 
-/* The length of the base64url digits at the start of the text. */
-static size_t jwt_digits(struct str text)
+/* Whether it is base64url without padding. cjose aborts on a misplaced "=". */
+static bool jwt_is_digits(struct str text)
 {
-    size_t count = 0;
-
-    for (; count < text.len; count++) {
-        char c = text.ptr[count];
+    for (size_t i = 0; i < text.len; i++) {
+        char c = text.ptr[i];
 
         if (!(c >= 'A' && c <= 'Z') && !(c >= 'a' && c <= 'z') &&
-            !(c >= '0' && c <= '9') && c != '-' && c != '_' && c != '=') {
-            break;
+            !(c >= '0' && c <= '9') && c != '-' && c != '_') {
+            return false;
         }
     }
-    return count;
+    return text.len % 4 != 1;
 }
 
 /* Splits "header.claims.signature". False: the text has another form. */
 static bool jwt_split(struct str text, struct str parts[3])
 {
     for (int i = 0; i < 2; i++) {
-        parts[i] = str_sub(text.ptr, jwt_digits(text));
-        if (parts[i].len == 0 || parts[i].len == text.len ||
-            text.ptr[parts[i].len] != '.') {
+        const char *dot = memchr(text.ptr, '.', text.len);
+
+        if (dot == NULL || dot == text.ptr) {
             return false;
         }
-        text =
-            str_sub(text.ptr + parts[i].len + 1, text.len - parts[i].len - 1);
+        parts[i] = str_sub(text.ptr, (size_t)(dot - text.ptr));
+        text = str_sub(dot + 1, text.len - parts[i].len - 1);
     }
     parts[2] = text;
-    return jwt_digits(text) == text.len;
+    return jwt_is_digits(parts[0]) && jwt_is_digits(parts[1]) &&
+           jwt_is_digits(parts[2]);
 }
 
 /* Null: the member is missing, or is not a string. */
@@ -177,36 +176,42 @@ enum err jwt_verify(const struct jwt *jwt, const struct jwks *keys,
                               "security.oauth.jwks does not list");
 }
 
-/* A member that goes into JSON as it is; "" if it has other characters. */
-static const char *jwks_digits(const struct jsontree *key, const char *name)
+/* A number of a key, without the padding that some issuers add. Empty: it is
+ * missing or malformed. */
+static struct str jwks_number(const struct jsontree *key, const char *name)
 {
     struct str text = jwt_text(key, name);
 
-    return text.len > 0 && jwt_digits(text) == text.len ? text.ptr : "";
+    while (text.len > 0 && text.ptr[text.len - 1] == '=') {
+        text.len--;
+    }
+    return jwt_is_digits(text) ? text : STR_NULL;
 }
 
-/* Null: the key has another type, or lacks a member. */
+/* Null: the key has another type or curve, or lacks a member. */
 static struct str jwks_public_json(const struct jsontree *key,
                                    struct arena *arena)
 {
     bool is_rsa = str_eq(jwt_text(key, "kty"), STR_LIT("RSA"));
-    const char *first = jwks_digits(key, is_rsa ? "n" : "x");
-    const char *second = jwks_digits(key, is_rsa ? "e" : "y");
+    struct str first = jwks_number(key, is_rsa ? "n" : "x");
+    struct str second = jwks_number(key, is_rsa ? "e" : "y");
+    struct str curve = jwt_text(key, "crv");
 
-    if (first[0] == '\0' || second[0] == '\0') {
+    if (first.len == 0 || second.len == 0) {
         return STR_NULL;
     }
     if (is_rsa) {
         return arena_printf(arena,
-                            "{\"kty\":\"RSA\",\"n\":\"%s\",\"e\":\"%s\"}",
-                            first, second);
+                            "{\"kty\":\"RSA\",\"n\":\"%.*s\",\"e\":\"%.*s\"}",
+                            STR_ARG(first), STR_ARG(second));
     }
-    if (!str_eq(jwt_text(key, "kty"), STR_LIT("EC"))) {
+    if (!str_eq(curve, STR_LIT("P-256")) && !str_eq(curve, STR_LIT("P-384")) &&
+        !str_eq(curve, STR_LIT("P-521"))) {
         return STR_NULL;
     }
     return arena_printf(
-        arena, "{\"kty\":\"EC\",\"crv\":\"%s\",\"x\":\"%s\",\"y\":\"%s\"}",
-        jwks_digits(key, "crv"), first, second);
+        arena, "{\"kty\":\"EC\",\"crv\":\"%s\",\"x\":\"%.*s\",\"y\":\"%.*s\"}",
+        curve.ptr, STR_ARG(first), STR_ARG(second));
 }
 
 static void jwks_add(struct jwks *keys, const struct jsontree *from,

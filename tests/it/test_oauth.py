@@ -69,6 +69,7 @@ def test_a_token_that_the_issuer_did_not_sign_fails(secure, signers):
             (EC.token("boss", header={"kid": "sealing"}), "does not list"),
             (signers["weak"].token("boss", "RS256"), "does not list"),
             (EC.token("boss", header={"crit": ["b64"]}), "extension"),
+            (f"{head}.AAAAA===.{signature}", "is not a JWT"),
             ("opaque", "is not a JWT")]:
         assert words in refusal(secure, "", token, BEARER)
         assert token not in secure.broker.log()
