@@ -3,7 +3,6 @@
 
 #include "base/jsonwrite.h"
 #include "base/mechanism.h"
-#include "base/memtext.h"
 #include "base/text.h"
 #include "cli/profile.h"
 #include "help/help.h"
@@ -135,7 +134,7 @@ void client_settings_ask(struct security_job *job, struct client_settings *out)
     if (best == NULL) {
         return;
     }
-    job->code = profile_choose_unless_config(job->args, &profile);
+    profile = job->profile;
     out->server = settings_server(best, profile, arena);
     out->protocol =
         arena_str(arena, jsontree_member(best, "protocol")->text).ptr;

@@ -97,6 +97,9 @@ const struct security_row *security_job_ask(struct security_job *job,
 
     job_check_utf8(job);
     if (job->code == ARGS_DONE && job->place == NULL) {
+        job->code = profile_choose_unless_config(job->args, &job->profile);
+    }
+    if (job->code == ARGS_DONE && job->place == NULL) {
         job->place = folder_find(job->args);
         job->code = job->place == NULL ? ARGS_FAILED : ARGS_DONE;
     }

@@ -10,14 +10,16 @@
 #include "base/args.h"
 #include "base/jsontree.h"
 #include "cli/print.h"
+#include "cli/profile.h"
 
 /* Set args; the rest begins as zero. */
 struct security_job {
     const struct args *args;
-    int code;                    /* ARGS_DONE until a step has failed */
-    char *place;                 /* of the broker, for ask(); from mem_ */
-    enum auth_mode mode;         /* known after security_job_list() */
-    struct auth_change *changes; /* not sent yet; from mem_ */
+    int code;                      /* ARGS_DONE until a step has failed */
+    char *place;                   /* of the broker, for ask(); from mem_ */
+    const struct profile *profile; /* that led to the place; may be NULL */
+    enum auth_mode mode;           /* known after security_job_list() */
+    struct auth_change *changes;   /* not sent yet; from mem_ */
     size_t changes_count;
     size_t changes_capacity;
     int64_t keep_old_ms; /* for changes with an old_end_ms */

@@ -390,6 +390,10 @@ int user_verb_alter(const struct args *args)
         user_print_json(&user, "altered");
         puts("}");
     }
+    if (user.job.code == ARGS_DONE && user.stored != NULL &&
+        args_has(args, "remove-role")) {
+        security_row_warn_declared(user.stored, "the user", user.arena);
+    }
     return security_job_end(&user.job);
 }
 

@@ -92,7 +92,8 @@ def logs_in(secure, user, password):
     ids=lambda client: client.name)
 def test_the_printed_settings_work(secure, client, name):
     secure.run("topic", "create", name)
-    printed = secure.run("user", "add", f'{name} "Zoë\\😀', "--write", name[:6] + "*")
+    printed = secure.run("user", "add", f'{name} "Zoë\\😀', "--write",
+                         name[:6] + "*")
     title = ("Java" if client is clients.JAVA else "librdkafka"
              if client in (clients.KCAT, clients.CONFLUENT) else "kafka-python")
     block = re.search(rf"^# {title} .*\n((?:.+\n)+)", printed, re.M)[1]
@@ -106,7 +107,8 @@ def test_the_printed_settings_work(secure, client, name):
 
 
 def test_the_life_of_a_user(secure, name):
-    added, = rows(secure.run("user", "add", name, "--read", "a*", "--group", "g",
+    added, = rows(secure.run("user", "add", name, "--read", "a*", "--group",
+                             "g",
                              "--role", "eu", "--json"))
     first = added["password"]
     assert added["ca"] == str(secure.ca.resolve())
@@ -119,7 +121,8 @@ def test_the_life_of_a_user(secure, name):
     assert logs_in(secure, name, first) and logs_in(secure, name, second)
     assert re.search(rf"{name} +no +eu +yes; the old one until",
                      secure.run("user", "list"))
-    told = secure.run("user", "passwd", name, "--password-file", "-", data="third")
+    told = secure.run("user", "passwd", name, "--password-file", "-",
+                      data="third")
     assert "third" not in told
     assert [logs_in(secure, name, p) for p in (first, second, "third")] == [
         False, False, True]
@@ -161,11 +164,14 @@ def test_mistakes_are_named_and_change_nothing(secure):
             (2, "control character", "user", "add", "x\nsasl.password=y"),
             (1, "is empty", "user", "add", "x", "--password-file", "/dev/null"),
             (1, "too long", "user", "add", "x", "--password-file", "/dev/zero"),
-            (2, "expected a duration", "user", "passwd", BOSS, "--keep-old", "1"),
-            (2, "not an operation", "acl", "allow", "x", "rite", "--topic", "a"),
+            (2, "expected a duration", "user", "passwd", BOSS, "--keep-old",
+             "1"),
+            (2, "not an operation", "acl", "allow", "x", "rite", "--topic",
+             "a"),
             (2, "name a resource", "acl", "allow", "x", "read"),
             (2, "not User:NAME", "acl", "allow", "user:x", "read", "--cluster"),
-            (2, "IP address", "acl", "deny", "x", "all", "--cluster", "--host", "h"),
+            (2, "IP address", "acl", "deny", "x", "all", "--cluster", "--host",
+             "h"),
             (1, "no ACL matches", "acl", "remove", "x"),
             (2, "give --user", "quota", "set", "--produce", "1MiB"),
             (2, "above 0", "quota", "set", "--user", "x", "--produce", "0"),
@@ -180,12 +186,15 @@ def test_check_names_the_deciding_acl(secure, name):
                           *flags, code=code)
 
     assert 'no ACL allows describe on topic "ab"' in check(code=1)
-    secure.run("acl", "allow", name, "Write", "DescribeConfigs", "--topic", "a*")
-    secure.run("acl", "deny", name, "all", "--topic", "ab", "--host", "10.0.0.0/8")
+    secure.run("acl", "allow", name, "Write", "DescribeConfigs", "--topic",
+               "a*")
+    secure.run("acl", "deny", name, "all", "--topic", "ab", "--host",
+               "10.0.0.0/8")
     assert f'allow User:{name} write on topic "a*"' in check(code=0)
     verdict, = rows(check("--host", "10.1.2.3", "--json", code=1))
     assert verdict["acl"]["host"] == "10.0.0.0/8"
-    assert len(rows(secure.run("acl", "list", name, "--topic", "ac", "--json"))) == 2
+    assert len(rows(secure.run("acl", "list", name, "--topic", "ac",
+                               "--json"))) == 2
 
     # Taking a principal's rights away must not lift its denials.
     assert len(rows(secure.run("acl", "remove", name, "--json"))) == 2
@@ -211,9 +220,11 @@ def test_an_administrator_works_from_another_machine(secure, laptop, name):
     laptop.run("profile", "use", "boss")
     added, = rows(laptop.run("user", "add", name, "--write", name, "--json"))
     laptop.run("topic", "create", name)
-    assert [r["by"] for r in rows(laptop.run("acl", "list", name, "--json"))] == [
+    assert [r["by"] for r in rows(laptop.run("acl", "list", name,
+                                             "--json"))] == [
         f"User:{BOSS}"]
-    laptop.add("app", added["server"], "--ca", secure.ca, "--mechanism", "PLAIN",
+    laptop.add("app", added["server"], "--ca", secure.ca, "--mechanism",
+               "PLAIN",
                user=name, password=added["password"])
     large = "x" * 300_000  # several writes of TLS
     laptop.run("produce", name, data=large, TIDEMARK_PROFILE="app")
@@ -222,7 +233,8 @@ def test_an_administrator_works_from_another_machine(secure, laptop, name):
     assert "acl why" in laptop.run("consume", name, "--profile", "app", code=1)
     for command in (("user", "list"), ("user", "add", "mine", "--superuser"),
                     ("acl", "allow", name, "all", "--cluster")):
-        assert "access denied" in laptop.run(*command, "--profile", "app", code=1)
+        assert "access denied" in laptop.run(*command, "--profile", "app",
+                                             code=1)
 
 
 def test_each_failure_to_connect_has_its_remedy(secure, laptop, start_broker):
@@ -232,7 +244,8 @@ def test_each_failure_to_connect_has_its_remedy(secure, laptop, start_broker):
     assert "not trusted" in laptop.fails(at, "--tls")
     assert "needs a login" in laptop.fails(at, *ca, user=None)
     told = laptop.fails(at, *ca, password="not it")
-    assert f'refused the login of user "{BOSS}"' in told and "not it" not in told
+    assert f'refused the login of user "{BOSS}"' in told
+    assert "not it" not in told
     # The resolver takes this for 127.0.0.1, but no certificate has the name.
     assert 'certificate is not for "127.1"' in laptop.fails(
         at.replace("127.0.0.1", "127.1"), *ca)
@@ -269,12 +282,14 @@ def test_a_default_login_stays_with_its_servers(secure, laptop, start_plain):
     seen = []
     with Proxy(other.bootstrap, {"SaslAuthenticate": seen.append}) as proxy:
         laptop.add("p", secure.bootstrap, "--no-tls")
+        both = f"{proxy.bootstrap},{secure.bootstrap}"
         for env in {"TIDEMARK_PROFILE": "p"}, {}:
-            for servers in proxy.bootstrap, f"{proxy.bootstrap},{secure.bootstrap}":
+            for servers in proxy.bootstrap, both:
                 laptop.run("topic", "list", "--server", servers, code=1, **env)
             laptop.run("profile", "use", "p")
         assert not seen
-        laptop.run("topic", "list", "--server", proxy.bootstrap, "--profile", "p")
+        laptop.run("topic", "list", "--server", proxy.bootstrap, "--profile",
+                   "p")
         assert len(seen) == 2
     laptop.add("p", secure.bootstrap, "--ca", secure.ca)
     laptop.run("topic", "list", "--server", secure.bootstrap)
@@ -285,7 +300,8 @@ def test_a_default_login_stays_with_its_servers(secure, laptop, start_plain):
         "topic", "list", "--data", other.dir(), "--profile", "p", code=2)
 
 
-def test_a_broker_must_prove_itself_and_gets_no_clear_password(laptop, start_plain):
+def test_a_broker_must_prove_itself_and_gets_no_clear_password(laptop,
+                                                               start_plain):
     def forge(answer):
         if answer["AuthBytes"].startswith(b"v="):
             answer["AuthBytes"] = b"v=" + b"A" * 86 + b"=="
@@ -317,7 +333,8 @@ def test_a_long_consume_logs_in_again(laptop, start_plain):
                {"SaslAuthenticate": shorten}) as proxy:
         laptop.add("p", proxy.bootstrap)
         with subprocess.Popen(
-                [clients.PROGRAM, "consume", "t", "--count", "2", "--profile", "p"],
+                [clients.PROGRAM, "consume", "t", "--count", "2", "--profile",
+                 "p"],
                 env=laptop.env, text=True, stdout=subprocess.PIPE) as consumer:
             try:
                 wait_for(lambda: len(logins) >= len(connections) + 2)
