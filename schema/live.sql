@@ -48,6 +48,21 @@ create temp table producers (
     last_at integer
 );
 
+create temp table audit (
+    at integer,
+    broker integer,
+    event text,
+    principal text,
+    address text,
+    client_id text,
+    request text,
+    operation text,
+    resource_type text,
+    resource text,
+    reason text,
+    count integer
+);
+
 create temp table settings (
     name text,
     value text,

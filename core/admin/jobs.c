@@ -6,6 +6,7 @@
 
 #include "admin/admin_private.h"
 #include "admin/job_input.h"
+#include "audit/audit.h"
 #include "base/units.h"
 #include "run/child.h"
 
@@ -218,6 +219,14 @@ static void job_start(struct admin_call *call)
     job->timeout_ms =
         asked_ms > 0 ? MIN(asked_ms, (int64_t)JOB_TIMEOUT_MS) : JOB_TIMEOUT_MS;
     list_init(&job->node);
+    audit_record(
+        controller_audit(call->options->controller),
+        &(struct audit_event){
+            .kind = AUDIT_QUERY,
+            .principal = call->principal->name,
+            .address = call->peer,
+            .request = str_of(call->verb->name),
+            .reason = jsontree_bytes(call->request, "query", &call->arena)});
     if (admin->jobs_running < JOBS_MAX) {
         job_run(job);
     } else if (admin->jobs_queued < JOBS_QUEUED_MAX) {

@@ -114,6 +114,10 @@ const struct admin_verb admin_live_verbs[] = {
     {"live.certificates",
      "Lists the listeners with TLS, and when their certificates expire.",
      live_certificates, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
+    {"live.audit",
+     "Lists the audit log's rows of one \"event\"; \"principal\" and \"since\" "
+     "(a time) narrow them.",
+     live_audit, ADMIN_ALL, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},
     {"live.settings",
      "Lists the settings of the broker, and where each was given.",
      live_settings, ADMIN_HERE, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},

@@ -36,6 +36,7 @@ void live_members(struct admin_call *call);
 void live_rebalances(struct admin_call *call);
 void live_rates(struct admin_call *call); /* live_members.c */
 void live_connections(struct admin_call *call);
+void live_audit(struct admin_call *call);
 void live_producers(struct admin_call *call);
 void live_problems(struct admin_call *call); /* problems.c */
 void live_certificates(struct admin_call *call);

@@ -4,6 +4,7 @@
  * alone gives no power over the cluster. */
 #include "admin/admin_private.h"
 
+#include "audit/audit.h"
 #include "base/jsonwrite.h"
 #include "base/trace.h"
 
@@ -28,6 +29,27 @@ static struct str rights_remedy(struct admin_call *call,
         STR_ARG(call->principal->name));
 }
 
+static void rights_audit(struct admin_call *call, const struct access *access)
+{
+    struct audit_event event = {.kind = AUDIT_DENIED,
+                                .principal = call->principal->name,
+                                .address = call->peer,
+                                .request = str_of(call->verb->name),
+                                .reason =
+                                    STR_LIT("only a superuser may do this")};
+
+    if (access != NULL) {
+        struct verdict verdict =
+            authorizer_decide(rights_auth(call), call->principal, access);
+
+        event.operation = str_of(acl_operation_name(access->operation));
+        event.resource_type = str_of(acl_resource_name(access->resource));
+        event.resource = access->name;
+        event.reason = verdict_text(&verdict, access, &call->arena);
+    }
+    audit_record(controller_audit(call->options->controller), &event);
+}
+
 /* Every denial ends here. access: NULL if only superusers may ask. */
 static void rights_deny(struct admin_call *call, const struct access *access)
 {
@@ -40,6 +62,7 @@ static void rights_deny(struct admin_call *call, const struct access *access)
                            STR_ARG(call->principal->name));
     struct str remedy = rights_remedy(call, access);
 
+    rights_audit(call, access);
     trace_gated(&call->admin->denials, env_now_ms(env), DENIED_LINES_A_SECOND,
                 "%s from %.*s: %.*s", call->verb->name, STR_ARG(call->peer),
                 STR_ARG(text));

@@ -7,6 +7,7 @@
 
 #include "api/lookup.h"
 #include "api/session.h"
+#include "audit/audit.h"
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "base/must.h"
@@ -136,6 +137,29 @@ static void authorize_log(const struct api_request *r,
     arena_reset(&arena);
 }
 
+static void authorize_audit(const struct api_request *r,
+                            const struct access *access,
+                            const struct verdict *verdict, bool is_enforced)
+{
+    char room[AUDIT_TEXT_BYTES_MAX];
+    struct arena arena = {0};
+
+    arena_lend(&arena, room, sizeof(room));
+    audit_record(
+        controller_audit(r->api->options.controller),
+        &(struct audit_event){
+            .kind = is_enforced ? AUDIT_DENIED : AUDIT_WOULD_DENY,
+            .principal = api_principal(r)->name,
+            .address = str_of(conn_peer(r->request->conn)),
+            .client_id = r->client_id,
+            .request = str_of(authorize_request_name(r)),
+            .operation = str_of(acl_operation_name(access->operation)),
+            .resource_type = str_of(acl_resource_name(access->resource)),
+            .resource = access->name,
+            .reason = verdict_text(verdict, access, &arena)});
+    arena_reset(&arena);
+}
+
 /* Every denial of a request passes here, also one that the mode "audit" lets
  * through. */
 static enum err authorize_deny(const struct api_request *r,
@@ -147,6 +171,7 @@ static enum err authorize_deny(const struct api_request *r,
 
     counter_add(is_enforced ? &r->counts->denied : &r->counts->would_deny, 1);
     authorize_log(r, access, verdict, is_enforced);
+    authorize_audit(r, access, verdict, is_enforced);
     return is_enforced ? authorize_err(access->resource) : ERR_NONE;
 }
 

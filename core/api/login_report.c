@@ -2,16 +2,34 @@
  * logged. */
 #include "api/session_private.h"
 
+#include "audit/audit.h"
+
 enum {
     FAILURE_LINES_A_SECOND = 10, /* of one loop */
     USER_BYTES_SHOWN = 100,
 };
+
+/* reason: NULL for a success. */
+static void login_report_audit(const struct api_request *r,
+                               enum mechanism mechanism, struct str principal,
+                               const char *reason)
+{
+    audit_record(controller_audit(r->api->options.controller),
+                 &(struct audit_event){
+                     .kind = reason == NULL ? AUDIT_LOGIN : AUDIT_LOGIN_FAILED,
+                     .principal = principal,
+                     .address = str_of(conn_peer(r->request->conn)),
+                     .client_id = r->client_id,
+                     .request = str_of(mechanism_login_name(mechanism)),
+                     .reason = str_of(reason)});
+}
 
 void login_report_success(const struct api_request *r, enum mechanism mechanism)
 {
     const struct session *session = session_of(r);
 
     counter_add(&r->counts->logins[mechanism], 1);
+    login_report_audit(r, mechanism, session->principal.name, NULL);
     conn_set_login(session->conn, session->principal.name,
                    mechanism_login_name(mechanism));
     trace(TRACE_DEBUG, "%s logged in from %s (%s)", session->name,
@@ -28,6 +46,11 @@ void login_report_failure(const struct api_request *r, enum mechanism mechanism,
         who = arena_printf(r->arena, " of \"%.*s\"", STR_ARG(user)).ptr;
     }
     counter_add(&r->counts->failed_logins[mechanism], 1);
+    login_report_audit(r, mechanism,
+                       user.len > 0
+                           ? arena_printf(r->arena, "User:%.*s", STR_ARG(user))
+                           : STR_NULL,
+                       reason);
     trace_gated(&sessions_loop_of(r)->failures,
                 env_now_ms(loop_env(conn_loop(r->request->conn))),
                 FAILURE_LINES_A_SECOND, "login%s from %s failed (%s): %s", who,

@@ -17,6 +17,7 @@ static const char *const json_kinds[] = {
     [AUTH_ADD_ACL] = "add_acl",
     [AUTH_REMOVE_ACL] = "remove_acl",
     [AUTH_SET_QUOTA] = "set_quota",
+    [AUTH_FORGET_SEALED] = "forget_sealed",
 };
 
 static const char *const json_conditions[] = {

@@ -28,6 +28,12 @@ struct seal_key {
 /* Bytes of another length give the missing key. */
 struct seal_key seal_key_of(struct str bytes);
 
+/* Null for the missing key. */
+static inline struct str seal_key_bytes(const struct seal_key *key)
+{
+    return key->id == 0 ? STR_NULL : str_sub(key->bytes, sizeof(key->bytes));
+}
+
 /* Reads the file of a data folder or a backup.
  * id: the key that is wanted, auth->seal_id.
  * Errors: ERR_NOT_FOUND, ERR_DAMAGED (also for another key), ERR_DENIED,

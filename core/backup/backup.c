@@ -11,6 +11,7 @@
 #include "backup/backup_private.h"
 
 #include "admin/ask_files.h"
+#include "auth/seal_key.h"
 #include "backup/reread.h"
 #include "base/mem.h"
 #include "client/client_topic.h"
@@ -128,6 +129,28 @@ static enum err backup_copy_meta(struct backup *b, struct state *state,
     return err;
 }
 
+/* The records matter more than the logins, so a lost key fails no backup. */
+static enum err backup_copy_key(const struct backup *b, int64_t id,
+                                struct why *why)
+{
+    const struct report *report = &b->options->report;
+    struct seal_key key;
+    struct why cause;
+
+    if (id == 0 || seal_key_read(disk_real(), b->store.folder, id, &key,
+                                 NULL) == ERR_NONE) {
+        return ERR_NONE;
+    }
+    if (ask_read_seal_key(b->options->data_folder, id, &key, &cause) !=
+        ERR_NONE) {
+        why_wrap(&cause, ERR_NOT_FOUND,
+                 "no password will work after a restore");
+        report->note(report->arg, false, SEAL_KEY_FILE, cause.text);
+        return ERR_NONE;
+    }
+    return seal_key_write(disk_real(), b->store.folder, &key, why);
+}
+
 /* Adds a partition to the run, with the files that earlier runs have of it. */
 static enum err backup_add(struct backup *b, const struct topic *topic,
                            int32_t index, struct why *why)
@@ -174,6 +197,7 @@ static enum err backup_list(struct backup *b, struct why *why)
     if (err) {
         return err;
     }
+    err = backup_copy_key(b, state.auth->seal_id, why);
     b->run.meta_index = (int64_t)state.index;
     b->jobs = mem_zalloc((size_t)topics_partitions_count(&state.topics) *
                          sizeof(*b->jobs));

@@ -80,6 +80,9 @@ static enum err recover_replay(void *arg, uint64_t index, int32_t term,
     struct state_result result = {0};
     enum err err = state_apply(&r->state, &entry, &r->rows, &result, why);
 
+    if (!str_is_null(result.seal_key)) {
+        r->key = seal_key_of(result.seal_key);
+    }
     state_result_fini(&result);
     r->replayed += err == ERR_NONE;
     return err;

@@ -9,6 +9,7 @@
 #ifndef BACKUP_RECOVER_H
 #define BACKUP_RECOVER_H
 
+#include "auth/seal_key.h"
 #include "backup/recover_core.h"
 
 /* While a data folder has this folder, its metadata is half replaced. */
@@ -55,6 +56,8 @@ struct recovery {
     struct arena arena; /* private from here on */
     struct state state;
     struct rows rows;
+    struct seal_key
+        key; /* of a replayed command; it may not be in a file yet */
     uint64_t voter_id;
     int lock_fd;
 };

@@ -155,6 +155,9 @@ enum err recover_commit(struct recovery *r, struct why *why)
 
     if (r->source != RECOVER_FROM_EARLIER) {
         err = redo_logs(disk_real(), recover_path(r, "log"), why);
+        if (!err && r->key.id != 0 && r->key.id == r->state.auth->seal_id) {
+            err = seal_key_write(disk_real(), r->options.folder, &r->key, why);
+        }
         err = err ? err : commit_write_draft(r, why);
         err = err ? err
                   : commit_move(recover_path(r, RECOVER_DRAFT),

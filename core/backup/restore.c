@@ -7,6 +7,7 @@
  * 4. Move them out, and remove restore.unfinished. */
 #include "backup/restore.h"
 
+#include "auth/seal_key.h"
 #include "backup/recover.h"
 #include "backup/reread.h"
 #include "backup/restore_logs.h"
@@ -25,6 +26,7 @@ struct restore {
     struct store store;
     struct state state;
     bool has_state;
+    struct seal_key key;
     struct arena arena;
     const char *draft; /* FOLDER/restore.unfinished */
     struct stat owner; /* of FOLDER */
@@ -81,6 +83,21 @@ static void restore_note_deleted(const struct restore *r)
     }
 }
 
+static void restore_read_key(struct restore *r)
+{
+    const struct report *report = &r->options->report;
+    int64_t id = r->state.auth->seal_id;
+    struct why why;
+
+    if (id != 0 && seal_key_read(disk_real(), r->store.folder, id, &r->key,
+                                 &why) != ERR_NONE) {
+        why_wrap(&why, ERR_NOT_FOUND,
+                 "no password will work until the data folder has a copy of "
+                 "this file from a broker");
+        report->note(report->arg, false, SEAL_KEY_FILE, why.text);
+    }
+}
+
 static enum err restore_check(struct restore *r, struct why *why)
 {
     const struct manifest *manifest = &r->store.finished;
@@ -98,6 +115,7 @@ static enum err restore_check(struct restore *r, struct why *why)
         report->note(report->arg, true, STORE_META, why->text);
     } else {
         restore_note_deleted(r);
+        restore_read_key(r);
     }
     for (size_t i = 0; i < manifest->count; i++) {
         const struct manifest_partition *p = manifest->partitions[i];
@@ -144,6 +162,7 @@ static enum err restore_clear(struct restore *r, struct why *why)
     for (; !err && entry != NULL; entry = entry->next) {
         if (strcmp(entry->name, "log") == 0 ||
             strcmp(entry->name, "quorum") == 0 ||
+            strcmp(entry->name, SEAL_KEY_FILE) == 0 ||
             strcmp(entry->name, STORE_META) == 0) {
             err = tree_remove_entry(entry, why);
         }
@@ -220,6 +239,9 @@ static enum err restore_build(struct restore *r, struct why *why)
     err = err ? err
               : db_copy_file(disk_real(), meta,
                              restore_path(r, r->draft, STORE_META), why);
+    if (!err && r->key.id != 0) {
+        err = seal_key_write(disk_real(), r->draft, &r->key, why);
+    }
     if (!err && syncfs(r->lock_fd) != 0) {
         err = why_set(why, ERR_DISK, "could not sync \"%s\": %s", r->draft,
                       strerror(errno));

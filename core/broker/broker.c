@@ -15,6 +15,7 @@
 #include "admin/admin_verbs.h"
 #include "api/report.h"
 #include "attach/internal_topics.h"
+#include "audit/audit.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
@@ -459,6 +460,12 @@ static void broker_start(void *arg)
         server->start_timer.fire = broker_turn_away;
         env_timer_set(env, &server->start_timer, START_QUEUE_MS);
     }
+    server->audit = audit_open(&(struct audit_options){
+        .loop = loops_at(server->loops, 0),
+        .data_folder = options.data_folder,
+        .retention_ms = settings->security.audit_retention_ms,
+        .reserve_bytes = options.reserve_bytes});
+    options.audit = server->audit;
     options.listeners = server->registered;
     options.listeners_count = server->registered_count;
     if (controller_open(&options, &server->controller, &why) != ERR_NONE) {

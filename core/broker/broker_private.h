@@ -35,6 +35,7 @@ struct server {
     struct net *net;
     struct budget budget;
     struct replicas *replicas;
+    struct audit *audit;
     struct controller *controller;
     struct replica_manager *replica_manager; /* freed with the controller */
     struct controller_task *internal_topics;

@@ -13,6 +13,7 @@
  * process at once. */
 #include "broker/broker_private.h"
 
+#include "audit/audit.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
@@ -57,12 +58,19 @@ static void broker_replicas_closed(void *arg)
     plugin_manager_close(server->plugins, broker_stopped, server);
 }
 
+static void broker_audit_closed(void *arg)
+{
+    struct server *server = arg;
+
+    replicas_close(server->replicas, broker_replicas_closed, server);
+}
+
 static void broker_controller_closed(void *arg)
 {
     struct server *server = arg;
 
     server->controller = NULL;
-    replicas_close(server->replicas, broker_replicas_closed, server);
+    audit_close(server->audit, broker_audit_closed, server);
 }
 
 static void broker_close_controller(struct server *server)

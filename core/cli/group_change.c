@@ -2,7 +2,6 @@
 #include "cli/group_change.h"
 
 #include "admin/ask.h"
-#include "base/escape.h"
 #include "base/jsonwrite.h"
 #include "base/map.h"
 #include "base/mem.h"
@@ -10,7 +9,6 @@
 #include "cli/cli_private.h"
 #include "cli/folder.h"
 #include "cli/group_show.h"
-#include "help/help.h"
 #include "cli/print.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -298,18 +296,6 @@ static bool group_change_agree(struct group_change *change, int *code)
     return true;
 }
 
-/* Prints the name as the operand of a command that people paste into a shell.
- * Any client can choose the name, so the shell must not run a part of it. */
-static void group_change_print_operand(struct str name)
-{
-    if (escape_safe_bytes(name) < name.len) {
-        fputs("GROUP", stdout);
-        return;
-    }
-    fputs(name.len > 0 && name.ptr[0] == '-' ? "-- " : "", stdout);
-    help_print_word(name);
-}
-
 /* It is done: says so, and how to take it back. */
 static void group_change_tell(struct group_change *change)
 {
@@ -317,7 +303,12 @@ static void group_change_tell(struct group_change *change)
            change->kind == GROUP_CHANGE_DELETE ? "deleted" : "changed",
            group_show_whose(change));
     if (change->groups->next == NULL) {
-        group_change_print_operand(change->groups->name);
+        struct str name = change->groups->name;
+        struct arena arena = {0};
+
+        fputs(name.len > 0 && name.ptr[0] == '-' ? "-- " : "", stdout);
+        fputs(print_shell_word(&arena, name, "GROUP").ptr, stdout);
+        arena_reset(&arena);
     } else {
         fputs("GROUP...", stdout);
     }

@@ -21,21 +21,6 @@ struct acl_job {
     size_t resources_count;
 };
 
-/* "shop" is short for "User:shop". */
-static struct str acl_read_principal(struct acl_job *acl, const char *text)
-{
-    struct str principal =
-        strchr(text, ':') != NULL
-            ? str_of(text)
-            : arena_printf(acl->job.args->arena, "User:%s", text);
-    struct why why = {{0}};
-
-    if (acl_check_principal(principal, &why)) {
-        security_job_misused(&acl->job, "%s", why.text);
-    }
-    return principal;
-}
-
 /* Also accepts "describe-configs" and Kafka's "DescribeConfigs". */
 static enum acl_operation acl_find_operation(const char *text)
 {
@@ -108,7 +93,7 @@ static struct acl_job acl_read(const struct args *args)
     struct acl_job acl = {.job.args = args};
 
     if (args->operand_count > 0) {
-        acl.principal = acl_read_principal(&acl, args->operands[0]);
+        acl.principal = security_job_principal(&acl.job, args->operands[0]);
     }
     acl_read_operations(&acl);
     acl_read_resources(&acl);

@@ -118,6 +118,19 @@ static const struct args_option acl_check_options[] = {
     CLI_DATA,
 };
 
+static const struct args_option acl_why_options[] = {
+    {"since", "DURATION", "how far to look back (default: 1d)"},
+    CLI_JSON,
+    CLI_DATA,
+};
+
+static const struct args_option acl_suggest_options[] = {
+    {"since", "DURATION",
+     "only the traffic of this time, e.g. 2h (default: all)"},
+    CLI_JSON,
+    CLI_DATA,
+};
+
 static const struct args_option quota_set_options[] = {
     QUOTA_ENTITY,
     {"produce", "SIZE", "bytes a second that it may write, e.g. 10MiB"},
@@ -210,6 +223,14 @@ static const struct args_command security_table[] = {
      .example = "tidemark user list",
      OPTIONS(security_list_options),
      .run = user_verb_list},
+    {.name = "user forget-passwords",
+     .about =
+         "Starts over after seal.key was lost on all brokers and in all "
+         "backups. Drops\nall passwords and the CA of tls = \"auto\". Users, "
+         "roles and ACLs stay. It is\nrefused while this broker has the key.",
+     .example = "tidemark user forget-passwords --yes",
+     OPTIONS(user_delete_options),
+     .run = user_verb_forget_passwords},
     {.name = "acl allow",
      .operands = "PRINCIPAL OPERATION...",
      .operands_min = 2,
@@ -254,6 +275,22 @@ static const struct args_command security_table[] = {
      .example = "tidemark acl check User:shop write --topic orders",
      OPTIONS(acl_check_options),
      .run = acl_verb_check},
+    {.name = "acl why",
+     .operands = "[PRINCIPAL]",
+     .operands_max = 1,
+     .about = "Lists recent denials and failed logins of all brokers, with the "
+              "command that\nwould allow each request.",
+     .example = "tidemark acl why User:shop",
+     OPTIONS(acl_why_options),
+     .run = acl_verb_why},
+    {.name = "acl suggest",
+     .operands = "[PRINCIPAL]",
+     .operands_max = 1,
+     .about = "Prints the ACLs that the recorded traffic still needs, for "
+              "config.lua. Brokers\nrecord it with security.mode = \"audit\".",
+     .example = "tidemark acl suggest --since 7d",
+     OPTIONS(acl_suggest_options),
+     .run = acl_verb_suggest},
     {.name = "quota set",
      .about =
          "Limits the bytes a second of a user or a client id. Each broker "

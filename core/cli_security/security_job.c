@@ -130,6 +130,20 @@ const struct security_row *security_job_list(struct security_job *job,
     return rows;
 }
 
+struct str security_job_principal(struct security_job *job, const char *text)
+{
+    struct str principal =
+        strchr(text, ':') != NULL
+            ? str_of(text)
+            : arena_printf(job->args->arena, "User:%s", text);
+    struct why why = {{0}};
+
+    if (acl_check_principal(principal, &why)) {
+        security_job_misused(job, "%s", why.text);
+    }
+    return principal;
+}
+
 void security_job_name_acl(struct security_job *job, struct acl *acl,
                            const char *text)
 {

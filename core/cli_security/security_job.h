@@ -48,6 +48,8 @@ const struct security_row *security_job_list(struct security_job *job,
                                              const char *member,
                                              struct str value);
 
+/* Reads an operand. "shop" is short for "User:shop". */
+struct str security_job_principal(struct security_job *job, const char *text);
 /* Sets the ACL's pattern and name. A * that is not at the end is misuse. */
 void security_job_name_acl(struct security_job *job, struct acl *acl,
                            const char *text);

@@ -449,6 +449,24 @@ int user_verb_delete(const struct args *args)
     return code;
 }
 
+int user_verb_forget_passwords(const struct args *args)
+{
+    struct security_job job = {.args = args};
+
+    security_job_add(&job, &(struct auth_change){.kind = AUTH_FORGET_SEALED});
+    security_job_confirm(
+        &job, "Drop the passwords of all users, and the cluster's CA?");
+    security_job_send(&job);
+    if (security_job_prints_json(&job)) {
+        puts("{\"forgotten\":true}");
+    } else if (security_job_prints_text(&job)) {
+        puts("dropped all passwords and the CA: set passwords with `tidemark "
+             "user "
+             "passwd` or\n`tidemark apply`, and give clients the new ca.crt");
+    }
+    return security_job_end(&job);
+}
+
 static struct str user_roles_text(const struct jsontree *row,
                                   struct arena *arena)
 {

@@ -19,6 +19,7 @@
 #include "quorum/quorum.h"
 #include "run/call.h"
 
+struct audit;
 struct controller;
 struct membership;
 struct mesh;
@@ -36,11 +37,13 @@ enum {
     CONTROLLER_PROPOSE,
     CONTROLLER_READ,
     CONTROLLER_ORPHANS,
+    CONTROLLER_SEAL_KEY, /* no body; the reply is the key, or empty */
 };
 
 struct controller_options {
     struct loops *loops;
     const char *data_folder; /* borrowed while it runs */
+    struct audit *audit;     /* borrowed while it runs; may be NULL */
     int32_t node_id;
     const struct mesh_config *peers; /* NULL, or none in it: a single node */
     struct str rack;                 /* null: none */
@@ -249,6 +252,8 @@ bool controller_may_lead(const struct controller *controller);
 bool controller_is_clustered(const struct controller *controller);
 /* The links to other brokers; idle on a single node. Any loop. */
 struct mesh *controller_mesh(const struct controller *controller);
+/* The audit log of this node, for audit_record(). Any loop. */
+struct audit *controller_audit(const struct controller *controller);
 /* The voters of the quorum. Control loop only. */
 struct membership *controller_membership(const struct controller *controller);
 

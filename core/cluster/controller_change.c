@@ -100,6 +100,7 @@ void controller_change_applied(struct controller_change *change,
 {
     change->controller->promised -= change->promised;
     controller_change_keep(change, result);
+    controller_audit_change(change);
     spread_change(change);
 }
 

@@ -88,6 +88,8 @@ static void controller_peers_request(void *arg, struct mesh_request *request)
         intake_serve(controller->intake, request);
     } else if (request->kind == CONTROLLER_READ) {
         catch_up_serve(controller, request);
+    } else if (request->kind == CONTROLLER_SEAL_KEY) {
+        seal_fetch_serve(controller, request);
     } else {
         mesh_refuse(request, ERR_UNSUPPORTED);
     }
@@ -147,6 +149,7 @@ static void controller_peers_tick(struct env_timer *timer)
     liveness_tick(controller->liveness);
     forward_review(controller->forward);
     catch_up_review(controller->catch_up);
+    seal_fetch_review(controller);
     controller_boot_next(controller);
     controller_news_waiting(controller);
     controller_stop_next(controller);
@@ -177,6 +180,7 @@ void controller_peers_start(struct controller *controller)
 void controller_peers_stop(struct controller *controller)
 {
     mesh_handle(controller->mesh, MESH_CONTROL, NULL);
+    mesh_call_end(&controller->seal_fetch.call);
     env_timer_stop(controller->env, &controller->tick);
     controller->tick.fire = NULL;
 }

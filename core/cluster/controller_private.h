@@ -8,6 +8,7 @@
 #include "cluster/forward.h"
 #include "cluster/liveness.h"
 #include "cluster/membership.h"
+#include "cluster/seal_fetch.h"
 #include "wire/control.h"
 
 struct controller_boot {
@@ -92,6 +93,7 @@ struct controller {
     struct controller_disk disk;
     struct controller_stop stop;
     struct controller_news news;
+    struct seal_fetch seal_fetch;
 
     void (*closed)(void *arg);
     void *closed_arg;
@@ -111,6 +113,9 @@ void controller_change_applied(struct controller_change *change,
 void controller_change_fail(struct controller_change *change, enum err err);
 /* The change is over: the answer travels home. */
 void controller_change_finish(struct controller_change *change);
+
+/* controller_audit.c: records an applied change that somebody has asked for. */
+void controller_audit_change(const struct controller_change *change);
 
 /* controller_watch.c: tells the watches. */
 void controller_watch_role(struct controller *controller);

@@ -144,6 +144,10 @@ static void image_out_send_chunk(struct image_out *out)
     chunk.crc = (int32_t)out->crc;
     chunk.bytes = str_sub(bytes, got);
     chunk.label = out->is_last ? out->label : STR_NULL;
+    chunk.seal_key =
+        out->is_last
+            ? seal_key_bytes(&meta_image(out->transfers->options.meta)->seal)
+            : STR_NULL;
     member_image_chunk_encode(mesh_call_begin(&out->call), 0, &chunk);
     mesh_call(out->transfers->options.mesh, &out->call);
 }
@@ -268,11 +272,18 @@ static enum err image_in_store(struct image_transfers *t,
 }
 
 static enum err image_in_install(struct image_transfers *t,
-                                 struct mesh_request *request, struct str label)
+                                 struct mesh_request *request,
+                                 const struct member_image_chunk *last)
 {
+    struct seal_key key = seal_key_of(last->seal_key);
     uint64_t index = 0;
-    enum err err = quorum_install_begin(t->quorum, label, &index);
+    enum err err = quorum_install_begin(t->quorum, last->label, &index);
 
+    if (err == ERR_NONE && key.id != 0) {
+        /* Before the tables name the key. If this fails, seal_fetch.c retries.
+         */
+        (void)!meta_store_seal(t->options.meta, &key, NULL);
+    }
     if (err == ERR_NONE) {
         env_timer_stop(t->env, &t->in.abandon);
         t->in.request = request;
@@ -306,7 +317,7 @@ static void image_in_request(void *arg, struct mesh_request *request)
         env_timer_set(t->env, &t->in.abandon, IMAGE_ABANDON_MS);
         mesh_reply(request);
     } else if (err == ERR_NONE) {
-        err = image_in_install(t, request, chunk.label);
+        err = image_in_install(t, request, &chunk);
     }
     if (err != ERR_NONE) {
         image_in_drop(t);

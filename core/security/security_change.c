@@ -3,6 +3,7 @@
  * with the winner's key. */
 #include "security/security_change.h"
 
+#include "audit/audit.h"
 #include "meta/author_core.h"
 #include "security/seal.h"
 
@@ -51,7 +52,15 @@ static enum err security_change_try(const struct security_change *change,
     enum err err = ERR_NONE;
 
     for (int32_t i = 0; i < change->changes_count && err == ERR_NONE; i++) {
-        err = auth_apply(draft, &change->changes[i], NULL, why);
+        const struct auth_change *item = &change->changes[i];
+
+        err = item->kind == AUTH_FORGET_SEALED &&
+                      controller_image(change->controller)->seal.id ==
+                          auth->seal_id
+                  ? why_set(why, ERR_INVALID_REQUEST,
+                            "this broker has not lost " SEAL_KEY_FILE
+                            ", so nothing was dropped")
+                  : auth_apply(draft, item, NULL, why);
     }
     auth_unref(draft);
     return err;
@@ -131,6 +140,51 @@ static enum err security_change_prepare(struct controller_change *inner,
     return security_change_make_command(change, env, why);
 }
 
+static void security_change_audit_one(struct audit *audit,
+                                      const struct auth_change *c)
+{
+    bool is_acl = c->kind == AUTH_ADD_ACL || c->kind == AUTH_REMOVE_ACL;
+    bool is_user = c->kind >= AUTH_ADD_USER && c->kind <= AUTH_REMOVE_ROLE;
+    struct arena arena = {0};
+    struct audit_event event = {
+        .kind = AUDIT_CHANGE,
+        .principal = c->origin.by.principal,
+        .address = c->origin.by.address,
+        .client_id = c->origin.by.client_id,
+        .request = str_of(command_name(COMMAND_CHANGE_SECURITY)),
+        .operation = str_of(acl_operation_name(ACL_ALTER)),
+        .resource_type = str_of(acl_resource_name(is_acl    ? c->acl.resource
+                                                  : is_user ? ACL_USER
+                                                            : ACL_CLUSTER)),
+        .resource = is_acl    ? acl_name_text(&c->acl, &arena)
+                    : is_user ? c->name
+                              : STR_LIT(ACL_CLUSTER_NAME),
+        .reason = auth_change_text(c, &arena)};
+
+    audit_record(audit, &event);
+    arena_reset(&arena);
+}
+
+/* Records the changes that had an effect. A cluster without security gets no
+ * audit log for the default of its mode. */
+static void security_change_audit(const struct security_change *change)
+{
+    const struct controller_change *inner = &change->change;
+    uint32_t idle = 0;
+
+    for (int32_t i = 0; i < change->changes_count; i++) {
+        const struct auth_change *c = &change->changes[i];
+
+        if (idle < inner->refusals_count &&
+            inner->refusals[idle].entry == (uint32_t)i) {
+            idle++;
+        } else if (c->kind != AUTH_SET_MODE || c->mode != AUTH_MODE_OFF ||
+                   c->origin.is_declared) {
+            security_change_audit_one(controller_audit(change->controller), c);
+        }
+    }
+}
+
 static void security_change_propose(struct security_change *change);
 
 static void security_change_done(struct controller_change *inner)
@@ -155,6 +209,7 @@ static void security_change_done(struct controller_change *inner)
     if (inner->err == ERR_NONE && !inner->check_only) {
         change->changed_count =
             change->changes_count - (int32_t)inner->refusals_count;
+        security_change_audit(change);
     }
     controller_change_end(inner);
     change->done(change);

@@ -25,6 +25,13 @@ static const struct {
     {"producers", "{\"verb\":\"live.producers\"}", ""},
     {"settings", "{\"verb\":\"live.settings\"}", ""},
     {"rebalances", "{\"verb\":\"live.rebalances\"}", ""},
+    /* A request for each event, because an answer has a limit. */
+    {"audit", "{\"verb\":\"live.audit\",\"event\":\"login\"}", ""},
+    {"audit", "{\"verb\":\"live.audit\",\"event\":\"login_failed\"}", ""},
+    {"audit", "{\"verb\":\"live.audit\",\"event\":\"denied\"}", ""},
+    {"audit", "{\"verb\":\"live.audit\",\"event\":\"would_deny\"}", ""},
+    {"audit", "{\"verb\":\"live.audit\",\"event\":\"change\"}", ""},
+    {"audit", "{\"verb\":\"live.audit\",\"event\":\"query\"}", ""},
     {"plugin_stats", "{\"verb\":\"plugin.stats\"}",
      " on conflict do update set batches = batches + excluded.batches, "
      "records = records + excluded.records, moved = moved + excluded.moved, "

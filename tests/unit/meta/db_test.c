@@ -1300,7 +1300,8 @@ static void every_kind_of_row_has_a_statement_for_its_cells(void **state)
         int parameters = 0;
 
         for (const char *at = db_statement(kind); *at != '\0'; at++) {
-            parameters += *at == '?' ? 1 : 0;
+            /* "?1" stands for the first cell, however often. */
+            parameters += *at == '?' && (at[1] != '1' || parameters == 0);
         }
         assert_int_equal(parameters, row_kind_cells(kind));
     }

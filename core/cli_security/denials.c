@@ -1,0 +1,215 @@
+/* denials.c - see denials.h. */
+#include "cli_security/denials.h"
+
+#include "auth/auth_json.h"
+#include "base/escape.h"
+#include "base/jsonwrite.h"
+#include "base/memtext.h"
+#include "base/units.h"
+
+#include <stdlib.h>
+#include <time.h>
+
+static int64_t denials_read_since(struct security_job *job,
+                                  const char *fallback)
+{
+    const char *given = args_value(job->args, "since");
+    const char *text = given != NULL ? given : fallback;
+    struct timespec now;
+    int64_t ms = 0;
+
+    if (text == NULL) {
+        return 0;
+    }
+    if (!units_duration(str_of(text), &ms) || ms <= 0) {
+        security_job_misused(
+            job, "--since: expected a duration, such as 2h, got \"%s\"", text);
+    }
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000 - MAX(ms, 0);
+}
+
+static const struct security_row *denials_ask(struct security_job *job,
+                                              enum audit_kind kind,
+                                              struct str principal,
+                                              int64_t since_ms)
+{
+    const struct security_row *rows;
+    struct memtext request;
+    FILE *out = memtext_open(&request);
+
+    fprintf(out,
+            "{\"verb\":\"live.audit\",\"event\":\"%s\",\"since\":%lld,"
+            "\"principal\":",
+            audit_kind_name(kind), (long long)since_ms);
+    jsonwrite_text(out, principal);
+    fputc('}', out);
+    rows = security_job_ask(job, memtext_get(&request));
+    memtext_free(&request);
+    return rows;
+}
+
+static struct audit_event denials_read_row(const struct jsontree *row)
+{
+    struct audit_event event = {
+        .kind = audit_kind_of(jsontree_member(row, "event")->text),
+        .at_ms = jsontree_number(row, "at"),
+        .count = jsontree_number(row, "count")};
+
+    for (enum audit_field i = 0; i < AUDIT_FIELDS; i++) {
+        struct str text = jsontree_member(row, audit_field_name(i))->text;
+
+        event.fields[i] =
+            str_is_null(text) || i == AUDIT_CLIENT_ID ? STR_LIT("") : text;
+    }
+    return event;
+}
+
+static int denials_compare_texts(const void *one, const void *other)
+{
+    const struct audit_event *a = one;
+    const struct audit_event *b = other;
+    int order = (int)a->kind - (int)b->kind;
+
+    for (int i = 0; i < AUDIT_FIELDS && order == 0; i++) {
+        order = str_cmp(a->fields[i], b->fields[i]);
+    }
+    return order;
+}
+
+static int denials_compare_times(const void *one, const void *other)
+{
+    const struct audit_event *a = one;
+    const struct audit_event *b = other;
+
+    return a->at_ms == b->at_ms  ? denials_compare_texts(a, b)
+           : a->at_ms < b->at_ms ? -1
+                                 : 1;
+}
+
+static void denials_merge(struct denials *denials)
+{
+    struct audit_event *items = denials->items;
+    size_t kept = 0;
+
+    qsort(items, denials->count, sizeof(*items), denials_compare_texts);
+    for (size_t i = 0; i < denials->count; i++) {
+        if (kept > 0 &&
+            denials_compare_texts(&items[kept - 1], &items[i]) == 0) {
+            items[kept - 1].count += items[i].count;
+            items[kept - 1].at_ms = MAX(items[kept - 1].at_ms, items[i].at_ms);
+        } else {
+            items[kept++] = items[i];
+        }
+    }
+    denials->count = kept;
+    qsort(items, kept, sizeof(*items), denials_compare_times);
+}
+
+/* user.list names a role that is a superuser as "Role:NAME". */
+static void denials_add_user(struct auth *auth, const struct jsontree *row,
+                             struct arena *arena)
+{
+    struct auth_change change = {.kind = AUTH_ADD_ROLE,
+                                 .name = jsontree_member(row, "user")->text};
+
+    for (const struct jsontree *at = jsontree_member(row, "roles")->first;
+         at != NULL; at = at->next) {
+        change.role = at->text;
+        (void)!auth_apply(auth, &change, NULL, NULL);
+    }
+    if (jsontree_member(row, "superuser")->whole != 0) {
+        bool is_role =
+            change.name.len > 5 && memcmp(change.name.ptr, "Role:", 5) == 0;
+        struct auth_superuser superuser = {
+            .principal = arena_printf(
+                arena, "%s%.*s", is_role ? "" : "User:", STR_ARG(change.name))};
+
+        auth_put(auth, AUTH_SUPERUSERS, &superuser);
+    }
+}
+
+static struct auth *denials_read_rights(struct security_job *job)
+{
+    struct auth *auth = auth_new();
+    const struct security_row *row;
+
+    for (row = security_job_list(job, "user.list", NULL, STR_NULL); row != NULL;
+         row = row->next) {
+        denials_add_user(auth, row->tree, job->args->arena);
+    }
+    for (row = security_job_list(job, "acl.list", NULL, STR_NULL); row != NULL;
+         row = row->next) {
+        struct acl acl = auth_json_read_acl(row->tree);
+
+        acl.origin.by.file = security_row_place(row->tree, job->args->arena);
+        auth_put(auth, AUTH_ACLS, &acl);
+    }
+    return auth;
+}
+
+struct denials denials_read(struct security_job *job, const char *since,
+                            bool has_logins)
+{
+    const struct args *args = job->args;
+    struct str principal = args->operand_count > 0
+                               ? security_job_principal(job, args->operands[0])
+                               : STR_NULL;
+    int64_t since_ms = denials_read_since(job, since);
+    const struct security_row *lists[AUDIT_KINDS] = {0};
+    struct denials denials = {0};
+    size_t count = 0;
+
+    for (enum audit_kind kind = has_logins ? AUDIT_LOGIN_FAILED : AUDIT_DENIED;
+         kind <= AUDIT_WOULD_DENY; kind++) {
+        lists[kind] = denials_ask(job, kind, principal, since_ms);
+        for (const struct security_row *row = lists[kind]; row != NULL;
+             row = row->next) {
+            count++;
+        }
+    }
+    denials.auth = denials_read_rights(job);
+    denials.items = arena_array(args->arena, count, sizeof(*denials.items));
+    for (int kind = 0; kind < AUDIT_KINDS && job->code == ARGS_DONE; kind++) {
+        for (const struct security_row *row = lists[kind]; row != NULL;
+             row = row->next) {
+            denials.items[denials.count++] = denials_read_row(row->tree);
+        }
+    }
+    denials_merge(&denials);
+    return denials;
+}
+
+struct access denial_access(const struct audit_event *event)
+{
+    return (struct access){acl_operation_of(event->operation),
+                           acl_resource_of(event->resource_type),
+                           event->resource};
+}
+
+struct verdict denial_decide(const struct auth *auth,
+                             const struct audit_event *event)
+{
+    struct principal principal = {.name = event->principal,
+                                  .address =
+                                      principal_parse_address(event->address)};
+    struct access access = denial_access(event);
+
+    return authorizer_decide(auth, &principal, &access);
+}
+
+/* The log has cut longer names, and JSON has replaced bytes that are not UTF-8.
+ */
+static bool denial_is_plain(struct str name)
+{
+    return name.len > 0 && name.len < ACL_TEXT_BYTES_MAX &&
+           escape_safe_bytes(name) == name.len &&
+           memchr(name.ptr, '*', name.len) == NULL &&
+           memmem(name.ptr, name.len, "\xef\xbf\xbd", 3) == NULL;
+}
+
+bool denial_has_plain_names(const struct audit_event *event)
+{
+    return denial_is_plain(event->principal) &&
+           denial_is_plain(event->resource);
+}

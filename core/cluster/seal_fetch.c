@@ -1,0 +1,69 @@
+/* seal_fetch.c - see seal_fetch.h. Only a state of feature level 8 names a key,
+ * so no older broker is ever asked. */
+#include "cluster/seal_fetch.h"
+
+#include "base/trace.h"
+#include "cluster/controller_private.h"
+
+enum { SEAL_FETCH_PAUSE_MS = 300, SEAL_FETCH_TIMEOUT_MS = 2000 };
+
+static void seal_fetch_answered(struct mesh_call *call)
+{
+    struct controller *controller =
+        container_of(call, struct controller, seal_fetch.call);
+    struct seal_fetch *fetch = &controller->seal_fetch;
+    struct seal_key key =
+        seal_key_of(call->err == ERR_NONE ? call->reply : STR_NULL);
+    struct why why;
+
+    mesh_call_end(call);
+    fetch->next_ms = env_now_ms(controller->env) + SEAL_FETCH_PAUSE_MS;
+    if (key.id == 0 || key.id != controller_state(controller)->auth->seal_id) {
+        return;
+    }
+    if (meta_store_seal(controller->meta, &key, &why) == ERR_NONE) {
+        trace(TRACE_INFO, "security: got " SEAL_KEY_FILE " from broker %d",
+              call->to);
+    } else if (!fetch->has_warned) {
+        fetch->has_warned = true;
+        trace(TRACE_WARN,
+              "security: could not store " SEAL_KEY_FILE ", will retry: %s",
+              why.text);
+    }
+}
+
+void seal_fetch_review(struct controller *controller)
+{
+    const struct image *image = controller_image(controller);
+    struct seal_fetch *fetch = &controller->seal_fetch;
+    int32_t to;
+
+    if (image->auth->seal_id == image->seal.id || image->brokers == NULL ||
+        image->brokers->count == 0 ||
+        env_now_ms(controller->env) < fetch->next_ms) {
+        return;
+    }
+    to = image->brokers
+             ->items[fetch->attempts++ % (uint32_t)image->brokers->count]
+             .id;
+    if (controller_peers_is_up(controller, to)) {
+        fetch->next_ms = INT64_MAX;
+        fetch->call = (struct mesh_call){.to = to,
+                                         .purpose = MESH_CONTROL,
+                                         .kind = CONTROLLER_SEAL_KEY,
+                                         .timeout_ms = SEAL_FETCH_TIMEOUT_MS,
+                                         .done = seal_fetch_answered};
+        mesh_call(controller->mesh, &fetch->call);
+    }
+}
+
+void seal_fetch_serve(struct controller *controller,
+                      struct mesh_request *request)
+{
+    struct str key = seal_key_bytes(&controller_image(controller)->seal);
+
+    if (!str_is_null(key)) {
+        writer_raw(mesh_reply_begin(request), key.ptr, key.len);
+    }
+    mesh_reply(request);
+}
