@@ -11,6 +11,8 @@
  * Source: KIP-107. */
 #include "api/dispatch.h"
 #include "api/lookup.h"
+#include "api/session.h"
+#include "audit/audit.h"
 #include "replica/replica.h"
 #include "wire/delete_records.h"
 
@@ -120,6 +122,25 @@ static enum err delete_records_check(const struct delete_records_item *item,
                : ERR_NONE;
 }
 
+/* A trim is no command of the metadata, so the controller does not record it.
+ */
+static void delete_records_audit(struct api_request *r, struct str topic)
+{
+    if (authorize_auth(r)->mode > AUTH_MODE_OFF) {
+        audit_record(controller_audit(r->api->options.controller),
+                     &(struct audit_event){
+                         .kind = AUDIT_CHANGE,
+                         .principal = api_principal(r)->name,
+                         .address = str_of(conn_peer(r->request->conn)),
+                         .client_id = r->client_id,
+                         .request = STR_LIT("DeleteRecords"),
+                         .operation = str_of(acl_operation_name(ACL_DELETE)),
+                         .resource_type = str_of(acl_resource_name(ACL_TOPIC)),
+                         .resource = topic,
+                         .reason = STR_LIT("delete records of a partition")});
+    }
+}
+
 static void delete_records_start(struct delete_records_item *item,
                                  struct str topic)
 {
@@ -145,6 +166,7 @@ static void delete_records_start(struct delete_records_item *item,
                       : item->offset,
         .client = (uint64_t)(uintptr_t)d->r->request->conn,
         .done = delete_records_trimmed};
+    delete_records_audit(d->r, topic);
     d->pending++;
     replica_trim(&item->trim);
 }

@@ -14,7 +14,7 @@
 
 #include <unistd.h>
 
-enum { CA_RETRY_MS = 2000, HOST_BYTES = 256 };
+enum { CA_RETRY_MS = 2000, KEY_RETRY_MS = 250, HOST_BYTES = 256 };
 
 /* The search for the CA; freed when it has ended. */
 struct broker_ca {
@@ -24,6 +24,7 @@ struct broker_ca {
     struct auth_change set_ca;
     struct env_timer retry;
     bool is_proposing;
+    bool has_complained; /* about a missing seal.key */
 };
 
 static struct env *broker_tls_env(const struct server *server)
@@ -167,6 +168,25 @@ void broker_tls_stop(struct server *server)
     }
 }
 
+/* The cluster has a CA. Without seal.key the search goes on: another broker may
+ * send that key, or `user forget-passwords` may drop the CA. */
+static void broker_tls_found(struct broker_ca *ca)
+{
+    struct server *server = ca->server;
+    const struct image *image = controller_image(server->controller);
+    bool has_key = image->seal.id != 0;
+
+    if (has_key || !ca->has_complained) {
+        broker_tls_use_ca(server, image);
+    }
+    if (has_key) {
+        broker_tls_stop(server);
+    } else {
+        ca->has_complained = true;
+        env_timer_set(broker_tls_env(server), &ca->retry, KEY_RETRY_MS);
+    }
+}
+
 /* A try has ended. The start goes on after the first one. */
 static void broker_tls_tried(struct security_change *change)
 {
@@ -180,8 +200,7 @@ static void broker_tls_tried(struct security_change *change)
     if (server->stopping) {
         broker_tls_stop(server);
     } else if (change->err == ERR_NONE) {
-        broker_tls_use_ca(server, controller_image(server->controller));
-        broker_tls_stop(server);
+        broker_tls_found(ca);
     } else {
         env_timer_set(broker_tls_env(server), &ca->retry, CA_RETRY_MS);
         trace(ready != NULL ? TRACE_ERROR : TRACE_DEBUG,
@@ -194,9 +213,8 @@ static void broker_tls_tried(struct security_change *change)
     }
 }
 
-static void broker_tls_propose(struct env_timer *timer)
+static void broker_tls_propose(struct broker_ca *ca)
 {
-    struct broker_ca *ca = container_of(timer, struct broker_ca, retry);
     struct server *server = ca->server;
     struct tls_pair pair;
     struct why why;
@@ -217,23 +235,35 @@ static void broker_tls_propose(struct env_timer *timer)
     security_change_start(&ca->change);
 }
 
+static void broker_tls_try(struct env_timer *timer)
+{
+    struct broker_ca *ca = container_of(timer, struct broker_ca, retry);
+    struct server *server = ca->server;
+    void (*ready)(struct server *) = ca->ready;
+
+    if (str_is_null(
+            controller_image(server->controller)->auth->ca_certificate)) {
+        broker_tls_propose(ca);
+        return;
+    }
+    ca->ready = NULL;
+    broker_tls_found(ca);
+    if (ready != NULL) {
+        ready(server);
+    }
+}
+
 void broker_tls_start(struct server *server,
                       void (*ready)(struct server *server))
 {
-    const struct image *image = controller_image(server->controller);
-
     if (!broker_tls_needs_ca(server->settings) || server->stopping) {
         ready(server);
-    } else if (!str_is_null(image->auth->ca_certificate)) {
-        broker_tls_use_ca(server, image);
-        ready(server);
-    } else {
-        server->ca = MEM_NEW(struct broker_ca);
-        *server->ca = (struct broker_ca){.server = server,
-                                         .ready = ready,
-                                         .retry = {.fire = broker_tls_propose}};
-        broker_tls_propose(&server->ca->retry);
+        return;
     }
+    server->ca = MEM_NEW(struct broker_ca);
+    *server->ca = (struct broker_ca){
+        .server = server, .ready = ready, .retry = {.fire = broker_tls_try}};
+    broker_tls_try(&server->ca->retry);
 }
 
 void broker_tls_tell_next_step(const struct server *server)
