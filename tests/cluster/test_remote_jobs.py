@@ -11,7 +11,8 @@ from secure import PASSWORD, Remote, connect_tls, log_in
 
 CONFIG = """topics = {
   mails = { partitions = 3, replication_factor = 1, serializers = {
-    { "redact", mask = { "to" }, on = "fetch", except = { "Role:support" } } } },
+    { "redact", mask = { "to" }, on = "fetch",
+      except = { "Role:support" } } } },
   wages = { partitions = 3, replication_factor = 1, partitioner = "first" },
 }"""
 
@@ -41,7 +42,8 @@ def test_ci_applies_plugins_and_reads_records_of_all_brokers(secure):
     ci = Remote(secure.folder / "ci", first.bootstrap, ca, "ci")
     (ci.folder / "config.lua").write_text(CONFIG)
     (ci.folder / "plugins").mkdir()
-    (ci.folder / "plugins/first.lua").write_text("return function() return 0 end")
+    (ci.folder / "plugins/first.lua").write_text(
+        "return function() return 0 end")
     assert ci.run("plan", code=2) == ci.run("plan", "--data", first.data)
     ci.run("apply", "--yes", code=0)
     ci.run("plan", code=0)
@@ -56,7 +58,7 @@ def test_ci_applies_plugins_and_reads_records_of_all_brokers(secure):
             until("the partition takes records", lambda p=p, raw=raw: produce(
                 raw, "mails", batch([b'{"to":"a@b.c"}'], timestamp=hour_ago),
                 partition=p["partition"])["ErrorCode"] == 0)
-    query = "select distinct partition, decoded from records where topic = 'mails'"
+    query = "select partition, decoded from records where topic = 'mails'"
     assert ci.rows(query) == [{"partition": p, "decoded": '{"to":"a@b.c"}'}
                               for p in range(3)]
     assert "a@b.c" not in first.cli("sql", query).stdout

@@ -35,7 +35,8 @@ topics = {
 def add_plugins(folder):
     (folder / "plugins/lib").mkdir(parents=True)
     (folder / "plugins/pseudonym.lua").write_text(PSEUDONYM)
-    (folder / "plugins/lib/last.lua").write_text("return function(n) return n - 1 end")
+    (folder / "plugins/lib/last.lua").write_text(
+        "return function(n) return n - 1 end")
     (folder / "plugins/last.lua").write_text(
         'local last = require "lib.last"\n'
         "return function(key, all) return last(#all) end")
@@ -69,7 +70,8 @@ def site(tmp_path_factory):
 
 
 def test_plan_apply_and_export_equal_the_local_ones(site):
-    site.write('topics = { more = { partitions = env("COUNT", 2) } }', "more.lua")
+    site.write('topics = { more = { partitions = env("COUNT", 2) } }',
+               "more.lua")
     site.write("""
         include "more.lua"
         include "absent/*.lua"
@@ -110,14 +112,16 @@ def test_errors_equal_the_local_ones(site, text):
 def test_a_saved_plan_is_the_same_file_and_goes_stale(site):
     site.write("topics = { saved = { partitioner = 'last' } }")
     site.ci.run("plan", "--out", "remote.plan", code=2)
-    site.ci.run("plan", "--out", "local.plan", "--data", site.secure.data, code=2)
+    site.ci.run("plan", "--out", "local.plan", "--data", site.secure.data,
+                code=2)
     assert (site.ci.folder / "remote.plan").read_text() == (
         site.ci.folder / "local.plan").read_text()
     site.ci.run("apply", "local.plan", code=0)
     assert "the saved plan is stale" in site.both("apply", "remote.plan")[2]
 
     with site.secure.connect(BOSS) as raw:
-        append(raw, "saved", batch([b"old"], timestamp=int(time.time() - 3600) * 1000))
+        append(raw, "saved", batch(
+            [b"old"], timestamp=int(time.time() - 3600) * 1000))
     site.write("strict = true\ntopics = { saved = { partitioner = 'last', "
                "config = { ['retention.ms'] = 1000 } } }")
     assert "would delete records" in site.both("apply", "--yes")[2]
@@ -139,14 +143,16 @@ def test_ci_needs_no_key_or_secret_of_the_broker(site):
 def test_a_plugin_gets_only_the_secrets_of_the_brokers_config(site):
     other = site.home / "other.key"
     for key in ('secret "env:OTHER"', 'secret "file:other.key"',
-                f'{{ ["$secret"] = "file:{other}" }}', f'secret "file:{other}"'):
+                f'{{ ["$secret"] = "file:{other}" }}',
+                f'secret "file:{other}"'):
         site.write("topics = { d = { serializers = { "
                    f'{{ "pseudonym", key = {key} }} }} }} }}')
         error = site.ci.run("apply", "--yes", code=1)[2]
         assert "config.lua:1" in error and "the broker's own config" in error
 
     site.ci.run("plan", "--out", "d.plan", "--data", site.secure.data, code=2)
-    assert "the broker's own config" in site.ci.run("apply", "d.plan", code=1)[2]
+    assert "the broker's own config" in site.ci.run(
+        "apply", "d.plan", code=1)[2]
     load = {"verb": "plugin.load", "topic": "d", "partitions": 1,
             "stage": "serializer",
             "options": json.dumps({"key": {"$secret": f"file:{other}"}}),
@@ -165,8 +171,8 @@ def test_a_plugin_gets_only_the_secrets_of_the_brokers_config(site):
 
 def test_plan_needs_alter_and_export_falls_back_to_kafkas_requests(site):
     site.secure.add_user("ann")
-    site.secure.run("acl", "allow", "User:ann", "describe", "--topic", "a")
-    site.secure.run("acl", "allow", "User:ann", "describe_configs", "--topic", "a")
+    for operation in ("describe", "describe_configs"):
+        site.secure.run("acl", "allow", "User:ann", operation, "--topic", "a")
     ann = site.secure.remote("ann")
     (ann.folder / "config.lua").write_text("topics = {}")
     assert "User:ann needs alter on the cluster" in ann.run("plan", code=1)[2]
@@ -179,7 +185,8 @@ def test_ci_declares_users_and_the_broker_reads_no_password(site):
     (site.ci.folder / "shop.pw").touch(0o600)
     site.write("""security = {
         users = { shop = { password = secret "file:shop.pw" } },
-        acls = { { principal = "User:shop", topic = "a", allow = { "write" } } } }""")
+        acls = { { principal = "User:shop", topic = "a",
+                   allow = { "write" } } } }""")
     for password in ("the first password", "the second password"):
         (site.ci.folder / "shop.pw").write_text(password)
         assert site.both("plan", "--out", "users.plan")[0] == 2

@@ -22,7 +22,8 @@ CONFIG = """
 topics = {
   orders = { partitions = 2, config = { ["retention.ms"] = 1000000000 } },
   ["orders.masked"] = { serializers = {
-    { "redact", mask = { "email" }, on = "fetch", except = { "Role:support" } } } },
+    { "redact", mask = { "email" }, on = "fetch",
+      except = { "Role:support" } } } },
   wages = { config = { ["retention.ms"] = 1000000000 },
              serializers = { { "redact", mask = { "email" } } } },
 }
@@ -93,7 +94,8 @@ def is_job(pid):
 
 
 @pytest.mark.parametrize("args", [
-    ["select name, created_at from topics; select max(committed_at) from offsets"],
+    ["select name, created_at from topics; "
+     "select max(committed_at) from offsets"],
     ["--json", "select 0.1, 1e999, -9223372036854775808, null, '', x'', "
      "x'ff00' as b, cast(x'ff' as text) as t, 'a' || char(0, 27, 10) as c"],
     ["--csv", "select * from records where topic = 'orders'"],
@@ -113,7 +115,8 @@ def test_the_output_equals_the_local_one(shop, args):
 def test_each_table_has_a_rule_and_hides_other_topics_and_groups(shop):
     queries = [f"select * from {table};" for table in tables(shop)]
     shown = {user: "".join(
-        shop.users[user].run("sql", "--csv", "".join(queries[i:i + 16]), code=0)[1]
+        shop.users[user].run(
+            "sql", "--csv", "".join(queries[i:i + 16]), code=0)[1]
         for i in range(0, len(queries), 16)) for user in (BOSS, "ops")}
     for name in ("wages-gone", "wages-group", "wages-live", "__lanes.wages"):
         assert name in shown[BOSS]
@@ -135,8 +138,8 @@ def test_an_analyst_needs_no_right_on_the_cluster(shop):
         "select record_time('wages', 0, 0) as a, "
         "live_high_watermark('wages', 0) as b, "
         "live_group_state('wages-live') as c, live_group_ids() as d, "
-        "(select count(*) from main.topics where name glob '*wages*') as e") == [
-        {"a": None, "b": None, "c": "Empty", "d": '["billing-live"]', "e": 0}]
+        "(select count(*) from main.topics where name glob '*wages*') as e"
+    ) == [{"a": None, "b": None, "c": "Empty", "d": '["billing-live"]', "e": 0}]
     history = "select distinct name from topic_history order by 1"
     assert ann.rows(history) == [{"name": "retention.ms"}, {"name": "topic"}]
     assert {"name": "serializers"} in shop.users["ops"].rows(history)
@@ -163,7 +166,8 @@ def test_not_even_a_superuser_gets_sealed_keys(shop):
 def test_records_need_read_and_masked_records_need_more(shop):
     def read(user, topic, code=1):
         return "".join(shop.users[user].run(
-            "sql", f"select value, decoded from records where topic = '{topic}'",
+            "sql",
+            f"select value, decoded from records where topic = '{topic}'",
             code=code)[1:])
 
     assert "a@b.c" in read("ann", "orders", 0)
@@ -173,7 +177,8 @@ def test_records_need_read_and_masked_records_need_more(shop):
     assert 'needs read on topic "orders.dlq"' in read("ops", "orders.dlq")
     assert "needs alter on the cluster" in read("ann", "orders.masked")
     assert "a@b.c" not in shop.users["ann"].run(
-        "sql", "select value from records where topic = 'orders.dlq' || char(0)")[1]
+        "sql",
+        "select value from records where topic = 'orders.dlq' || char(0)")[1]
     assert read("ops", "orders.masked", 0).count("a@b.c") == 2  # has the role
     assert read(BOSS, "orders.masked", 0).count("a@b.c") == 1
 
@@ -224,8 +229,9 @@ def endless(secure, user, count=1):
 def test_a_job_inherits_nothing_and_ends_with_its_caller(shop):
     with endless(shop, shop.users["ann"]) as ([caller], [job]):
         process = pathlib.Path(f"/proc/{job}")
-        assert {v.split("=")[0] for v in (process / "environ").read_text().split(
-            "\0")} <= {"", "TZ", "LD_LIBRARY_PATH"}
+        variables = (process / "environ").read_text().split("\0")
+        assert {v.split("=")[0] for v in variables} <= {
+            "", "TZ", "LD_LIBRARY_PATH"}
         assert (process / "cmdline").read_text() == "tidemark\0--job\0"
         ours = {os.readlink(fd) for fd in (process / "fd").iterdir()}
         assert not [f for f in ours if "quorum" in f or "anon_inode" in f]
