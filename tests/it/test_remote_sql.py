@@ -113,7 +113,9 @@ def test_the_output_equals_the_local_one(shop, args):
 
 
 def test_each_table_has_a_rule_and_hides_other_topics_and_groups(shop):
-    queries = [f"select * from {table};" for table in tables(shop)]
+    # The text of another user's query may name anything.
+    queries = [f"select * from {table};".replace(
+        "audit;", "audit where event != 'query';") for table in tables(shop)]
     shown = {user: "".join(
         shop.users[user].run(
             "sql", "--csv", "".join(queries[i:i + 16]), code=0)[1]
@@ -148,12 +150,19 @@ def test_an_analyst_needs_no_right_on_the_cluster(shop):
 
 @pytest.mark.parametrize("table, right", [
     ("brokers", "describe"), ("main.acls", "describe"), ("settings", "alter"),
-    ("plugin_files", "alter"),
+    ("plugin_files", "alter"), ("audit", "alter"),
     *(pytest.param(t, "alter", marks=pytest.mark.slow) for t in OF_PLUGINS)])
 def test_other_tables_need_a_right_on_the_cluster(shop, table, right):
     error = shop.users["ann"].run(
         "sql", f"select count(*) from {table}", code=1)[2]
     assert f"User:ann needs {right} on the cluster" in error
+
+
+def test_a_denied_query_is_explained_by_acl_why(shop):
+    shop.users["ann"].run(
+        "sql", "select * from records where topic = 'prices'", code=1)
+    assert "acl allow User:ann read --topic prices" in shop.run(
+        "acl", "why", "User:ann")
 
 
 def test_not_even_a_superuser_gets_sealed_keys(shop):

@@ -110,7 +110,7 @@ static int world_open(void **state)
     }
     assert_int_equal(sqlite3_exec(w->writer, stored, NULL, NULL, NULL),
                      SQLITE_OK);
-    w->source = (struct sql_source){w->folder, world_ask, w};
+    w->source = (struct sql_source){w->folder, world_ask, w, false};
     w->then = "";
     assert_int_equal(sql_open(&options, &w->sql, &w->mistake.why), ERR_NONE);
     w->out = open_memstream(&w->text, &w->bytes);
