@@ -42,6 +42,7 @@ const char *scram_name(enum scram_mechanism mechanism);
 /* 32 or 64: the size of a key, and of a salted password. */
 size_t scram_key_bytes(enum scram_mechanism mechanism);
 
+/* Borrowed from the keys. */
 static inline struct str scram_salt(const struct scram_keys *keys)
 {
     return str_sub(keys->salt, keys->salt_bytes);

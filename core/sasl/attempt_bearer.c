@@ -9,7 +9,7 @@
 #include "sasl/attempt_private.h"
 
 #include "sasl/issuer.h"
-#include "sasl/message_core.h"
+#include "sasl/initial_core.h"
 
 struct bearer_login {
     struct env *env;
@@ -134,7 +134,7 @@ void attempt_step_bearer(struct attempt *attempt, struct str message)
 
     if (attempt->issuer == NULL) {
         attempt_refuse(attempt, "the broker's config has no security.oauth");
-    } else if (!message_read_bearer(message, &login->identity, &login->token)) {
+    } else if (!initial_read_bearer(message, &login->identity, &login->token)) {
         attempt_refuse(attempt, "the OAUTHBEARER message has no bearer token");
     } else {
         login->env = loop_env(loop_current());

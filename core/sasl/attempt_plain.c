@@ -5,7 +5,7 @@
  * tried. A failure always costs both, whether or not the user exists. */
 #include "sasl/attempt_private.h"
 
-#include "sasl/message_core.h"
+#include "sasl/initial_core.h"
 
 struct plain_login {
     struct str password; /* in the client's message */
@@ -75,7 +75,7 @@ void attempt_step_plain(struct attempt *attempt, struct str message)
     struct plain_login *login = ARENA_NEW(&attempt->arena, struct plain_login);
     struct str user;
 
-    if (!message_read_plain(message, &user, &login->password)) {
+    if (!initial_read_plain(message, &user, &login->password)) {
         attempt_refuse(attempt, "the PLAIN message lacks the user name or "
                                 "the password, or names two different users");
         return;

@@ -20,6 +20,7 @@ void attempt_judge_password(struct attempt *attempt);
 void attempt_check(struct attempt *attempt, void (*run)(struct check *check),
                    void (*done)(struct check *check));
 
+/* The attempt that the check is part of. */
 static inline struct attempt *attempt_of(struct check *check)
 {
     return container_of(check, struct attempt, check);

@@ -19,10 +19,12 @@ struct issuer_options {
 
 struct issuer;
 
+/* Fetches nothing yet. */
 struct issuer *issuer_open(const struct issuer_options *options);
 /* No login may be running. issuer: NULL is accepted. */
 void issuer_close(struct issuer *issuer);
 
+/* Borrowed as long as the issuer. */
 const struct claims_rules *issuer_rules(const struct issuer *issuer);
 /* Gives a reference. NULL: no fetch has succeeded yet. */
 struct jwks *issuer_keys(struct issuer *issuer);

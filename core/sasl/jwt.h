@@ -32,6 +32,7 @@ MUST_USE enum err jwt_verify(const struct jwt *jwt, const struct jwks *keys,
  * Errors: ERR_INVALID (the text is not a key set). */
 MUST_USE enum err jwks_parse(struct str text, struct jwks **out,
                              struct why *why);
+/* The number of usable keys. */
 size_t jwks_count(const struct jwks *keys);
 /* keys: both accept NULL. */
 struct jwks *jwks_ref(struct jwks *keys);

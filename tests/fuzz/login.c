@@ -5,7 +5,7 @@
 #include "base/scram.h"
 #include "sasl/claims.h"
 #include "sasl/jwt.h"
-#include "sasl/message_core.h"
+#include "sasl/initial_core.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 
@@ -103,10 +103,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 
     fuzz_scram(input, &arena);
     fuzz_scram_client(input, &arena);
-    if (message_read_plain(input, &name, &secret)) {
+    if (initial_read_plain(input, &name, &secret)) {
         must(name.len > 0 && secret.ptr + secret.len == input.ptr + input.len);
     }
-    if (message_read_bearer(input, &name, &secret)) {
+    if (initial_read_bearer(input, &name, &secret)) {
         fuzz_token(secret, &arena);
     }
     fuzz_json(input, &arena);

@@ -4,14 +4,22 @@ import uuid
 
 import pytest
 
-from clients import JAVA
+from clients import JAVA, OURS
 from secure import (BOSS, PASSWORD, LoginFailed, properties,  # noqa: F401
                     secure, upsertion, wait_for)
 from test_console import CONFIGS, tool
+from wire import Connection
 
 # ruff: noqa: F811
 UNSUPPORTED_MECHANISM, NOT_FOUND, DUPLICATE, UNACCEPTABLE = 33, 91, 92, 93
 CLUSTER_AUTHORIZATION_FAILED = 31
+
+
+@pytest.fixture
+def raw(bootstrap, start_broker):
+    """Other tests expect no users on the broker that all share."""
+    with Connection(start_broker().bootstrap if OURS else bootstrap) as own:
+        yield own
 
 
 @pytest.fixture
@@ -50,6 +58,7 @@ def test_passwords_are_set_described_and_deleted(raw, name):
 
 
 def test_users_fail_one_by_one(raw, name):
+    assert alter(raw, upsertion("both")) == {"both": 0}
     assert alter(
         raw, upsertion(""), upsertion("few", Iterations=4095),
         upsertion("many", Iterations=16385), upsertion("odd", Mechanism=3),
@@ -60,7 +69,6 @@ def test_users_fail_one_by_one(raw, name):
             "none": NOT_FOUND, name: 0}
     wait_for(lambda: describe(raw, name, "twice") == {
         name: [(2, 4096)], "twice": NOT_FOUND})
-    assert alter(raw, deletions=[(name, 2)]) == {name: 0}
 
 
 @pytest.mark.ours

@@ -51,7 +51,8 @@ def rows(secure, query):
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)
 def test_one_password_serves_each_mechanism(secure, mechanism):
-    name, password = f"a,b=c {mechanism} \u00fc", "p\u00e4ss \u2168 \u00ad,=\u2603"
+    name = f"a,b=c {mechanism} \u00fc"
+    password = "p\u00e4ss \u2168 \u00ad,=\u2603"
     secure.add_user(name, password=password)
     with secure.connect(name, password, mechanism,
                         client_id=mechanism) as connection:
@@ -296,9 +297,11 @@ def test_a_client_certificate_is_a_login(start_secure, tmp_path):
     own = keys.certificate(tmp_path, "broker", "127.0.0.1")
     own.chmod(0o600)
     client = keys.certificate(tmp_path, "till-7")
-    settings = {"listeners.1.tls.cert": own, "listeners.1.tls.key": f"file:{own}",
+    settings = {"listeners.1.tls.cert": own,
+                "listeners.1.tls.key": f"file:{own}",
                 "listeners.1.tls.client_ca": client}
-    query = "select principal, mechanism from connections where client_id = 'raw'"
+    query = ("select principal, mechanism from connections "
+             "where client_id = 'raw'")
     secure = start_secure(**settings, **{"listeners.1.sasl": "false"}, ca=own)
     with secure.connect(cert=client) as connection:
         assert is_served(connection)
@@ -311,13 +314,15 @@ def test_a_client_certificate_is_a_login(start_secure, tmp_path):
 
 
 def test_logins_are_counted_and_a_flood_stops_no_client(start_secure):
-    secure = start_secure(**{"listeners.2.name": "HTTP", "listeners.2.http": "true",
+    secure = start_secure(**{"listeners.2.name": "HTTP",
+                             "listeners.2.http": "true",
                              "listeners.2.bind": "127.0.0.1:0"})
     port = re.search(r"HTTP at \S+:(\d+),", secure.broker.log())[1]
+    url = f"http://127.0.0.1:{port}/metrics"
 
     def counts():
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with direct.open(f"http://127.0.0.1:{port}/metrics", timeout=60) as page:
+        with direct.open(url, timeout=60) as page:
             return page.read().decode()
 
     with secure.connect(BOSS, mechanism="PLAIN") as served:

@@ -1,10 +1,10 @@
-/* message_core.c - see message_core.h. */
-#include "sasl/message_core.h"
+/* initial_core.c - see initial_core.h. */
+#include "sasl/initial_core.h"
 
 enum { BEARER_SEPARATOR = 1 };
 
 /* Takes the text before the separator, and drops the separator. */
-static bool message_take(struct str *text, char separator, struct str *out)
+static bool initial_take(struct str *text, char separator, struct str *out)
 {
     const char *at =
         text->len == 0 ? NULL : memchr(text->ptr, separator, text->len);
@@ -18,7 +18,7 @@ static bool message_take(struct str *text, char separator, struct str *out)
 }
 
 /* Drops a prefix, in whatever case the text has its letters. */
-static bool message_skip(struct str *text, struct str prefix)
+static bool initial_skip(struct str *text, struct str prefix)
 {
     if (text->len < prefix.len) {
         return false;
@@ -34,13 +34,13 @@ static bool message_skip(struct str *text, struct str prefix)
     return true;
 }
 
-bool message_read_plain(struct str message, struct str *user,
+bool initial_read_plain(struct str message, struct str *user,
                         struct str *password)
 {
     struct str identity;
 
-    if (!message_take(&message, 0, &identity) ||
-        !message_take(&message, 0, user)) {
+    if (!initial_take(&message, 0, &identity) ||
+        !initial_take(&message, 0, user)) {
         return false;
     }
     *password = message;
@@ -49,19 +49,19 @@ bool message_read_plain(struct str message, struct str *user,
            (identity.len == 0 || str_eq(identity, *user));
 }
 
-bool message_read_bearer(struct str message, struct str *identity,
+bool initial_read_bearer(struct str message, struct str *identity,
                          struct str *token)
 {
     struct str pair;
 
-    if (!message_skip(&message, STR_LIT("n,")) ||
-        !message_take(&message, ',', identity) ||
-        (identity->len > 0 && !message_skip(identity, STR_LIT("a=")))) {
+    if (!initial_skip(&message, STR_LIT("n,")) ||
+        !initial_take(&message, ',', identity) ||
+        (identity->len > 0 && !initial_skip(identity, STR_LIT("a=")))) {
         return false;
     }
-    while (message_take(&message, BEARER_SEPARATOR, &pair)) {
-        if (message_skip(&pair, STR_LIT("auth=bearer "))) {
-            while (message_skip(&pair, STR_LIT(" "))) {
+    while (initial_take(&message, BEARER_SEPARATOR, &pair)) {
+        if (initial_skip(&pair, STR_LIT("auth=bearer "))) {
+            while (initial_skip(&pair, STR_LIT(" "))) {
             }
             *token = pair;
             return pair.len > 0;
