@@ -1,0 +1,73 @@
+"""Every broker of a cluster has the sealing key, the CA and the users."""
+import ssl
+
+import pytest
+
+import secure
+from cluster import until
+from secure import PASSWORD, LoginFailed
+from test_membership import commit_until_the_log_is_cut
+
+
+def add_secure_listener(node):
+    node.secure = node.network.address()
+    node.settings |= {"listeners.2.name": "APPS", "listeners.2.sasl": "true",
+                      "listeners.2.bind": node.secure, "listeners.2.tls": "auto"}
+
+
+def start_secure(new_cluster, volume_bytes=None):
+    """The brokers start at once, so they race to create the key and the CA."""
+    cluster = new_cluster(config='security = { mode = "audit" }')
+    for node in cluster:
+        add_secure_listener(node)
+        node.spawn(**({"FULL_FOLDER": node.disk, "FULL_BYTES": volume_bytes}
+                      if volume_bytes else {}))
+    cluster.wait_brokers()
+    cluster[1].cli("user", "add", "shop", "--password-file", "-", data=PASSWORD)
+    return cluster
+
+
+def wait_login(node, ca):
+    def logs_in():
+        try:
+            with secure.connect_tls(node.secure, ca) as connection:
+                secure.log_in(connection, "shop")
+        except (ssl.SSLError, LoginFailed):
+            return False
+        return True
+    until(f"a login at broker {node.id}", logs_in)
+
+
+def test_brokers_share_the_key_and_get_it_back(new_cluster):
+    cluster = start_secure(new_cluster)
+    ca = cluster[1].data / "ca.crt"
+    for node in cluster:
+        wait_login(node, ca)
+    key = (cluster[1].data / "seal.key").read_bytes()
+    cluster[2].stop()
+    (cluster[2].data / "seal.key").unlink()
+    cluster.start()
+    wait_login(cluster[2], ca)
+    cluster[2].wait_says("got seal.key from broker")
+    assert [(n.data / "seal.key").read_bytes() for n in cluster] == [key] * 3
+    assert cluster[1].cli("sql", "--csv", "select distinct broker from audit "
+                          "where event = 'login' order by 1"
+                          ).stdout.split() == ["broker", "1", "2", "3"]
+
+
+@pytest.mark.slow
+def test_a_snapshot_and_a_recovery_bring_the_key(new_cluster):
+    cluster = start_secure(new_cluster, 200 << 20)  # it keeps few old entries
+    commit_until_the_log_is_cut(cluster, cluster.create("t", 12))
+    node = cluster[3]
+    node.lose_disk()
+    cluster.start()
+    node.wait_says("installed a snapshot")
+    wait_login(node, cluster[1].data / "ca.crt")
+    assert "got seal.key" not in node.log.read_text()
+    for one in cluster:
+        one.kill()
+    node.cli("cluster", "recover", "--data", node.data, "--yes")
+    cluster.configure('security = { mode = "audit" }', peers=[])
+    cluster.start(node)
+    wait_login(node, cluster[1].data / "ca.crt")

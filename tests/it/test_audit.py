@@ -1,0 +1,151 @@
+"""The table audit, `acl why` and `acl suggest`."""
+import json
+import pathlib
+import shlex
+
+import pytest
+
+import calls
+from records import batch
+from secure import (BOSS, PASSWORD, LoginFailed, secure,  # noqa: F401
+                    start_secure, wait_for)
+from wire import Connection
+
+pytestmark = pytest.mark.ours
+TOPIC_DENIED = 29
+
+
+def rows(broker, query):
+    return [tuple(json.loads(line).values())
+            for line in broker.run("sql", "--json", query).splitlines()]
+
+
+def produce(connection, topic):
+    return calls.produce(connection, topic, batch([b"x"]))["ErrorCode"]
+
+
+def describe_group(connection, group):
+    connection.call("DescribeGroups", 5, Groups=[group])
+
+
+def test_logins_denials_and_changes_are_recorded(secure):
+    secure.add_user("ann")
+    with secure.connect(BOSS) as connection:
+        calls.create(connection, "wages")
+        calls.delete(connection, "wages")
+    for _ in range(3):
+        with pytest.raises(LoginFailed):
+            secure.connect("ann", "a wrong password")
+        with secure.connect("ann") as connection:
+            assert produce(connection, "wages") == TOPIC_DENIED
+    assert rows(secure, """
+        select event, broker, address, request, operation, resource,
+            sum(count) as events, count(*) < 3 as merged
+        from audit where principal = 'User:ann' group by event""") == [
+        ("denied", 1, "127.0.0.1", "Produce", "write", "wages", 3, 1),
+        ("login", 1, "127.0.0.1", "SCRAM-SHA-256", None, None, 3, 1),
+        ("login_failed", 1, "127.0.0.1", "SCRAM-SHA-256", None, None, 3, 1)]
+    assert rows(secure, """
+        select operation, principal from audit
+        where event = 'change' and resource = 'wages' order by 1""") == [
+        ("create", "User:boss"), ("delete", "User:boss")]
+    assert ('add user "ann"',) in rows(secure, "select reason from audit")
+    everything = secure.run("sql", "--json", "select * from audit")
+    assert PASSWORD not in everything and "wrong password\"" not in everything
+
+
+def test_queries_from_another_machine_are_recorded(secure):
+    secure.add_user("analyst")
+    remote = secure.remote("analyst")
+    remote.run("sql", "select 42", code=0)
+    assert "alter" in remote.run("sql", "select * from audit", code=1)[2]
+    assert "alter" in remote.run("acl", "why", code=1)[2]
+    assert ("query", "sql", "select 42") in rows(secure, """
+        select event, request, reason from audit
+        where principal = 'User:analyst'""")
+    assert "acl allow User:analyst alter --cluster\n" in secure.run(
+        "acl", "why", "analyst")
+
+
+def test_the_remedies_of_acl_why_work(secure):
+    secure.add_user("shop", "--write", "secret")
+    secure.run("acl", "deny", "User:shop", "all", "--topic", "sec*")
+    assert "no denials" in secure.run("acl", "why", "User:shop")
+    with secure.connect("shop") as connection:
+        assert produce(connection, "pay") == TOPIC_DENIED
+        assert produce(connection, "pay") == TOPIC_DENIED
+        assert produce(connection, "secret") == TOPIC_DENIED
+        for group in "it's $(x)", "-v", "*", "a\nb":
+            describe_group(connection, group)
+        told = secure.run("acl", "why", "User:shop")
+        assert ('  2 x  Produce from 127.0.0.1: no ACL allows write on topic '
+                '"pay"\n       -> tidemark acl allow User:shop write '
+                '--topic pay\n') in told
+        remedies = [shlex.split(line, comments=True)[2:]
+                    for line in told.splitlines() if line.startswith("  ")]
+        assert len(remedies) == 4 and len(told.splitlines()) == 10, told
+        for words in remedies:
+            secure.run(*words)
+        assert produce(connection, "pay") != TOPIC_DENIED
+        assert produce(connection, "secret") != TOPIC_DENIED
+    assert {row["resource"]: row["remedy"] for row in map(
+        json.loads, secure.run("acl", "why", "shop", "--json").splitlines())
+            } == {**dict.fromkeys(("pay", "secret", "it's $(x)", "-v"),
+                                  "this is allowed now"),
+                  "*": None, "a\nb": None}
+    assert "expected a duration" in secure.run(
+        "acl", "why", "--since", "monday", code=2)
+
+
+def test_suggested_acls_can_be_applied(start_secure):
+    broker = start_secure(**{"security.mode": "audit"})
+    broker.add_user("app")
+    sly = '" }, { principal = "User:app", cluster = true } --\\'
+    with broker.connect(BOSS) as connection:
+        calls.create(connection, "orders")
+    with broker.connect("app") as connection:
+        calls.topic_id(connection, "orders")
+        calls.producer_id(connection)
+        assert produce(connection, "orders") == 0
+        calls.fetch(connection, "orders")
+        describe_group(connection, sly)
+        describe_group(connection, "*")
+        connection.call("DescribeUserScramCredentials", 0, Users=None)
+    lua, _, warning = broker.run("acl", "suggest").rpartition("\n},\n")
+    assert "no ACL can have exactly their names" in warning
+    assert lua.splitlines()[1:] == [
+        "acls = {",
+        '  { principal = "User:app", topic = "orders", '
+        'allow = { "read", "write" } },',
+        f'  {{ principal = "User:app", group = {json.dumps(sly)}, '
+        'allow = { "describe" } },',
+        "  -- These requests were refused. Remove the dashes to allow them.",
+        '  -- { principal = "User:app", cluster = true, '
+        'allow = { "describe" } },']
+    broker.run("apply", "--yes", "--config", broker.write(
+        f'security = {{ mode = "enforce",\n{lua}\n}},\n}}'))
+    assert rows(broker, "select resource, operation from acls order by 1, 2"
+                ) == [(sly, "describe"), ("orders", "read"),
+                      ("orders", "write")]
+    assert "\n  { " not in broker.run("acl", "suggest")
+
+
+def test_a_stop_keeps_rows_and_the_retention_drops_them(start_secure):
+    broker = start_secure()
+    with broker.connect(BOSS):
+        broker.broker.restart()
+    assert rows(broker, "select principal from audit where event = 'login'"
+                ) == [("User:boss",)]
+    brief = start_secure(**{"security.audit_retention": "1s"})
+    wait_for(lambda: not rows(brief, "select * from audit"))
+
+
+def test_a_broker_without_security_keeps_no_log(start_broker):
+    broker = start_broker()
+    with Connection(broker.bootstrap) as connection:
+        calls.create(connection, "t")
+    data = pathlib.Path(broker.dir())
+    assert calls.ask(data / "admin.sock", {
+        "verb": "live.audit", "event": "change"}) == [{"done": True}]
+    broker.stop()
+    assert not [*data.glob("audit.db*"), *data.glob("seal.key*")]
