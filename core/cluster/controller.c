@@ -541,6 +541,11 @@ bool controller_is_clustered(const struct controller *controller)
     return controller->is_clustered;
 }
 
+struct audit *controller_audit(const struct controller *controller)
+{
+    return controller->options.audit;
+}
+
 struct mesh *controller_mesh(const struct controller *controller)
 {
     return controller->mesh;

@@ -10,6 +10,7 @@
  * way and refuses new ones. */
 #include "cluster/controller_private.h"
 
+#include "cluster/change_audit.h"
 #include "cluster/spread.h"
 
 enum { BACKLOG_BYTES_MAX = 64 << 20 };
@@ -100,7 +101,11 @@ void controller_change_applied(struct controller_change *change,
 {
     change->controller->promised -= change->promised;
     controller_change_keep(change, result);
-    controller_audit_change(change);
+    if (change->err == ERR_NONE &&
+        meta_state(change->controller->meta)->auth->mode > AUTH_MODE_OFF) {
+        change_audit(change->controller->options.audit, &change->command,
+                     change->topic);
+    }
     spread_change(change);
 }
 

@@ -89,7 +89,7 @@ static void controller_peers_request(void *arg, struct mesh_request *request)
     } else if (request->kind == CONTROLLER_READ) {
         catch_up_serve(controller, request);
     } else if (request->kind == CONTROLLER_SEAL_KEY) {
-        seal_fetch_serve(controller, request);
+        seal_fetch_serve(&controller->seal_fetch, request);
     } else {
         mesh_refuse(request, ERR_UNSUPPORTED);
     }
@@ -149,7 +149,7 @@ static void controller_peers_tick(struct env_timer *timer)
     liveness_tick(controller->liveness);
     forward_review(controller->forward);
     catch_up_review(controller->catch_up);
-    seal_fetch_review(controller);
+    seal_fetch_review(&controller->seal_fetch);
     controller_boot_next(controller);
     controller_news_waiting(controller);
     controller_stop_next(controller);
@@ -165,6 +165,12 @@ void controller_peers_review(struct controller *controller)
 void controller_peers_start(struct controller *controller)
 {
     controller->liveness = liveness_new(controller);
+    controller->seal_fetch =
+        (struct seal_fetch){.env = controller->env,
+                            .meta = controller->meta,
+                            .mesh = controller->mesh,
+                            .node_id = controller->options.node_id,
+                            .kind = CONTROLLER_SEAL_KEY};
     controller->is_clustered = true;
     controller->tick.fire = controller_peers_tick;
     controller_news_start(controller);

@@ -114,9 +114,6 @@ void controller_change_fail(struct controller_change *change, enum err err);
 /* The change is over: the answer travels home. */
 void controller_change_finish(struct controller_change *change);
 
-/* controller_audit.c: records an applied change that somebody has asked for. */
-void controller_audit_change(const struct controller_change *change);
-
 /* controller_watch.c: tells the watches. */
 void controller_watch_role(struct controller *controller);
 void controller_watch_applied(struct controller *controller,

@@ -3,25 +3,22 @@
 #include "cluster/seal_fetch.h"
 
 #include "base/trace.h"
-#include "cluster/controller_private.h"
 
 enum { SEAL_FETCH_PAUSE_MS = 300, SEAL_FETCH_TIMEOUT_MS = 2000 };
 
 static void seal_fetch_answered(struct mesh_call *call)
 {
-    struct controller *controller =
-        container_of(call, struct controller, seal_fetch.call);
-    struct seal_fetch *fetch = &controller->seal_fetch;
+    struct seal_fetch *fetch = container_of(call, struct seal_fetch, call);
     struct seal_key key =
         seal_key_of(call->err == ERR_NONE ? call->reply : STR_NULL);
     struct why why;
 
     mesh_call_end(call);
-    fetch->next_ms = env_now_ms(controller->env) + SEAL_FETCH_PAUSE_MS;
-    if (key.id == 0 || key.id != controller_state(controller)->auth->seal_id) {
+    fetch->next_ms = env_now_ms(fetch->env) + SEAL_FETCH_PAUSE_MS;
+    if (key.id == 0 || key.id != meta_state(fetch->meta)->auth->seal_id) {
         return;
     }
-    if (meta_store_seal(controller->meta, &key, &why) == ERR_NONE) {
+    if (meta_store_seal(fetch->meta, &key, &why) == ERR_NONE) {
         trace(TRACE_INFO, "security: got " SEAL_KEY_FILE " from broker %d",
               call->to);
     } else if (!fetch->has_warned) {
@@ -32,35 +29,34 @@ static void seal_fetch_answered(struct mesh_call *call)
     }
 }
 
-void seal_fetch_review(struct controller *controller)
+void seal_fetch_review(struct seal_fetch *fetch)
 {
-    const struct image *image = controller_image(controller);
-    struct seal_fetch *fetch = &controller->seal_fetch;
+    const struct image *image = meta_image(fetch->meta);
     int32_t to;
 
     if (image->auth->seal_id == image->seal.id || image->brokers == NULL ||
-        image->brokers->count == 0 ||
-        env_now_ms(controller->env) < fetch->next_ms) {
+        image->brokers->count == 0 || env_now_ms(fetch->env) < fetch->next_ms) {
         return;
     }
     to = image->brokers
              ->items[fetch->attempts++ % (uint32_t)image->brokers->count]
              .id;
-    if (controller_peers_is_up(controller, to)) {
+    if (to != fetch->node_id &&
+        mesh_state(fetch->mesh, to, MESH_CONTROL) == MESH_UP) {
         fetch->next_ms = INT64_MAX;
         fetch->call = (struct mesh_call){.to = to,
                                          .purpose = MESH_CONTROL,
-                                         .kind = CONTROLLER_SEAL_KEY,
+                                         .kind = fetch->kind,
                                          .timeout_ms = SEAL_FETCH_TIMEOUT_MS,
                                          .done = seal_fetch_answered};
-        mesh_call(controller->mesh, &fetch->call);
+        mesh_call(fetch->mesh, &fetch->call);
     }
 }
 
-void seal_fetch_serve(struct controller *controller,
+void seal_fetch_serve(const struct seal_fetch *fetch,
                       struct mesh_request *request)
 {
-    struct str key = seal_key_bytes(&controller_image(controller)->seal);
+    struct str key = seal_key_bytes(&meta_image(fetch->meta)->seal);
 
     if (!str_is_null(key)) {
         writer_raw(mesh_reply_begin(request), key.ptr, key.len);

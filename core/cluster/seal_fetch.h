@@ -5,12 +5,17 @@
 #ifndef CLUSTER_SEAL_FETCH_H
 #define CLUSTER_SEAL_FETCH_H
 
+#include "meta/meta.h"
 #include "rpc/mesh.h"
 
-struct controller;
-
-/* Zero is valid. mesh_call_end() on its call cancels it. */
+/* Set the first five fields. mesh_call_end() on its call cancels it. */
 struct seal_fetch {
+    struct env *env;
+    struct meta *meta;
+    struct mesh *mesh;
+    int32_t node_id;
+    uint8_t kind; /* of its calls of MESH_CONTROL */
+
     struct mesh_call call;
     int64_t next_ms;   /* no question before this time */
     uint32_t attempts; /* chooses the next broker */
@@ -18,9 +23,9 @@ struct seal_fetch {
 };
 
 /* Asks the next broker if that is due. Call it with each tick. */
-void seal_fetch_review(struct controller *controller);
-/* Answers CONTROLLER_SEAL_KEY. */
-void seal_fetch_serve(struct controller *controller,
+void seal_fetch_review(struct seal_fetch *fetch);
+/* Answers the call of another broker. */
+void seal_fetch_serve(const struct seal_fetch *fetch,
                       struct mesh_request *request);
 
 #endif

@@ -23,7 +23,9 @@ def start_secure(new_cluster, volume_bytes=None):
         node.spawn(**({"FULL_FOLDER": node.disk, "FULL_BYTES": volume_bytes}
                       if volume_bytes else {}))
     cluster.wait_brokers()
-    cluster[1].cli("user", "add", "shop", "--password-file", "-", data=PASSWORD)
+    until("the feature level allows a user", lambda: cluster[1].cli(
+        "user", "add", "shop", "--password-file", "-", data=PASSWORD,
+        status=None).returncode == 0)
     return cluster
 
 

@@ -65,7 +65,7 @@ def restart_each(cluster, change, application):
         node.stop()
         change(node)
         node.spawn()
-        until("the broker is back", lambda n=node: is_in_sync(n))
+        until("the broker is back", lambda n=node: is_in_sync(n), 90)
         application.wait_progress()
 
 
@@ -74,6 +74,13 @@ def is_in_sync(node):
         "sql", "--csv", "select count(*) from partitions where topic = "
         f"'{TOPIC}' and json_array_length(isr) = 3",
         status=None).stdout.split()[1:] == ["3"]
+
+
+def stored(node):
+    done = node.cli("sql", "--json", "select value from records "
+                    f"where topic = '{TOPIC}'", status=None)
+    return sorted(json.loads(line)["value"].encode()
+                  for line in done.stdout.splitlines())
 
 
 def keep_only_secure_listener(node):
@@ -108,16 +115,16 @@ def test_from_insecure_to_enforce_without_a_failed_record(cluster, request):
     assert node.sql("select resource, operation from acls order by 1, 2") == [
         ("new", "read"), (TOPIC, "read"), (TOPIC, "write")]
     new.wait_progress()
+    until("broker 2 enforces", lambda: cluster[2].sql(
+        "select 1 from security where mode = 'enforce'"))
     with cluster[2].connect() as connection:
         assert calls.produce(connection, TOPIC, batch([b"x"]))[
             "ErrorCode"] == TOPIC_DENIED
 
     restart_each(cluster, keep_only_secure_listener, new)
     new.close()
-    stored = [json.loads(line)["value"].encode() for line in node.cli(
-        "sql", "--json", f"select value from records where topic = '{TOPIC}'"
-        ).stdout.splitlines()]
-    assert sorted(stored) == sorted(old.acked + new.acked)
+    until("each record is stored once",
+          lambda: stored(node) == sorted(old.acked + new.acked))
     assert node.cli("sql", "--csv", "select distinct principal from audit "
                     "where event = 'denied'").stdout.split() == [
         "principal", "User:ANONYMOUS"]

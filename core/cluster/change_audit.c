@@ -1,24 +1,18 @@
-/* controller_audit.c - notes in the audit log who has changed a topic, a group
- * or a plugin. Only the node that was asked does so, and only with security. */
-#include "cluster/controller_private.h"
+/* change_audit.c - each command has its author in a struct of its own. */
+#include "cluster/change_audit.h"
 
-#include "audit/audit.h"
 #include "meta/author_core.h"
 
-struct audit *controller_audit(const struct controller *controller)
-{
-    return controller->options.audit;
-}
-
 /* The row that is being made. */
-struct controller_note {
-    const struct controller_change *change;
+struct change_note {
+    struct audit *audit;
+    enum command_type type;
     struct author by;
     struct arena arena;
 };
 
 /* The broker's own changes have no author, and make no row. */
-static void controller_note(struct controller_note *note,
+static void change_note(struct change_note *note,
                             enum acl_operation operation,
                             enum acl_resource resource, struct str name,
                             struct str text)
@@ -29,18 +23,18 @@ static void controller_note(struct controller_note *note,
         .principal = by->principal,
         .address = by->address,
         .client_id = by->client_id,
-        .request = str_of(command_name(note->change->command.type)),
+        .request = str_of(command_name(note->type)),
         .operation = str_of(acl_operation_name(operation)),
         .resource_type = str_of(acl_resource_name(resource)),
         .resource = name,
         .reason = text};
 
     if (author_is_known(by)) {
-        audit_record(controller_audit(note->change->controller), &event);
+        audit_record(note->audit, &event);
     }
 }
 
-static void controller_note_configs(struct controller_note *note,
+static void change_note_configs(struct change_note *note,
                                     const struct command_alter_topic *c,
                                     struct str topic)
 {
@@ -49,7 +43,7 @@ static void controller_note_configs(struct controller_note *note,
         struct str name = c->configs[i].name;
         struct str value = c->configs[i].value;
 
-        controller_note(
+        change_note(
             note, ACL_ALTER_CONFIGS, ACL_TOPIC, topic,
             str_is_null(value)
                 ? arena_printf(&note->arena, "unset %.*s", STR_ARG(name))
@@ -58,31 +52,31 @@ static void controller_note_configs(struct controller_note *note,
     }
 }
 
-static void controller_note_topic(struct controller_note *note,
+static void change_note_topic(struct change_note *note,
                                   const struct command *c, struct str topic)
 {
     switch (c->type) {
     case COMMAND_CREATE_TOPIC:
         AUTHOR_COPY(&note->by, &c->create_topic.by);
-        controller_note(note, ACL_CREATE, ACL_TOPIC, topic,
+        change_note(note, ACL_CREATE, ACL_TOPIC, topic,
                         STR_LIT("create the topic"));
         break;
     case COMMAND_DELETE_TOPIC:
         AUTHOR_COPY(&note->by, &c->delete_topic.by);
-        controller_note(note, ACL_DELETE, ACL_TOPIC, topic,
+        change_note(note, ACL_DELETE, ACL_TOPIC, topic,
                         STR_LIT("delete the topic"));
         break;
     case COMMAND_ADD_PARTITIONS:
         AUTHOR_COPY(&note->by, &c->add_partitions.by);
-        controller_note(note, ACL_ALTER, ACL_TOPIC, topic,
+        change_note(note, ACL_ALTER, ACL_TOPIC, topic,
                         STR_LIT("add partitions"));
         break;
     case COMMAND_ALTER_TOPIC:
-        controller_note_configs(note, &c->alter_topic, topic);
+        change_note_configs(note, &c->alter_topic, topic);
         break;
     case COMMAND_ATTACH_PLUGIN:
         AUTHOR_COPY(&note->by, &c->attach_plugin.by);
-        controller_note(note, ACL_ALTER, ACL_TOPIC, topic,
+        change_note(note, ACL_ALTER, ACL_TOPIC, topic,
                         STR_LIT("change the partitioner"));
         break;
     default:
@@ -90,19 +84,19 @@ static void controller_note_topic(struct controller_note *note,
     }
 }
 
-static void controller_note_group(struct controller_note *note,
+static void change_note_group(struct change_note *note,
                                   const struct command *c)
 {
     switch (c->type) {
     case COMMAND_DELETE_GROUP:
         AUTHOR_COPY(&note->by, &c->delete_group.by);
-        controller_note(note, ACL_DELETE, ACL_GROUP, c->delete_group.group_id,
+        change_note(note, ACL_DELETE, ACL_GROUP, c->delete_group.group_id,
                         STR_LIT("delete the group"));
         break;
     case COMMAND_DELETE_OFFSETS:
         AUTHOR_COPY(&note->by, &c->delete_offsets.by);
         for (int32_t i = 0; i < c->delete_offsets.groups_count; i++) {
-            controller_note(note, ACL_DELETE, ACL_GROUP,
+            change_note(note, ACL_DELETE, ACL_GROUP,
                             c->delete_offsets.groups[i].group_id,
                             STR_LIT("delete offsets"));
         }
@@ -110,7 +104,7 @@ static void controller_note_group(struct controller_note *note,
     case COMMAND_CORRECT_GROUPS:
         AUTHOR_COPY(&note->by, &c->correct_groups.by);
         for (int32_t i = 0; i < c->correct_groups.groups_count; i++) {
-            controller_note(note, ACL_ALTER, ACL_GROUP,
+            change_note(note, ACL_ALTER, ACL_GROUP,
                             c->correct_groups.groups[i].group_id,
                             arena_printf(&note->arena, "group %.*s",
                                          STR_ARG(c->correct_groups.kind)));
@@ -121,7 +115,7 @@ static void controller_note_group(struct controller_note *note,
     }
 }
 
-static void controller_note_cluster(struct controller_note *note,
+static void change_note_cluster(struct change_note *note,
                                     const struct command *c)
 {
     const struct str cluster = STR_LIT(ACL_CLUSTER_NAME);
@@ -129,7 +123,7 @@ static void controller_note_cluster(struct controller_note *note,
     switch (c->type) {
     case COMMAND_PUT_PLUGIN:
         AUTHOR_COPY(&note->by, &c->put_plugin.by);
-        controller_note(note, ACL_ALTER, ACL_CLUSTER, cluster,
+        change_note(note, ACL_ALTER, ACL_CLUSTER, cluster,
                         arena_printf(&note->arena,
                                      "store generation %d of plugin \"%.*s\"",
                                      c->put_plugin.generation,
@@ -138,16 +132,16 @@ static void controller_note_cluster(struct controller_note *note,
     case COMMAND_SET_LINEUP:
         AUTHOR_COPY(&note->by, &c->set_lineup.by);
         if (c->set_lineup.topic.len == 0) {
-            controller_note(note, ACL_ALTER, ACL_CLUSTER, cluster,
+            change_note(note, ACL_ALTER, ACL_CLUSTER, cluster,
                             STR_LIT("change the assignors"));
         } else {
-            controller_note(note, ACL_ALTER, ACL_TOPIC, c->set_lineup.topic,
+            change_note(note, ACL_ALTER, ACL_TOPIC, c->set_lineup.topic,
                             STR_LIT("change the serializers"));
         }
         break;
     case COMMAND_REASSIGN:
         AUTHOR_COPY(&note->by, &c->reassign.by);
-        controller_note(note, ACL_ALTER, ACL_CLUSTER, cluster,
+        change_note(note, ACL_ALTER, ACL_CLUSTER, cluster,
                         STR_LIT("move partitions"));
         break;
     default:
@@ -155,18 +149,15 @@ static void controller_note_cluster(struct controller_note *note,
     }
 }
 
-void controller_audit_change(const struct controller_change *change)
+void change_audit(struct audit *audit, const struct command *command,
+                  const struct topic *topic)
 {
-    struct controller_note note = {.change = change};
+    struct change_note note = {.audit = audit, .type = command->type};
 
-    if (change->err != ERR_NONE ||
-        controller_state(change->controller)->auth->mode <= AUTH_MODE_OFF) {
-        return;
+    if (topic != NULL && !topic->is_lanes) {
+        change_note_topic(&note, command, topic->name);
     }
-    if (change->topic != NULL && !change->topic->is_lanes) {
-        controller_note_topic(&note, &change->command, change->topic->name);
-    }
-    controller_note_group(&note, &change->command);
-    controller_note_cluster(&note, &change->command);
+    change_note_group(&note, command);
+    change_note_cluster(&note, command);
     arena_reset(&note.arena);
 }
