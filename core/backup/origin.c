@@ -53,13 +53,15 @@ origin_ask(struct origin *origin, int32_t broker, struct str request,
 {
     struct str key = str_sub(&broker, sizeof(broker));
     struct why *failure = map_find(&origin->failed, key);
+    enum err err;
 
     if (failure != NULL) {
         *why = *failure;
         return ERR_BUSY;
     }
-    if (ask(origin->data_folder, request, row, arg, why) == ERR_NONE) {
-        return ERR_NONE;
+    err = ask(origin->data_folder, request, row, arg, why);
+    if (err == ERR_NONE || err == ERR_DENIED) {
+        return err;
     }
     if (strstr(why->text, "no such verb") != NULL) {
         return why_set(why, ERR_UNSUPPORTED,
@@ -146,7 +148,7 @@ enum err origin_look(struct origin *origin,
         origin_set_problem(partitions[i], why->text);
     }
     arena_reset(&arena);
-    return err == ERR_UNSUPPORTED ? err : ERR_NONE;
+    return err == ERR_UNSUPPORTED || err == ERR_DENIED ? err : ERR_NONE;
 }
 
 /* --- backup.read --- */

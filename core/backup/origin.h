@@ -1,5 +1,5 @@
 /* origin.h - asks the brokers of a cluster for their partitions and batches,
- * through admin.sock of one of them. All calls block. */
+ * through the admin verbs of one of them. All calls block. */
 #ifndef BACKUP_ORIGIN_H
 #define BACKUP_ORIGIN_H
 
@@ -8,7 +8,7 @@
 
 /* Set data_folder; the rest is zero. */
 struct origin {
-    const char *data_folder; /* borrowed */
+    const char *data_folder; /* a place of admin/ask.h; borrowed */
     struct state state;      /* the cluster at the last origin_refresh() */
     bool has_state;
     struct map failed; /* private: a struct why for each broker */
@@ -35,8 +35,8 @@ struct origin_partition {
 void origin_set_problem(struct origin_partition *p, const char *text);
 
 /* Asks one broker about at most ASK_PARTITIONS_MAX partitions that it leads.
- * Errors: ERR_UNSUPPORTED (its version is too old). Any other failure is the
- *         problem of the partitions. */
+ * Errors: ERR_UNSUPPORTED (its version is too old), ERR_DENIED. Any other
+ *         failure is the problem of the partitions. */
 MUST_USE enum err origin_look(struct origin *origin,
                               struct origin_partition *const *partitions,
                               size_t count, struct why *why);

@@ -4,6 +4,7 @@ They use one version that Kafka's own clients use; a test of the versions
 writes its requests out."""
 import json
 import socket
+import struct
 
 import records
 
@@ -17,6 +18,31 @@ def ask(path, *requests):
         s.shutdown(socket.SHUT_WR)
         with s.makefile() as lines:
             return [json.loads(line) for line in lines]
+
+
+def verb_piece(connection, line=b""):
+    """One request 10000: starts a verb, or asks for more of its answer."""
+    frame = struct.pack(">hhihi", 10000, 0, 7, -1, len(line)) + line
+    connection.socket.sendall(struct.pack(">i", len(frame)) + frame)
+    correlation, body = connection.receive_frame()
+    assert (correlation, body[:4]) == (7, struct.pack(">i", len(body) - 4))
+    return body[4:]
+
+
+def verb(connection, name, **members):
+    """All lines of a verb's answer over request 10000, without the raw bytes
+    behind its rows."""
+    line = json.dumps({"verb": name, **members}).encode() + b"\n"
+    data, lines = verb_piece(connection, line), []
+    while not lines or next(iter(lines[-1]), "") not in ("done", "error"):
+        first, end, rest = data.partition(b"\n")
+        if end and len(rest) >= json.loads(first).get("attached", 0):
+            lines.append(json.loads(first))
+            data = rest[lines[-1].get("attached", 0):]
+        else:
+            data += (more := verb_piece(connection))
+            assert more, f"the answer was cut off: {lines[-3:]}"
+    return lines
 
 
 def topic_id(connection, topic):

@@ -1,0 +1,135 @@
+"""An operator on another machine, and one on a broker's machine, in a secure
+cluster. Where the machine allows it, each has a network namespace."""
+import json
+import os
+import shutil
+import subprocess
+import types
+
+import pytest
+
+import network
+from cluster import Cluster, until
+
+PLUGIN = """
+function serialize(record)
+  if record.value == "bad" then return tm.reject("it is bad") end
+  return record.value .. "%s"
+end
+"""
+CONFIG = """topics = { orders = { partitions = 3,
+  serializers = { { "check", on_error = "dead_letter" } } } }"""
+
+
+class Laptop:
+    """Has a profile, and no file of a broker."""
+
+    def __init__(self, cluster, user, *rights):
+        self.program = cluster[1].program
+        self.home = cluster.folder / user
+        self.home.mkdir()
+        place = cluster.network.place(types.SimpleNamespace(
+            id=100 + len(cluster.network.nodes)))
+        self.enter, self.host = place.enter, place.clients.rpartition(":")[0]
+        self.env = {**os.environ, "XDG_CONFIG_HOME": str(self.home)}
+        password = json.loads(cluster[1].cli(
+            "user", "add", user, "--json", *rights).stdout)["password"]
+        shutil.copy(cluster[1].data / "ca.crt", self.home)
+        self.cli("profile", "add", "prod", "--server", cluster.bootstrap, "--ca",
+                 "ca.crt", "--user", user, "--password-file", "-", data=password)
+        self.env["TIDEMARK_PROFILE"] = "prod"
+
+    def cli(self, *args, status=0, data=""):
+        done = subprocess.run(
+            [*self.enter, self.program, *map(str, args)], cwd=self.home,
+            input=data, env=self.env, capture_output=True, text=True, timeout=120)
+        assert status in (None, done.returncode), done
+        return done.stdout + done.stderr
+
+
+def await_metadata(cluster):
+    """Until every broker knows all changes so far."""
+    for node in cluster:
+        node.sql("select 1")
+
+
+@pytest.fixture(scope="module")
+def secure():
+    kind = (network.Namespaces if os.environ["OWN_NETWORK"] == "1"
+            else network.Loopback)
+    with Cluster(network=kind, **{"listeners.1.tls": "auto",
+                                  "listeners.1.sasl": "true"}) as cluster:
+        for node in cluster:
+            node.settings.pop("listeners.1.allow_insecure", None)
+            node.spawn()
+        for node in cluster:
+            node.wait_says("serves at")
+        until("the cluster is whole, and has users", lambda: all(
+            n.sql("select count(*) from brokers where state = 'live'") == [(3,)]
+            and (n.data / "ca.crt").exists() for n in cluster))
+        cluster.configure(CONFIG)
+        for version in ("!", "?"):
+            (cluster.plugins / "check.lua").write_text(PLUGIN % version)
+            cluster[1].cli("apply", "--yes")
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def boss(secure):
+    laptop = Laptop(secure, "boss", "--superuser")
+    await_metadata(secure)
+    return laptop
+
+
+def test_a_brokers_machine_reaches_all_leaders_without_a_login(secure):
+    def cli(node, *args, data=None):
+        """If the folder were not found, a command without flags would try the
+        default port. So flags are left out only where that port is ours."""
+        where = () if os.environ["OWN_NETWORK"] == "1" else ("--data", node.data)
+        return node.cli(*args, *where, data=data).stdout
+
+    lines = "".join(f"{n}\n" for n in range(100000))
+    cli(secure[2], "topic", "create", "big", "--partitions", 6)
+    cli(secure[2], "produce", "big", data=lines)
+    read = cli(secure[3], "consume", "big", "--to", "end", "--group", "g")
+    assert sorted(read.split()) == sorted(lines.split())
+    assert "big" in cli(secure[1], "group", "describe", "g")
+
+
+def test_a_principal_travels_to_the_controller(secure):
+    ada = Laptop(secure, "ada")
+    secure[1].cli("topic", "create", "mine", "--data", secure[1].data)
+    secure[1].cli("acl", "allow", "User:ada", "read", "--topic", "mine",
+                  "--group", "ada", "--host", ada.host)
+    await_metadata(secure)
+    for node in secure:  # two of them are not the controller
+        at = ("--server", node.bootstrap, "--to", "end", "--yes")
+        ada.cli("group", "reset", "ada", "--topic", "mine", *at)
+        assert 'User:ada needs describe on group "g"' in ada.cli(
+            "group", "reset", "g", *at, status=1)
+        authors = node.sql("select distinct by_principal from offsets_history "
+                           "where group_id = 'ada'")
+        assert authors == [("User:ada",)]
+        secure[1].cli("group", "delete", "ada", "--yes")
+
+
+def test_an_operator_works_from_another_machine(secure, boss):
+    boss.cli("produce", "orders", data="good\nbad\n")
+    assert "check" in boss.cli("plugin", "list")
+    assert "it is bad" in until("the dead letter is there", lambda: (
+        "bad" in (told := boss.cli("dlq", "show", "orders")) and told))
+    assert "check" in boss.cli("plugin", "history", "check")
+    boss.cli("plugin", "rollback", "check", "--yes")
+    assert '"!"' in boss.cli("plugin", "show", "check")
+    assert secure[2].sql("select by_principal from plugin_history order by "
+                         "number desc limit 1") == [("User:boss",)]
+    until("all copies are in sync",
+          lambda: "problem" not in boss.cli("doctor", status=None))
+    assert "skipped" not in boss.cli("doctor")
+    assert "controller" in boss.cli("cluster", "status")
+    boss.cli("cluster", "balance", "--dry-run")
+    boss.cli("cluster", "verify")
+    boss.cli("backup", "copy")
+    boss.cli("restore", "copy", "--check")
+    assert ((boss.home / "copy" / "seal.key").read_bytes() ==
+            (secure[1].data / "seal.key").read_bytes())

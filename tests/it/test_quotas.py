@@ -1,0 +1,209 @@
+"""Quotas: throttle times, muting, and Kafka's two requests about them.
+
+The rates are so low that the time which a test takes changes little."""
+import pytest
+
+import calls
+from records import batch
+from secure import BOSS, running
+from test_console import CONFIGS, tool
+from test_http import LISTENER, Pages, value
+from wire import Connection
+
+pytestmark = pytest.mark.ours
+
+PRODUCE, CONSUME = "producer_byte_rate", "consumer_byte_rate"
+WINDOW_MS = 10000
+
+
+@pytest.fixture(scope="module")
+def broker():
+    from conftest import Broker
+
+    started = Broker({"limits.loops": 2, **LISTENER})
+    yield started
+    started.stop()
+    started.assert_clean()
+    started.run("rm", started.handle)
+
+
+@pytest.fixture
+def raw(broker, topic):
+    with Connection(broker.bootstrap) as connection:
+        calls.create(connection, topic)
+        yield connection
+
+
+def entity(names):
+    return [{"EntityType": t, "EntityName": n} for t, n in names.items()]
+
+
+def alter(connection, names, validate=False, **rates):
+    """The answer's entry. A rate of None is removed."""
+    return connection.call(
+        "AlterClientQuotas", 1, ValidateOnly=validate, Entries=[{
+            "Entity": entity(names),
+            "Ops": [{"Key": key, "Value": rate or 0, "Remove": rate is None}
+                    for key, rate in rates.items()]}])["Entries"][0]
+
+
+def limit(connection, client_id, **rates):
+    assert alter(connection, {"client-id": client_id}, **rates)["ErrorCode"] == 0
+
+
+def describe(connection, *components, strict=False):
+    answer = connection.call("DescribeClientQuotas", 1, Strict=strict, Components=[
+        {"EntityType": t, "MatchType": m, "Match": n} for t, m, n in components])
+    return answer["ErrorCode"] or {
+        tuple(e["EntityName"] for e in one["Entity"]):
+        {v["Key"]: v["Value"] for v in one["Values"]}
+        for one in answer["Entries"]}
+
+
+def produce(connection, topic, size):
+    """The throttle time."""
+    answer = connection.call(
+        "Produce", 9, **calls.to_produce(topic, batch([b"x" * size])))
+    assert answer["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0
+    return answer["ThrottleTimeMs"]
+
+
+def test_a_producer_is_served_and_told_to_wait(broker, raw, topic):
+    limit(raw, topic, **{PRODUCE: 100})
+    fields = calls.to_produce(topic, batch([b"x" * 100000]))
+    with Connection(broker.bootstrap, client_id=topic) as first:
+        size = len(first.frame("Produce", 9, **fields)) - 4
+        assert produce(first, topic, 100000) == size * 10 - WINDOW_MS
+    for _ in range(2):  # one on each loop
+        with Connection(broker.bootstrap, client_id=topic) as other:
+            assert produce(other, topic, 1) > 500000
+    assert produce(raw, topic, 100000) == 0
+    metrics = Pages(broker).metrics()
+    assert value(metrics, "throttled_requests_total", request="Produce") >= 3
+    assert value(metrics, "throttled_seconds_total", request="Produce") > 1900
+    limit(raw, topic, **{PRODUCE: None})
+    with Connection(broker.bootstrap, client_id=topic) as free:
+        assert produce(free, topic, 100000) == 0
+
+
+@pytest.mark.parametrize("acks", [0, -1])
+def test_a_throttled_connection_is_not_read(broker, raw, topic, acks):
+    limit(raw, topic, **{PRODUCE: 1})
+    fields = calls.to_produce(topic, batch([b"x" * 1000]), acks=acks)
+    with Connection(broker.bootstrap, client_id=topic) as eager:
+        eager.socket.sendall(b"".join(
+            eager.frame("Produce", 9, **fields) for _ in range(5)))
+        assert calls.offsets(calls.fetch(raw, topic, wait=15000, low=1)) == [0]
+        for offset in (1, 2):
+            assert calls.produce(raw, topic, batch([b"y"]))["BaseOffset"] == offset
+
+
+def test_a_muted_connection_goes_on_afterwards(broker, raw, topic):
+    limit(raw, topic, **{PRODUCE: 50000})
+    with Connection(broker.bootstrap, client_id=topic) as eager:
+        sent = [eager.send("Produce", 9, **calls.to_produce(
+            topic, batch([b"x" * size]))) for size in (505000, 2000, 2000)]
+        answers = [eager.receive("Produce", 9, one) for one in sent]
+    assert 100 < answers[0]["ThrottleTimeMs"] < 110
+    assert calls.look_up(raw, topic, -1)[0] == 3
+
+
+def test_a_fetch_over_the_quota_is_empty_and_keeps_its_session(
+        broker, raw, topic):
+    calls.append(raw, topic, *[batch([b"x" * 50000])] * 3)
+    limit(raw, topic, **{CONSUME: 100})
+    with Connection(broker.bootstrap, client_id=topic) as reader:
+        first = reader.call("Fetch", 11, SessionEpoch=0, **calls.to_fetch(topic))
+        # The first batch always fits, or the consumer would never advance.
+        assert calls.offsets(first["Responses"][0]["Partitions"][0]) == [0]
+        assert first["ThrottleTimeMs"] == 0 and first["SessionId"] != 0
+        second = reader.call("Fetch", 11, SessionId=first["SessionId"],
+                             SessionEpoch=1, **calls.to_fetch(topic, 1))
+    assert (second["ErrorCode"], second["Responses"]) == (0, [])
+    assert second["SessionId"] == first["SessionId"]
+    assert 250000 < second["ThrottleTimeMs"] < 502000
+    with Connection(broker.bootstrap, client_id=topic) as reader:
+        full = reader.call("Fetch", 11, SessionEpoch=0, **calls.to_fetch(topic))
+    assert (full["Responses"], full["SessionId"]) == ([], 0)
+    assert 0 < full["ThrottleTimeMs"] <= second["ThrottleTimeMs"], "not counted"
+
+
+def test_quotas_are_described_by_kafkas_filters(raw):
+    for number, names in enumerate((
+            {"user": "ada"}, {"user": None}, {"user": "ada", "client-id": "x"},
+            {"user": "bob", "client-id": None})):
+        assert alter(raw, names, **{CONSUME: 1e9 + number})["ErrorCode"] == 0
+    assert alter(raw, {"user": "eve"}, True, **{PRODUCE: 5})["ErrorCode"] == 0
+    ada, anybody = ("user", 0, "ada"), ("user", 2, None)
+    assert describe(raw, ada, strict=True) == {("ada",): {CONSUME: 1e9}}
+    assert set(describe(raw, ada)) == {("ada",), ("ada", "x")}
+    assert set(describe(raw, anybody, strict=True)) == {("ada",), (None,)}
+    assert set(describe(raw, ("user", 1, None))) == {(None,)}
+    assert set(describe(raw, anybody, ("client-id", 1, None))) == {("bob", None)}
+    assert describe(raw, ("user", 0, "*")) == describe(raw, ("ip", 2, None)) == {}
+    assert describe(raw, ada, ada) == describe(raw, ("user", 0, None)) == 42
+    assert describe(raw, ("team", 2, None)) == 35
+
+
+def test_a_quota_that_is_not_enforced_is_refused_by_name(raw):
+    for names, rates, words in (
+            ({"user": "a"}, {"request_percentage": 5}, '"request_percentage"'),
+            ({"ip": "10.0.0.1"}, {"connection_creation_rate": 5}, '"ip"'),
+            ({"user": "*"}, {PRODUCE: 5}, "--entity-default"),
+            ({}, {PRODUCE: 5}, "needs a user"),
+            *(({"user": "a"}, {PRODUCE: rate}, "whole number")
+              for rate in (0, -1, 1.5, 1e19, float("nan")))):
+        entry = alter(raw, names, **rates)
+        assert entry["ErrorCode"] == 42 and words in entry["ErrorMessage"]
+    assert describe(raw, ("user", 0, "a")) == {}
+
+
+def test_kafka_configs_sets_a_quota(broker, raw):
+    tool(CONFIGS, "--bootstrap-server", broker.bootstrap, "--alter", "--client",
+         "etl", "--add-config", f"{PRODUCE}=1024")
+    assert describe(raw, ("client-id", 0, "etl")) == {("etl",): {PRODUCE: 1024}}
+
+
+@pytest.mark.slow
+def test_kafka_configs_describes_and_removes_a_quota(broker, raw):
+    def configs(*args):
+        return tool(CONFIGS, "--bootstrap-server", broker.bootstrap,
+                    "--client", "web", *args)
+
+    limit(raw, "web", **{CONSUME: 2048})
+    assert f"{CONSUME}=2048.0" in configs("--describe")
+    configs("--alter", "--delete-config", CONSUME)
+    assert describe(raw, ("client-id", 0, "web")) == {}
+
+
+def test_a_users_quota_holds_for_all_its_clients_but_not_for_admin_sock(topic):
+    with running() as secure:
+        secure.add_user("shop", "--write", topic)
+        secure.run("topic", "create", topic)
+        secure.run("quota", "set", "--user", "*", "--produce", "100")
+        with secure.connect("shop", client_id="one") as one:
+            assert alter(one, {"user": "shop"}, **{PRODUCE: 1e9})["ErrorCode"] == 31
+            assert describe(one) == 31
+            assert produce(one, topic, 100000) > 990000
+        with secure.connect("shop", client_id="two") as two:
+            assert produce(two, topic, 1) > 500000
+        with secure.connect(BOSS) as boss:
+            assert produce(boss, topic, 1) == 0
+        secure.run("produce", topic, data=("x" * 500000 + "\n") * 6)
+
+
+@pytest.mark.slow
+def test_a_mute_does_not_count_as_a_slow_frame(start_broker, topic):
+    broker = start_broker(**{"limits.frame_wait": "2s"})
+    with Connection(broker.bootstrap, client_id="eager") as eager:
+        calls.create(eager, topic)
+        limit(eager, "eager", **{PRODUCE: 1000})
+        first, second = (eager.frame("Produce", 9, **calls.to_produce(
+            topic, batch([b"x" * size]))) for size in (14000, 1000))
+        eager.socket.sendall(first + second[:500])
+        assert eager.receive("Produce", 9, eager.correlation - 1)[
+            "ThrottleTimeMs"] > 4000
+        assert not eager.ended(3)
+        eager.socket.settimeout(20)
+        eager.socket.sendall(second[500:])
+        assert eager.receive("Produce", 9)["ThrottleTimeMs"] > 0

@@ -1,0 +1,269 @@
+"""Admin verbs over request 10000, and Kafka's requests over admin.sock."""
+import contextlib
+import json
+import os
+import random
+import socket
+import struct
+import subprocess
+
+import pytest
+
+import calls
+import clients
+from calls import verb, verb_piece
+from records import batch
+from secure import BOSS, PASSWORD, running, wait_for
+from wire import Closed, Connection
+
+pytestmark = pytest.mark.ours
+
+PER_ITEM = {"group.offsets", "group.reset", "group.undo", "group.delete",
+            "sql.require"}
+SUPERUSER = {"log.files", "log.render", "backup.partitions", "backup.read",
+             "backup.key", "connect"}
+# Names everything that a verb could ask about.
+ABOUT = {"topic": "hidden", "group": "hidden", "partition": 0,
+         "query": "select * from records where topic = 'hidden'",
+         "groups": [{"group": "hidden", "topics": [
+             {"topic": "hidden", "offsets": [[0, 1, 0]]}]}]}
+
+
+def prepare(secure):
+    secure.add_user("nobody")
+    with secure.connect(BOSS) as boss:
+        calls.create(boss, "hidden")
+        calls.append(boss, "hidden", batch([b"one", b"two"]))
+        assert calls.commit(boss, "hidden", "hidden", 1) == 0
+    return secure
+
+
+@pytest.fixture(scope="module")
+def secure():
+    with running(**{"limits.loops": 2}) as started:
+        started.add_user("admin")
+        started.run("acl", "allow", "User:admin", "alter", "--cluster")
+        yield prepare(started)
+        started.broker.stop()
+        started.broker.assert_clean()
+
+
+def declared(secure):
+    return {row["verb"]: row["right"] for row in
+            calls.ask(secure.data / "admin.sock", {"verb": "help"})[:-1]}
+
+
+def is_denied(lines):
+    return len(lines) == 1 and lines[0].get("denied", False)
+
+
+def remote(secure, user, *args, code=0):
+    """A command with the user's profile. Returns all that it prints."""
+    home = secure.data.parent / f"home-{user}"
+
+    def run(*words):
+        return subprocess.run(
+            [clients.PROGRAM, *map(str, words)], cwd=home, text=True, timeout=60,
+            stdin=subprocess.DEVNULL, capture_output=True, env={
+                **os.environ, "XDG_CONFIG_HOME": str(home), "TMPDIR": str(home)})
+
+    if not home.exists():
+        home.mkdir()
+        run("profile", "add", "p", "--server", secure.bootstrap, "--user", user,
+            "--ca", secure.ca, "--password-file",
+            secure.write(PASSWORD)).check_returncode()
+    done = run(*args, "--profile", "p")
+    assert done.returncode == code, done.stdout + done.stderr
+    assert not list(home.glob("tidemark-*")), "a copy of meta.db is left"
+    return done.stdout + done.stderr
+
+
+def test_every_verb_declares_a_right(secure):
+    rights = declared(secure)
+    assert {v for v, right in rights.items() if right is None} == set()
+    assert {v for v, right in rights.items()
+            if right == "superuser"} >= SUPERUSER
+
+
+def test_no_verb_is_served_without_a_login(secure, raw):
+    assert 10000 not in [
+        api["ApiKey"] for api in raw.call("ApiVersions", 0)["ApiKeys"]]
+    for name in declared(secure):
+        (line,) = verb(raw, name, **ABOUT)
+        assert "needs a login" in line["error"], name
+        with secure.connect() as early, pytest.raises(Closed):
+            verb(early, name, **ABOUT)
+
+
+def assert_all_denied(secure):
+    with secure.connect("nobody") as nobody:
+        for name, right in declared(secure).items():
+            lines = verb(nobody, name, **ABOUT)
+            if right == "login":
+                assert lines[-1] == {"done": True}
+                assert "hidden" not in json.dumps(lines)
+                assert BOSS not in json.dumps(lines)
+            elif name == "sql":  # a job answers with its own rows
+                assert "access denied" in json.dumps(lines), lines
+            else:
+                assert is_denied(lines), (name, lines)
+                assert "User:nobody" in lines[0]["error"]
+
+
+def test_a_user_without_rights_is_denied_every_verb(secure):
+    assert_all_denied(secure)
+    secure.await_log("User:nobody")
+
+
+@pytest.mark.parametrize("mode", ["audit", "off"])
+def test_rights_on_verbs_hold_in_every_mode(mode):
+    with running(**{"security.mode": mode}) as started:
+        assert_all_denied(prepare(started))
+        with started.connect(BOSS) as boss:
+            assert verb(boss, "plugin.list") == [{"done": True}]
+
+
+def test_alter_on_the_cluster_shows_no_stored_bytes_and_no_key(secure, tmp_path):
+    with secure.connect("admin") as admin:
+        for name in SUPERUSER:
+            assert is_denied(verb(admin, name, **ABOUT)), name
+    assert "not a superuser" in remote(
+        secure, "admin", "backup", tmp_path / "b", code=1)
+    assert "controller" in remote(secure, "admin", "cluster", "status")
+    assert "needs alter on the cluster" in remote(
+        secure, "nobody", "cluster", "status", code=1)
+
+
+def test_group_commands_need_the_rights_of_kafkas_requests(secure, topic):
+    secure.add_user("ada", "--read", topic)
+    with secure.connect(BOSS) as boss:
+        calls.create(boss, topic)
+        calls.append(boss, topic, batch([b"a", b"b", b"c"]))
+        calls.commit(boss, "g", topic, 3)
+        calls.commit(boss, "g", "hidden", 2)
+
+        def group(*args, code=0):
+            return remote(secure, "ada", "group", *args, "--yes", code=code)
+
+        assert 'describe on group "g"' in group(
+            "reset", "g", "--to", "first", code=1)
+        secure.run("acl", "allow", "User:ada", "describe", "--group", "g")
+        assert 'read on group "g"' in group(
+            "reset", "g", "--to", "first", code=1)
+        secure.run("acl", "allow", "User:ada", "read", "--group", "g")
+        for other in ("hidden", "absent"):
+            assert f'describe on topic "{other}"' in group(
+                "reset", "g", "--to", "first", "--topic", other, code=1)
+        assert "hidden" not in group("reset", "g", "--to", "first")
+        assert calls.committed(boss, "g") == {(topic, 0): 0, ("hidden", 0): 2}
+        group("undo", "g")
+        assert calls.committed(boss, "g")[topic, 0] == 3
+        with secure.connect("ada") as ada:
+            assert is_denied(verb(ada, "group.reset", groups=[{
+                "group": "g", "topics": [
+                    {"topic": topic, "offsets": [[0, 3, None]]}]}]))
+        assert 'delete on group "g"' in group("delete", "g", code=1)
+        secure.run("acl", "allow", "User:ada", "delete", "--group", "g")
+        assert "hidden" not in group("delete", "g")
+        assert calls.committed(boss, "g") == {}
+
+
+def test_the_principal_is_the_author_whatever_the_caller_claims(secure, topic):
+    with secure.connect(BOSS) as boss:
+        calls.create(boss, topic)
+        assert verb(boss, "group.reset", user="eve", host="elsewhere", groups=[
+            {"group": topic, "topics": [
+                {"topic": topic, "offsets": [[0, None, 0]]}]}]) == [
+                    {"done": True}]
+        port = boss.socket.getsockname()[1]
+    row = json.loads(secure.run(
+        "sql", "--json", "select by_principal, by_address from "
+        f"offsets_history where group_id = '{topic}'"))
+    assert row == {"by_principal": "User:boss",
+                   "by_address": f"127.0.0.1:{port}"}
+
+
+def test_remote_callers_have_places_of_their_own(secure):
+    """A connection holds its place until it is closed."""
+    def take(stack, user):
+        return verb(stack.enter_context(secure.connect(user)), "sync")[0]
+
+    for user in ("one", "two", "three"):
+        secure.add_user(user)
+    with contextlib.ExitStack() as stack:
+        for user in ("one", "two"):
+            for _ in range(16):
+                wait_for(lambda user=user: "done" in take(stack, user))
+        assert "already runs 16" in take(stack, "one")["error"]
+        assert "too many commands" in take(stack, "three")["error"]
+        assert take(stack, "admin") == {"done": True}
+        assert declared(secure)
+    with secure.connect("three") as three:
+        wait_for(lambda: "done" in verb(three, "sync")[0])
+        assert "more than 2 MiB" in verb(
+            three, "sync", filler="x" * (3 << 20))[0]["error"]
+
+
+def test_a_long_answer_comes_in_pieces_and_can_be_dropped(secure):
+    with secure.connect(BOSS) as boss:
+        assert verb_piece(boss) == b""
+        total = sum(row.get("attached", 0) for row in verb(boss, "meta.read"))
+        assert total > 1 << 16 and total % 4096 == 0
+        assert len(verb_piece(boss, b'{"verb":"meta.read"}\n')) <= 256 << 10
+        assert verb(boss, "sync") == [{"done": True}]
+        assert "only on admin.sock" in verb(boss, "connect")[0]["error"]
+        with pytest.raises(Closed):
+            verb_piece(boss, b'{"verb":"sync"}\n{"verb":"sync"}\n')
+
+
+def test_odd_members_get_an_answer(secure):
+    """Each verb that a user without rights can enter, with wrong types."""
+    chance = random.Random(1)
+    odd = [None, True, -1, 2 ** 62, 0.5, "", "hidden", "\0", "x" * 5000, [], {}]
+
+    def spoil(value):
+        if chance.random() < 0.15:
+            return chance.choice([*odd, [value], {"a": value}])
+        if isinstance(value, dict):
+            return {name: spoil(v) for name, v in value.items()}
+        return [spoil(v) for v in value] if isinstance(value, list) else value
+
+    secure.add_user("odd", "--group", "*")
+    with secure.connect("odd") as odd_user:
+        for name in sorted(PER_ITEM):
+            for _ in range(60):
+                members = {n: spoil(v) for n, v in {
+                    **ABOUT, "broker": None, "topics": ["hidden"]}.items()}
+                lines = verb(odd_user, name, **members)
+                assert not any("committed" in line for line in lines)
+    with secure.connect(BOSS) as boss:
+        assert calls.committed(boss, "hidden") == {("hidden", 0): 1}
+
+
+def test_connect_makes_a_kafka_connection_of_a_superuser(secure):
+    with Connection(secure.bootstrap) as local:
+        local.socket.close()
+        local.socket = socket.socket(socket.AF_UNIX)
+        local.socket.settimeout(30)
+        local.socket.connect(str(secure.data / "admin.sock"))
+        local.socket.sendall(b'{"verb":"connect"}\n')
+        assert local.read(14) == b'{"done":true}\n'
+        assert calls.offsets(calls.fetch(local, "hidden")) == [0, 1]
+        assert len(local.call("Metadata", 12, Topics=[])["Brokers"]) == 1
+        assert "admin.sock" in secure.run(
+            "sql", "select listener from connections")
+        local.socket.sendall(struct.pack(">i", 0))
+        assert local.ended()
+
+
+def test_commands_need_no_login_on_the_brokers_machine(secure, topic):
+    """tests/cluster has the same without --data, in a network of its own."""
+    assert "listeners were not checked" in secure.run("doctor")
+    secure.run("topic", "create", topic)
+    secure.run("produce", topic, data="hello\n")
+    assert secure.run("consume", topic, "--to", "end") == "hello\n"
+
+
+def test_a_broker_without_a_login_is_not_chosen_by_its_folder(data_dir):
+    assert "no listener" in calls.ask(data_dir / "admin.sock", {
+        "verb": "connect", "if_secured": True})[0]["error"]
