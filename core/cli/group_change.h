@@ -1,5 +1,5 @@
 /* group_change.h - other offsets for groups: shown, agreed on, and applied by
- * the broker on this machine (admin/groups.c), all of them or none.
+ * a broker (admin/groups.c), all of them or none.
  *
  * A verb asks for the offsets of its groups, chooses `wanted` for each, and
  * leaves the rest to group_change_run(). */

@@ -1,4 +1,4 @@
-/* cluster_view.h - the cluster as a broker on this machine knows it.
+/* cluster_view.h - the cluster as one of its brokers knows it.
  *
  * Brokers and partitions come from its meta.db, the quorum from its admin.sock.
  * So a view needs no majority, and not even a running broker. */

@@ -94,7 +94,7 @@ static const struct args_option plugin_replay_options[] = {
     CLI_SERVER,
 };
 
-/* Of the verbs that ask a broker on this machine. */
+/* Of the commands that send admin verbs. */
 static const struct args_option plugin_state_options[] = {
     CLI_DATA,
     PLUGIN_JSON,
@@ -202,7 +202,7 @@ static const struct args_command plugin_table[] = {
      .run = plugin_verb_types},
     {.name = "plugin list",
      .about =
-         "Lists the plugins of a broker on this machine. Prints the topics "
+         "Lists the plugins of a running cluster. Prints the topics "
          "that have\nthem, and whether they work, fail or are disabled. In a "
          "cluster, the worst\nstate counts.",
      .example = "tidemark plugin list --data /srv/tidemark",

@@ -1,5 +1,5 @@
 /* plugin_state_verb.c - plugin list, stats, metrics, errors: the plugins of a
- * broker that runs on this machine, asked through its socket (admin/ask.h). */
+ * broker, asked by its admin verbs (admin/ask.h). */
 #include "admin/ask.h"
 #include "base/mem.h"
 #include "cli/cli_private.h"

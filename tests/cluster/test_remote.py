@@ -11,12 +11,10 @@ import pytest
 import network
 from cluster import Cluster, until
 
-PLUGIN = """
-function serialize(record)
+PLUGIN = """return { api = 1, on_produce = function(record)
   if record.value == "bad" then return tm.reject("it is bad") end
   return record.value .. "%s"
-end
-"""
+end }"""
 CONFIG = """topics = { orders = { partitions = 3,
   serializers = { { "check", on_error = "dead_letter" } } } }"""
 
