@@ -70,6 +70,17 @@ bool cli_connect(const struct args *args, struct client **out, int *code)
     return true;
 }
 
+bool cli_refuses_profile(const struct args *args, const char *remedy)
+{
+    if (args_has(args, "profile")) {
+        (void)args_misused(args->command,
+                           "this command works only on local files, so it "
+                           "takes no profile: %s",
+                           remedy);
+    }
+    return args_has(args, "profile");
+}
+
 int cli_failed(const struct why *why)
 {
     fputs("tidemark: ", stderr);

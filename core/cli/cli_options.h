@@ -42,6 +42,13 @@
             "its config file; by default that of `tidemark serve`"             \
     }
 
+/* Of commands that need a data folder: cli_refuses_profile() reads it. */
+#define CLI_NO_PROFILE                                                         \
+    {                                                                          \
+        "profile", "PROFILE",                                                  \
+            "refused: this command works only on local files"                  \
+    }
+
 /* Of commands that show what they would change, and ask. */
 #define CLI_CHANGE                                                             \
     {"dry-run", NULL, "only show what would change"},                          \

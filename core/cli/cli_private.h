@@ -15,6 +15,9 @@ void cli_catch_signals(void);
  * the exit code through *code and false. */
 MUST_USE bool cli_connect(const struct args *args, struct client **out,
                           int *code);
+/* For a command that works only on local files. True: --profile was given, and
+ * it has reported that misuse with the remedy. */
+bool cli_refuses_profile(const struct args *args, const char *remedy);
 /* "tidemark: why" on stderr; gives ARGS_FAILED. */
 int cli_failed(const struct why *why);
 /* Whether there is a terminal to ask on. */

@@ -203,7 +203,10 @@ int restore_verb(const struct args *args)
     int64_t node_id;
     enum err err;
 
-    if (!args_number(args, "node-id", 0, INT32_MAX - 1, 1, &node_id)) {
+    if (cli_refuses_profile(args,
+                            "copy the backup to the new broker's machine, "
+                            "and run it there") ||
+        !args_number(args, "node-id", 0, INT32_MAX - 1, 1, &node_id)) {
         return ARGS_MISUSED;
     }
     if (is_check) {

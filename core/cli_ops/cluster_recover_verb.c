@@ -318,7 +318,9 @@ int cluster_verb_recover(const struct args *args)
     enum err err;
     int64_t node_id;
 
-    if (!args_number(args, "node-id", 0, INT32_MAX, -1, &node_id)) {
+    if (cli_refuses_profile(args,
+                            "run it on the machine of the stopped broker") ||
+        !args_number(args, "node-id", 0, INT32_MAX, -1, &node_id)) {
         return ARGS_MISUSED;
     }
     if (options.folder == NULL) {

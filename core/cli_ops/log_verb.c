@@ -396,12 +396,21 @@ static int log_verb_run(const struct args *args, bool dump, bool records)
     return verb.counts.problems == 0 ? ARGS_DONE : ARGS_FAILED;
 }
 
+static bool log_verb_refuses(const struct args *args)
+{
+    return cli_refuses_profile(args, "run it on the broker's machine, or use "
+                                     "`tidemark cluster verify`");
+}
+
 int log_verb_dump(const struct args *args)
 {
-    return log_verb_run(args, true, args_has(args, "records"));
+    return log_verb_refuses(args)
+               ? ARGS_MISUSED
+               : log_verb_run(args, true, args_has(args, "records"));
 }
 
 int log_verb_check(const struct args *args)
 {
-    return log_verb_run(args, false, false);
+    return log_verb_refuses(args) ? ARGS_MISUSED
+                                  : log_verb_run(args, false, false);
 }

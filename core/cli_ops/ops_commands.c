@@ -32,15 +32,18 @@ static const struct args_option restore_options[] = {
     {"node-id", "ID", "the node.id of its broker (default: 1)"},
     {"check", NULL, "only check the backup"},
     CLI_JSON,
+    CLI_NO_PROFILE,
 };
 
 static const struct args_option log_dump_options[] = {
     {"records", NULL, "show each record, too"},
     CLI_JSON,
+    CLI_NO_PROFILE,
 };
 
 static const struct args_option log_check_options[] = {
     CLI_JSON,
+    CLI_NO_PROFILE,
 };
 
 static const struct args_option cluster_status_options[] = {
@@ -93,6 +96,7 @@ static const struct args_option cluster_recover_options[] = {
     {"node-id", "ID", "its node.id, if the folder no longer says it"},
     CLI_CHANGE,
     CLI_JSON,
+    CLI_NO_PROFILE,
 };
 
 static const struct args_option cluster_loss_options[] = {
@@ -117,11 +121,13 @@ static const struct args_command ops_table[] = {
      .operands = "FOLDER",
      .operands_min = 1,
      .operands_max = 1,
-     .about = "Copies a running broker or cluster into a folder. Copies "
-              "records, topics,\nplugins and committed offsets; run it on the "
-              "machine of any broker. A later\nrun copies only the changes. "
-              "A run that fails leaves the earlier backup whole.\n\n"
-              "Exits with 0 if the backup is complete, otherwise with 1.",
+     .about =
+         "Copies a running broker or cluster into a folder. Copies "
+         "records, topics,\nplugins and committed offsets. From another "
+         "machine it needs a superuser's\nprofile. A later run copies only "
+         "the changes.\n"
+         "A run that fails leaves the earlier backup whole.\n\n"
+         "Exits with 0 if the backup is complete, otherwise with 1.",
      .example = "tidemark backup /mnt/backup/tidemark --rate 50MiB",
      OPTIONS(backup_options),
      .run = backup_verb},

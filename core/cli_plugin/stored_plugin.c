@@ -122,6 +122,7 @@ bool stored_plugin_open(const struct args *args, bool needs_broker,
         (!needs_broker && (err == ERR_CLOSED || err == ERR_NOT_CONTROLLER))) {
         err = plan_look_open(&out->look, out->folder, out->settings,
                              needs_broker ? &planned_asker : NULL, &why);
+        out->look.is_remote = ask_is_remote(out->folder);
     }
     if (err) {
         settings_free(out->settings);

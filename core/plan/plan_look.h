@@ -32,6 +32,7 @@ struct plan_look {
     const char *folder;              /* of the broker's data; borrowed */
     const struct settings *settings; /* borrowed */
     struct state state;
+    bool is_remote; /* the caller sets it: all logs are on other machines */
     int64_t now_ms; /* when it was opened; since 1970 */
     struct db *db;  /* private from here on */
     const struct plan_asker *asker;

@@ -104,7 +104,7 @@ static struct disk *usage_find_disk(struct usage *usage, int64_t broker_id)
     struct str key = str_sub(&broker_id, sizeof(broker_id));
     struct disk *disk = map_find(&usage->disks, key);
 
-    if (broker_id == usage->look->broker_id) {
+    if (broker_id == usage->look->broker_id && !usage->look->is_remote) {
         return disk_real();
     }
     if (disk == NULL) {
@@ -160,7 +160,7 @@ static void usage_take_partition(void *arg, const struct jsontree *row)
         .end = jsontree_number(row, "high_watermark")};
     used->partitions[index].nearest =
         usage_has_own_copy(usage, used->topic, index)
-            ? disk_real()
+            ? usage_find_disk(usage, usage->look->broker_id)
             : used->partitions[index].disk;
 }
 

@@ -35,11 +35,15 @@ static enum err remote_ask(struct disk *disk, const char *path,
         container_of(disk, struct remote_disk, disk);
     const struct sql_source *source = remote->source;
     const char *folder = path + strlen(source->data_folder) + strlen("/log/");
+    char *broker = remote->broker_id < 0
+                       ? mem_dupz("null")
+                       : mem_printf("%" PRId64, remote->broker_id);
     char *request = mem_printf(
-        "{\"verb\":\"log.files\",\"broker\":%" PRId64 ",\"folder\":\"%.*s\"%s}",
-        remote->broker_id, (int)strcspn(folder, "/"), folder, more);
+        "{\"verb\":\"log.files\",\"broker\":%s,\"folder\":\"%.*s\"%s}", broker,
+        (int)strcspn(folder, "/"), folder, more);
     enum err err = source->ask(source->arg, str_of(request), row, arg, why);
 
+    mem_free(broker);
     mem_free(request);
     return err ? ERR_DISK : ERR_NONE;
 }

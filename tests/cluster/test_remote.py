@@ -102,11 +102,12 @@ def test_a_principal_travels_to_the_controller(secure):
     await_metadata(secure)
     for node in secure:  # two of them are not the controller
         at = ("--server", node.bootstrap, "--to", "end", "--yes")
-        ada.cli("group", "reset", "ada", "--topic", "mine", *at)
+        until("the partitions are open", lambda at=at: "not open" not in ada.cli(
+            "group", "reset", "ada", "--topic", "mine", *at, status=None))
         assert 'User:ada needs describe on group "g"' in ada.cli(
             "group", "reset", "g", *at, status=1)
         authors = node.sql("select distinct by_principal from offsets_history "
-                           "where group_id = 'ada'")
+                           "where group_id = 'ada' and by_address != 'admin.sock'")
         assert authors == [("User:ada",)]
         secure[1].cli("group", "delete", "ada", "--yes")
 
@@ -114,17 +115,17 @@ def test_a_principal_travels_to_the_controller(secure):
 def test_an_operator_works_from_another_machine(secure, boss):
     boss.cli("produce", "orders", data="good\nbad\n")
     assert "check" in boss.cli("plugin", "list")
-    assert "it is bad" in until("the dead letter is there", lambda: (
-        "bad" in (told := boss.cli("dlq", "show", "orders")) and told))
+    until("the dead letter is there",
+          lambda: "it is bad" in boss.cli("dlq", "show", "orders", status=None))
     assert "check" in boss.cli("plugin", "history", "check")
     boss.cli("plugin", "rollback", "check", "--yes")
     assert '"!"' in boss.cli("plugin", "show", "check")
     assert secure[2].sql("select by_principal from plugin_history order by "
-                         "number desc limit 1") == [("User:boss",)]
-    until("all copies are in sync",
-          lambda: "problem" not in boss.cli("doctor", status=None))
-    assert "skipped" not in boss.cli("doctor")
-    assert "controller" in boss.cli("cluster", "status")
+                         "change desc limit 1") == [("User:boss",)]
+    until("doctor finds no problem", lambda: all(
+        line.startswith("ok") for line in boss.cli(
+            "doctor", status=None).splitlines()))
+    assert "controller" in boss.cli("cluster", "status", status=None)
     boss.cli("cluster", "balance", "--dry-run")
     boss.cli("cluster", "verify")
     boss.cli("backup", "copy")

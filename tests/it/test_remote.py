@@ -183,6 +183,27 @@ def test_the_principal_is_the_author_whatever_the_caller_claims(secure, topic):
                    "by_address": f"127.0.0.1:{port}"}
 
 
+def test_the_preview_of_a_rollback_reads_records_remotely(secure, tmp_path):
+    (tmp_path / "plugins").mkdir()
+    config = tmp_path / "config.lua"
+    config.write_text('topics = { t = { partitions = 3, partitioner = "v" } }')
+    for home in (1, 2):
+        (tmp_path / "plugins" / "v.lua").write_text(
+            f"return {{ api = 1, partition = function() return {home} end }}")
+        secure.run("apply", "--yes", "--config", config)
+    secure.run("produce", "t", "--json", data='{"key":"k","value":"v"}\n' * 6)
+    assert "100 % of the last 6 records" in remote(
+        secure, BOSS, "plugin", "rollback", "v", "--dry-run")
+    assert "100 %" not in remote(
+        secure, "admin", "plugin", "rollback", "v", "--dry-run")
+
+
+@pytest.mark.parametrize("command", [
+    "log check x", "log dump x", "restore x", "cluster recover"])
+def test_a_command_for_local_files_says_where_to_run_it(secure, command):
+    assert "machine" in remote(secure, BOSS, *command.split(), code=2)
+
+
 def test_remote_callers_have_places_of_their_own(secure):
     """A connection holds its place until it is closed."""
     def take(stack, user):
