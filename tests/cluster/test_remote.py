@@ -1,13 +1,16 @@
 """An operator on another machine, and one on a broker's machine, in a secure
 cluster. Where the machine allows it, each has a network namespace."""
+import contextlib
 import json
 import os
 import shutil
+import socket
 import subprocess
 import types
 
 import pytest
 
+import calls
 import network
 from cluster import Cluster, until
 
@@ -122,9 +125,9 @@ def test_an_operator_works_from_another_machine(secure, boss):
     assert '"!"' in boss.cli("plugin", "show", "check")
     assert secure[2].sql("select by_principal from plugin_history order by "
                          "change desc limit 1") == [("User:boss",)]
-    until("doctor finds no problem", lambda: all(
-        line.startswith("ok") for line in boss.cli(
-            "doctor", status=None).splitlines()))
+    until("doctor finds no problem", lambda: {
+        line.split()[0] for line in boss.cli(
+            "doctor", status=None).splitlines()} == {"ok"})
     assert "controller" in boss.cli("cluster", "status", status=None)
     boss.cli("cluster", "balance", "--dry-run")
     boss.cli("cluster", "verify")
@@ -132,3 +135,33 @@ def test_an_operator_works_from_another_machine(secure, boss):
     boss.cli("restore", "copy", "--check")
     assert ((boss.home / "copy" / "seal.key").read_bytes() ==
             (secure[1].data / "seal.key").read_bytes())
+
+
+def test_a_tunnel_ends_with_either_broker(secure):
+    """It comes last, because it stops the brokers."""
+    def tunnel(near, far):
+        end = stack.enter_context(socket.socket(socket.AF_UNIX))
+        end.settimeout(60)
+        end.connect(str(near.data / "admin.sock"))
+        end.sendall(b'{"verb":"connect","broker":%d}\n' % far.id)
+        assert end.recv(100) == b'{"done":true}\n'
+        return end
+
+    def served(node):
+        return [row for row in calls.ask(node.data / "admin.sock", {
+            "verb": "live.connections"}) if row.get("listener") == "admin.sock"]
+
+    with contextlib.ExitStack() as stack:
+        assert "broker 9 did not answer" in calls.ask(
+            secure[1].data / "admin.sock",
+            {"verb": "connect", "broker": 9})[0]["error"]
+        tunnel(secure[1], secure[2]).close()
+        to_killed = tunnel(secure[1], secure[3])
+        tunnel(secure[3], secure[2])
+        assert served(secure[2])
+        secure[3].kill()
+        assert to_killed.recv(1) == b""
+        until("no tunnel is left", lambda: not served(secure[2]))
+        ends = tunnel(secure[1], secure[2]), tunnel(secure[2], secure[1])
+        secure[1].stop()
+        assert [end.recv(1) for end in ends] == [b"", b""]
