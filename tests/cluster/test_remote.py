@@ -31,7 +31,9 @@ class Laptop:
         self.home.mkdir()
         place = cluster.network.place(types.SimpleNamespace(
             id=100 + len(cluster.network.nodes)))
-        self.enter, self.host = place.enter, place.clients.rpartition(":")[0]
+        self.enter = place.enter
+        self.host = (place.clients.rpartition(":")[0] if place.enter
+                     else "127.0.0.0/8")
         self.env = {**os.environ, "XDG_CONFIG_HOME": str(self.home)}
         password = json.loads(cluster[1].cli(
             "user", "add", user, "--json", *rights).stdout)["password"]

@@ -128,7 +128,9 @@ def test_a_fetch_over_the_quota_is_empty_and_keeps_its_session(
     assert 0 < full["ThrottleTimeMs"] <= second["ThrottleTimeMs"], "not counted"
 
 
-def test_quotas_are_described_by_kafkas_filters(raw):
+def test_quotas_are_described_by_kafkas_filters(raw, request):
+    # It would come before the quotas of the other tests.
+    request.addfinalizer(lambda: alter(raw, {"user": None}, **{CONSUME: None}))
     for number, names in enumerate((
             {"user": "ada"}, {"user": None}, {"user": "ada", "client-id": "x"},
             {"user": "bob", "client-id": None})):
