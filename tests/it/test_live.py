@@ -167,6 +167,7 @@ def test_connections(live, bootstrap):
         assert after == {
             **row, "software": "some.thing", "software_version": "1.2",
             "client_id": "x" * 255, "requests": 2,
+            "principal": "User:ANONYMOUS", "mechanism": None, "tls": 0,
             "last_request_at": after["last_request_at"]}
     wait(lambda: told() == [])
 
