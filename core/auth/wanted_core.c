@@ -1,6 +1,7 @@
 /* wanted_core.c - see wanted_core.h. */
 #include "auth/wanted_core.h"
 
+#include "base/text.h"
 #include "base/why.h"
 
 enum { WANTED_TEXTS = 3 };
@@ -187,12 +188,25 @@ static enum err wanted_check_name(const struct acl *acl, struct why *why)
     return ERR_NONE;
 }
 
+/* A config is UTF-8, and blanks around its texts are dropped. */
+static bool wanted_is_writable(struct str text)
+{
+    return text.len == 0 ||
+           (text_is_utf8(text) && (unsigned char)text.ptr[0] > ' ' &&
+            (unsigned char)text.ptr[text.len - 1] > ' ');
+}
+
 enum err wanted_check_acl(const struct acl *acl, struct why *why)
 {
     struct acl_network network;
 
     if (acl->resource < ACL_TOPIC || acl->resource > ACL_TRANSACTIONAL_ID) {
         return why_set(why, ERR_INVALID, "Tidemark has no such resource");
+    }
+    if (!wanted_is_writable(acl->name) || !wanted_is_writable(acl->principal)) {
+        return why_set(why, ERR_INVALID,
+                       "a name must be UTF-8, without blanks or control "
+                       "characters around it");
     }
     if (!acl_network_parse(acl->host, &network)) {
         return why_set(why, ERR_INVALID,

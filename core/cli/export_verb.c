@@ -82,6 +82,11 @@ static void export_verb_warn(const struct export *export)
                 export->reserved_count == 1 ? " is" : "s are",
                 STR_ARG(export->reserved));
     }
+    if (export_count_left_out(export) > 0) {
+        fputs("warning: some ACLs or quotas are missing: search the Lua output "
+              "for \"left out\"\n",
+              stderr);
+    }
     if (export->defaults.count > 0) {
         fputs("warning: the brokers give all topics other defaults than "
               "Tidemark's: see the top of the Lua output\n",

@@ -1,4 +1,5 @@
-/* export.h - the topics and plugins of a cluster, as a config declares them.
+/* export.h - the topics, plugins and security of a cluster, as a config
+ * declares them.
  *
  * Start with a zeroed struct export, fill it from one source, and write it.
  * Blocks; for the command line. */
@@ -40,6 +41,11 @@ struct export_secret {
     struct export_secret *next;
 };
 
+struct export_note {
+    struct str text;
+    struct export_note *next;
+};
+
 struct export
 {
     /* In: names of topics, with * and ?; borrowed. None: the whole cluster. */
@@ -56,6 +62,9 @@ struct export
     struct export_configs defaults;
     int64_t plugin_memory_bytes; /* the broker's limit, if it was set; else 0 */
     struct export_secret *secrets; /* set by export_find_secrets() */
+    const struct auth *auth;       /* NULL: patterns select topics */
+    struct export_note *left_out;  /* Kafka's ACLs and quotas that it lacks */
+    size_t left_out_count;
     const struct state *state; /* borrowed; NULL: read by Kafka's protocol */
     struct arena arena;        /* holds the above; the caller resets it */
 };
@@ -64,8 +73,8 @@ struct export
 void export_read_state(struct export *export, const struct state *state);
 /* After export_read_state(): loads plugins to fill export->secrets. */
 void export_find_secrets(struct export *export);
-/* Asks any Kafka broker for its topics and their configs. Errors: those of the
- * client; ERR_INVALID (the broker does not describe a topic). */
+/* Asks any Kafka broker for its topics, configs, ACLs and quotas. Errors: those
+ * of the client; ERR_INVALID (the broker does not describe a topic). */
 MUST_USE enum err export_read_server(struct export *export,
                                      struct client *client, struct why *why);
 
@@ -74,10 +83,21 @@ const char *export_find_unmatched(const struct export *export);
 /* The assignors to write. NULL: none, also if patterns select topics. */
 const struct lineup *export_assignors(const struct export *export);
 
+/* The ACLs and quotas that the Lua output has only as comments. */
+size_t export_count_left_out(const struct export *export);
+
 /* Writes a config file whose plan against this cluster is empty. */
 void export_write_lua(const struct export *export, FILE *out);
-/* Writes an object for each topic and each assignor, without sources. */
+/* Writes an object for each topic, assignor and item of security, without
+ * sources. */
 void export_write_json(const struct export *export, FILE *out);
+
+/* Parts of the functions above. */
+MUST_USE enum err export_read_server_security(struct export *export,
+                                              struct client *client,
+                                              struct why *why);
+void export_write_security_lua(const struct export *export, FILE *out);
+void export_write_security_json(const struct export *export, FILE *out);
 
 /* For the readers: the config in its usual spelling, or why it cannot be set.
  */

@@ -92,4 +92,5 @@ void export_write_json(const struct export *export, FILE *out)
         json_plugin(out, &assignors->items[i]);
         fputs("}\n", out);
     }
+    export_write_security_json(export, out);
 }

@@ -198,6 +198,9 @@ enum err export_read_server(struct export *export, struct client *client,
          i += SERVER_TOPICS_PER_REQUEST) {
         err = server_read_configs(export, client, i, why);
     }
+    if (err == ERR_NONE && export->patterns_count == 0) {
+        err = export_read_server_security(export, client, why);
+    }
     export_sort(export);
     return err;
 }

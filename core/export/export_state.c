@@ -100,6 +100,7 @@ void export_read_state(struct export *export, const struct state *state)
         count++;
     }
     export->state = state;
+    export->auth = export->patterns_count == 0 ? state->auth : NULL;
     export->cluster_id = str_of(state->cluster_id);
     export->topics =
         arena_array(&export->arena, count, sizeof(export->topics[0]));

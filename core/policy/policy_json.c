@@ -1,6 +1,7 @@
 /* policy_json.c - see policy_json.h. */
 #include "policy/policy_json.h"
 
+#include "auth/auth_json.h"
 #include "base/base64.h"
 #include "base/jsonwrite.h"
 #include "policy/policy_text.h"
@@ -60,17 +61,6 @@ void policy_json_write_keys(const struct scram_keys *keys, bool with_keys,
     }
 }
 
-static void json_acl(FILE *out, const struct acl *acl)
-{
-    json_text(out, "principal", acl->principal);
-    json_text(out, "permission", str_of(acl_permission_name(acl->permission)));
-    json_text(out, "operation", str_of(acl_operation_name(acl->operation)));
-    json_text(out, "resource_type", str_of(acl_resource_name(acl->resource)));
-    json_text(out, "pattern", str_of(acl_pattern_name(acl->pattern)));
-    json_text(out, "resource", acl->name);
-    json_text(out, "host", acl->host);
-}
-
 /* Leaves the object open. */
 static void json_item(const struct policy_item *item, FILE *out)
 {
@@ -89,7 +79,8 @@ static void json_item(const struct policy_item *item, FILE *out)
         break;
     case AUTH_ADD_ACL:
     case AUTH_REMOVE_ACL:
-        json_acl(out, &change->acl);
+        fputc(',', out);
+        auth_json_write_acl(out, &change->acl);
         break;
     case AUTH_SET_QUOTA:
         json_text(out, "user", change->quota.user);
@@ -267,14 +258,7 @@ static void json_read_change(const struct jsontree *step,
         break;
     case AUTH_ADD_ACL:
     case AUTH_REMOVE_ACL:
-        out->acl = (struct acl){
-            .resource = acl_resource_of(json_read(step, "resource_type")),
-            .pattern = acl_pattern_of(json_read(step, "pattern")),
-            .name = json_read(step, "resource"),
-            .principal = json_read(step, "principal"),
-            .host = json_read(step, "host"),
-            .operation = acl_operation_of(json_read(step, "operation")),
-            .permission = acl_permission_of(json_read(step, "permission"))};
+        out->acl = auth_json_read_acl(step);
         break;
     case AUTH_SET_QUOTA:
         out->quota = (struct auth_quota){
