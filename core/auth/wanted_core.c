@@ -62,6 +62,24 @@ struct str wanted_key(const struct auth_change *change, struct arena *arena)
     }
 }
 
+enum acl_operation wanted_operation_of(const char *text)
+{
+    for (int i = ACL_ALL; i <= ACL_TWO_PHASE_COMMIT; i++) {
+        const char *name = acl_operation_name((enum acl_operation)i);
+        const char *at = text;
+
+        while (*name != '\0' &&
+               (*name == '_' || *name == *at || *name - 'a' + 'A' == *at)) {
+            at += *name != '_' || *at == '_' || *at == '-' ? 1 : 0;
+            name++;
+        }
+        if (*name == '\0' && *at == '\0') {
+            return (enum acl_operation)i;
+        }
+    }
+    return ACL_OPERATION_UNKNOWN;
+}
+
 static bool wanted_has_type(struct str principal, struct str type)
 {
     return principal.len > type.len &&

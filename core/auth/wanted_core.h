@@ -32,6 +32,10 @@ struct auth_wanted {
  * removes that item. Not printable. In the arena. */
 struct str wanted_key(const struct auth_change *change, struct arena *arena);
 
+/* An operation as people write it: also "describe-configs", and Kafka's
+ * "DescribeConfigs". Any other text gives ACL_OPERATION_UNKNOWN. */
+enum acl_operation wanted_operation_of(const char *text);
+
 /* Whether a config file can declare the superuser, or the ACL. Kafka's
  * requests also store ACLs that can never match.
  * Errors: ERR_INVALID; why has the remedy. */

@@ -2,13 +2,13 @@
 #include "cli_security/security_commands.h"
 
 #include "auth/auth_json.h"
+#include "auth/wanted_core.h"
 #include "base/jsonwrite.h"
 #include "base/memtext.h"
 #include "cli/cli_private.h"
 #include "cli_security/security_job.h"
 #include "security/principal_core.h"
 
-#include <ctype.h>
 
 /* The operands and options of a command. */
 struct acl_job {
@@ -21,25 +21,6 @@ struct acl_job {
     size_t resources_count;
 };
 
-/* Also accepts "describe-configs" and Kafka's "DescribeConfigs". */
-static enum acl_operation acl_find_operation(const char *text)
-{
-    for (int i = ACL_ALL; i <= ACL_TWO_PHASE_COMMIT; i++) {
-        const char *name = acl_operation_name((enum acl_operation)i);
-        const char *at = text;
-
-        while (*name != '\0' &&
-               (*name == '_' || *name == tolower((unsigned char)*at))) {
-            at += *name != '_' || *at == '_' || *at == '-' ? 1 : 0;
-            name++;
-        }
-        if (*name == '\0' && *at == '\0') {
-            return (enum acl_operation)i;
-        }
-    }
-    return ACL_OPERATION_UNKNOWN;
-}
-
 static void acl_read_operations(struct acl_job *acl)
 {
     const struct args *args = acl->job.args;
@@ -47,7 +28,7 @@ static void acl_read_operations(struct acl_job *acl)
     acl->operations =
         arena_array(args->arena, args->operand_count, sizeof(*acl->operations));
     for (size_t i = 1; i < args->operand_count; i++) {
-        enum acl_operation operation = acl_find_operation(args->operands[i]);
+        enum acl_operation operation = wanted_operation_of(args->operands[i]);
 
         if (operation == ACL_OPERATION_UNKNOWN) {
             security_job_misused(

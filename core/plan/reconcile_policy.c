@@ -48,8 +48,19 @@ static enum reconcile_action policy_judge(const struct reconcile_policy *own,
                                    own->options.auth_version);
 }
 
-/* Salting is slow, so only passwords that were edited are compared. The others
- * count as stored: a start or SIGHUP would not set them anyway. */
+/* Salting is slow. A password that a file has set and that was not edited since
+ * counts as stored: a start or SIGHUP would not set it anyway. */
+static bool policy_may_differ(const struct reconcile_policy *own,
+                              const struct auth_change *change)
+{
+    const struct auth_password *stored = auth_find_password(
+        auth_find_user(own->auth, change->name), AUTH_SCRAM_SHA_256);
+
+    return stored == NULL || !stored->origin.is_declared ||
+           reconcile_policy_is_edited(change, own->options.declared,
+                                      own->options.auth_version);
+}
+
 static struct auth_wanted policy_check_passwords(struct reconcile_policy *own)
 {
     struct auth_wanted wanted = *own->options.settings->security.wanted;
@@ -62,8 +73,7 @@ static struct auth_wanted policy_check_passwords(struct reconcile_policy *own)
         *item = wanted.items[i];
         item->is_stored = true;
         if (item->change.kind == AUTH_SET_PASSWORD &&
-            reconcile_policy_is_edited(&item->change, own->options.declared,
-                                       own->options.auth_version)) {
+            policy_may_differ(own, &item->change)) {
             /* After an error it differs, and policy_can_seal() says why. */
             (void)!policy_password_check(own->auth, &own->seal, item, NULL);
         }

@@ -4,8 +4,6 @@
  *   { principal = "User:shop", topic = "orders*", allow = { "write" } } */
 #include "settings/settings_policy.h"
 
-#include <ctype.h>
-
 /* Looking for a similar name reads all users. */
 enum { ACLS_TYPO_CHECKS_MAX = 200 };
 
@@ -35,26 +33,17 @@ static bool acls_has(const struct acls_taken *a, size_t field)
     return a->slots[field].source != SETTING_NOT_GIVEN;
 }
 
-/* Also reads Kafka's spellings: "DescribeConfigs", "DESCRIBE_CONFIGS". */
+/* ACL_OPERATION_UNKNOWN after a complaint. */
 static enum acl_operation acls_find_operation(struct acls_taken *a,
                                               size_t field, struct str word)
 {
     const char *names[ACL_TWO_PHASE_COMMIT + 1];
-    struct arena *arena = a->policy->work->complaints.arena;
-    char *ours = arena_raw(arena, 2 * word.len);
-    size_t bytes = 0;
+    enum acl_operation operation = wanted_operation_of(word.ptr);
     size_t count = 0;
     const char *nearest;
 
-    for (size_t i = 0; i < word.len; i++) {
-        if (i > 0 && isupper((unsigned char)word.ptr[i]) &&
-            islower((unsigned char)word.ptr[i - 1])) {
-            ours[bytes++] = '_';
-        }
-        ours[bytes++] = (char)tolower((unsigned char)word.ptr[i]);
-    }
-    if (acl_operation_of(str_sub(ours, bytes)) >= ACL_ALL) {
-        return acl_operation_of(str_sub(ours, bytes));
+    if (operation != ACL_OPERATION_UNKNOWN) {
+        return operation;
     }
     for (int i = ACL_ALL; i <= ACL_TWO_PHASE_COMMIT; i++) {
         names[count++] = acl_operation_name((enum acl_operation)i);

@@ -74,6 +74,9 @@ static bool running_is_comparable(const struct settings *settings,
     return !settings_is_of_file(setting) &&
            at != offsetof(struct settings, log_level) &&
            at != offsetof(struct settings, node.data_dir) &&
+           at != offsetof(struct settings, security.oauth.ca) &&
+           (at != offsetof(struct settings, security.oauth.jwks) ||
+            settings->security.oauth.jwks_is_url) &&
            (at != offsetof(struct settings, defaults.replication_factor) ||
             settings->defaults.replication_factor > 0);
 }

@@ -1,0 +1,346 @@
+"""`security` in config.lua: plan, apply, a start, SIGHUP and export."""
+import json
+import os
+import re
+import signal
+import subprocess
+
+import pytest
+
+import calls
+import clients
+import secure
+from secure import LoginFailed, Secure, wait_for
+from wire import Closed, Connection
+
+pytestmark = pytest.mark.ours
+
+FIRST, SECOND = "first-secret-word", "second-secret-word"
+SHOP = 'shop = { password = secret("file:shop.pw"), roles = { "eu" } }'
+WRITE = '{ principal = "User:shop", topic = "orders*", allow = { "write" } }'
+READ = '{ principal = "Role:eu", topic = "prices", allow = { "read" } }'
+
+
+def security(users=SHOP, acls=(WRITE, READ), more=""):
+    lines = "".join(f"    {acl},\n" for acl in acls)
+    return (f"security = {{\n  users = {{ {users} }},\n  acls = {{\n{lines}"
+            f"  }},\n  {more}\n}}\n")
+
+
+def objects(printed):
+    """Without the warnings on stderr."""
+    return [json.loads(line) for line in printed.splitlines()
+            if line.startswith("{")]
+
+
+class Site(Secure):
+    """A secure broker, and the folder with its config.lua and shop.pw."""
+
+    def __init__(self, start_broker, folder, text, **settings):
+        self.folder = folder
+        self.config = folder / "config.lua"
+        self.config.write_text(text)
+        (folder / "shop.pw").write_text(FIRST + "\n")
+        super().__init__(
+            start_broker(SECURE="1", CONFIG=str(self.config), **settings))
+
+    def plan(self, *flags, code=2):
+        return self.run("plan", "--config", self.config, *flags, code=code)
+
+    def items(self, code=2):
+        return objects(self.plan("--json", code=code))
+
+    def apply(self, text=None):
+        if text is not None:
+            self.config.write_text(text)
+        return self.run("apply", "--yes", "--config", self.config)
+
+    def reload(self):
+        before = self.broker.log().count(" again: ")
+        os.kill(int(self.broker.pid()), signal.SIGHUP)
+        wait_for(lambda: self.broker.log().count(" again: ") > before)
+
+    def acls(self):
+        rows = objects(self.run("acl", "list", "--json"))
+        return sorted(f"{r['principal']} {r['operation']} {r['resource']}"
+                      for r in rows)
+
+    def logs_in(self, password, user="shop"):
+        try:
+            with self.connect(user, password):
+                return True
+        except LoginFailed:
+            return False
+
+
+@pytest.fixture
+def site(start_broker, tmp_path):
+    return lambda text="", **more: Site(start_broker, tmp_path, text, **more)
+
+
+def lines(plan):
+    """The items of a plan, without their alignment."""
+    return [re.sub(" +", " ", line.strip()) for line in plan.splitlines()
+            if line.startswith("  ")]
+
+
+def test_plan_and_apply(site):
+    s = site()
+    assert lines(s.plan(code=0)) == []
+    s.config.write_text(security(more="""superusers = { "User:boss" },
+        quotas = { { user = "*", produce = "10MiB" } }"""))
+    plan = s.plan()
+    assert lines(plan) == [
+        "+ superuser User:boss",
+        f"+ user shop with the password from file:{s.folder}/shop.pw",
+        "+ user shop role eu",
+        '+ acl allow User:shop write on topic "orders*"',
+        '+ acl allow Role:eu read on topic "prices"',
+        '+ quota user "*" produce 10MiB/s']
+    assert "Plan: 6 to create." in plan
+    assert "Applied 6 changes." in s.apply()
+    assert s.logs_in(FIRST)
+    assert "Nothing to do." in s.plan(code=0)
+
+    for form in (FIRST.encode(), f"\ufeff{FIRST}\r\n".encode(),
+                 f"{FIRST}\r\n".encode("utf-16")):
+        (s.folder / "shop.pw").write_bytes(form)
+        s.plan(code=0)
+
+    s.run("acl", "allow", "User:other", "read", "--topic", "mine")
+    s.config.write_text(security(
+        SHOP.replace('"eu"', '"us"'),
+        [WRITE, '{ principal = "User:*", group = "g", deny = "all" }'],
+        'mode = "audit"'))
+    assert [(i["action"], i["part"]) for i in s.items()] == [
+        ("add", "acl"), ("add", "role"), ("remove", "role"), ("remove", "acl"),
+        ("remove", "quota"), ("remove", "superuser"), ("change", "mode"),
+        ("keep", "acl")]
+    s.apply()
+    assert s.acls() == ["User:* all g", "User:other read mine",
+                        "User:shop write orders"]
+    assert "Nothing to do: 1 unmanaged." in s.plan(code=0)
+    s.config.write_text(s.config.read_text() + "strict = true")
+    assert "unmanaged items are differences" in s.plan()
+
+    # A user outlives its line, and no default lowers the mode.
+    s.apply("security = {}")
+    assert s.acls() == ["User:other read mine"] and s.logs_in(FIRST)
+    assert '"audit"' in s.run("export")
+    s.apply(security('shop = { state = "absent" }', []))
+    assert not s.logs_in(FIRST)
+    assert FIRST not in s.broker.log()
+
+
+def test_a_file_of_topics_leaves_the_security_of_another_file(site):
+    s = site(security())
+    other = s.folder / "topics.lua"
+    other.write_text("topics = { a = {} }")
+    assert "4 unmanaged" in s.run("apply", "--yes", "--config", other)
+    assert len(s.acls()) == 2
+    s.apply("topics = { a = {} }")
+    assert s.acls() == []
+
+
+def test_a_saved_plan_holds_no_password(site):
+    s = site(security())
+    saved = s.folder / "saved"
+    (s.folder / "shop.pw").write_text(SECOND)
+    shown = s.plan("--out", saved) + s.plan("--json") + saved.read_text()
+    assert "~ user shop" in shown
+    assert not re.search(f"{FIRST}|{SECOND}|_key|salt", shown)
+    (s.folder / "shop.pw").rename(s.folder / "away")
+    assert re.search(r"config.lua:2: security.users.shop.password: cannot read",
+                     s.run("apply", saved, code=1))
+    (s.folder / "away").rename(s.folder / "shop.pw")
+    assert "Applied 1 change." in s.run("apply", saved)
+    assert s.logs_in(SECOND) and not s.logs_in(FIRST)
+    assert "is stale" in s.run("apply", saved, code=1)
+
+
+def test_a_step_is_refused_if_its_item_has_changed(site):
+    s = site()
+    step = {"action": "change", "part": "mode", "mode": "off",
+            "declared": True, "seen": "audit"}
+    grant = {"action": "add", "part": "superuser", "principal": "User:x"}
+    for steps, said in (
+            ([grant, step], "security mode has changed since the plan"),
+            ([{"action": "add", "part": "user", "user": "a", "password": "x"}],
+             "lacks its keys"),
+            ([{"action": "add", "part": "acl"}], "steps[0]: "),
+            ([7], "steps[0]: ")):
+        answer = calls.ask(s.data / "admin.sock",
+                           {"verb": "security.apply", "steps": steps})
+        assert said in answer[-1]["error"]
+    assert "User:x" not in s.run("export")
+
+
+def test_an_old_file_brings_nothing_back(site):
+    gone = 'gone = { password = secret("file:shop.pw") }'
+    s = site(security(f"{SHOP}, {gone}"))
+    assert s.logs_in(FIRST, "gone") and len(s.acls()) == 2
+    s.run("acl", "remove", "User:shop", "write", "--topic", "orders*")
+    s.run("user", "delete", "gone", "--yes")
+    s.run("user", "passwd", "shop", "--password-file", s.write(SECOND))
+
+    def assert_nothing_is_back(*acls):
+        assert s.acls() == ["Role:eu read prices", *acls]
+        assert s.logs_in(SECOND) and not s.logs_in(FIRST, "gone")
+
+    s.broker.restart()
+    assert_nothing_is_back()
+    s.await_log('allow User:shop write on topic "orders*" (not applied)')
+    s.await_log("~ user shop: gets the password from file:")
+
+    # An edit carries out only itself.
+    new = '{ principal = "User:shop", group = "g", allow = "read" }'
+    s.config.write_text(security(f"{SHOP}, {gone}", [new, WRITE, READ]))
+    s.reload()
+    assert_nothing_is_back("User:shop read g")
+    assert f"{s.config}:6" in s.run(
+        "acl", "check", "User:shop", "read", "--topic", "prices")
+
+    s.broker.stop()
+    (s.data / ".declared").unlink()
+    s.broker.restart()
+    assert_nothing_is_back("User:shop read g")
+
+
+def test_a_start_and_sighup_carry_out_edits(site):
+    s = site(security())
+    s.config.write_text(security(acls=[WRITE]))
+    (s.folder / "shop.pw").write_text(SECOND)
+    s.broker.restart()
+    assert s.acls() == ["User:shop write orders"] and s.logs_in(SECOND)
+
+    s.config.write_text(security(more='mode = "audit"'))
+    s.reload()
+    assert len(s.acls()) == 2 and 'mode = "audit"' in s.run("export")
+
+    s.config.write_text(security(acls=["{ principal = 'shop' }"]))
+    os.kill(int(s.broker.pid()), signal.SIGHUP)
+    s.await_log("nothing was changed")
+    assert len(s.acls()) == 2
+
+    # What another file has applied is not this file's to remove.
+    other = s.folder / "other.lua"
+    other.write_text(security(acls=[WRITE, READ, WRITE.replace("orders", "x")]))
+    s.run("apply", "--yes", "--config", other)
+    s.config.write_text(security(acls=[WRITE]))
+    s.reload()
+    assert s.acls() == ["User:shop write orders", "User:shop write x"]
+    assert 'mode = "enforce"' in s.run("export")
+
+
+def test_the_plan_names_clients_that_would_lose_a_right(site):
+    s = site(security())
+    with s.connect("shop", FIRST):
+        def warnings(text):
+            s.config.write_text(text)
+            return [(i["principal"], i["address"], i["why"])
+                    for i in s.items() if i["kind"] == "warning"]
+
+        who = ("User:shop", s.bootstrap.rpartition(":")[0])
+        assert warnings(security(acls=[WRITE])) == [
+            (*who, 'would lose read on topic "prices"')]
+        assert "- client User:shop" in s.plan()
+        assert warnings(security(acls=[WRITE, READ.replace("prices", "*")])) == []
+        assert warnings(security(acls=[WRITE, READ, """{ principal = "Role:eu",
+            topic = "orders.us", deny = "all" }"""])) == [
+                (*who, 'would lose write on topic "orders.us"')]
+        assert warnings(security('shop = { state = "absent" }')) == [
+            (*who, "would be disconnected: its user is deleted")]
+
+
+def test_apply_from_another_machine(site):
+    admin = '{ principal = "User:shop", cluster = true, allow = "alter" }'
+    s = site(security(acls=[admin]))
+    ci = s.folder / "ci"
+    ci.mkdir()
+    (ci / "shop.pw").write_text(FIRST)
+    (ci / "new.pw").write_text(SECOND)
+
+    def run(*args, code=0):
+        done = subprocess.run(
+            [clients.PROGRAM, *map(str, args)], cwd=ci, text=True, timeout=60,
+            capture_output=True, env={**os.environ, "XDG_CONFIG_HOME": str(ci)})
+        assert done.returncode == code, done
+        return done.stdout
+
+    run("profile", "add", "ci", "--server", s.bootstrap, "--user", "shop",
+        "--password-file", "shop.pw", "--ca", s.ca)
+    users = SHOP + ', new = { password = secret("file:new.pw") }'
+    (ci / "config.lua").write_text(security(users, [admin]))
+    assert lines(run("apply", "--yes", "--profile", "ci")) == [
+        f"+ user new with the password from file:{ci}/new.pw"]
+    assert s.logs_in(SECOND, "new")
+    run("plan", "--profile", "ci")
+    (ci / "config.lua").write_text(security(users, []))
+    assert "this locks you out" in run("plan", "--profile", "ci", code=2)
+
+    (ci / "config.lua").write_text(security(users, [admin]).replace(
+        "shop.pw", "new.pw"))
+    assert "its password changes" in run("apply", "--yes", "--profile", "ci")
+    assert s.logs_in(SECOND)
+
+
+def test_the_plan_of_an_export_is_empty(site):
+    s = site(security(more="""superusers = { "User:boss" },
+        quotas = { { client_id = 'e"tl', consume = 1234 } }"""))
+    s.run("acl", "deny", "User:CN=a b", "write", "describe", "--host",
+          "10.0.0.0/8", "--transactional-id", "t*")
+    s.run("acl", "allow", "User:x", "alter", "--cluster")
+    exported = s.run("export")
+    assert FIRST not in exported + s.run("export", "--json")
+    assert '    shop = { roles = { "eu" } }, -- has a password\n' in exported
+    s.config.write_text(exported + "strict = true")
+    assert "Nothing to do." in s.plan(code=0)
+
+    # The file has adopted what the command line had added.
+    s.apply()
+    s.apply("security = {}")
+    assert s.acls() == []
+
+
+def test_export_reads_acls_and_quotas_with_kafkas_protocol(site):
+    describe = '{ principal = "User:shop", cluster = true, allow = "%s" }'
+    s = site(security(acls=[WRITE, describe % "describe"],
+                      more='quotas = { { user = "*", produce = "1MiB" } }'))
+
+    def run(*args):
+        done = subprocess.run(
+            [clients.PROGRAM, *map(str, args)], cwd=s.broker.handle, text=True,
+            timeout=60, check=True, capture_output=True,
+            env={**os.environ, "XDG_CONFIG_HOME": str(s.folder)})
+        return done.stdout + done.stderr
+
+    run("profile", "add", "p", "--server", s.bootstrap, "--user", "shop",
+        "--password-file", s.folder / "shop.pw", "--ca", s.ca)
+    exported = run("export", "--profile", "p")
+    assert WRITE in exported and "-- left out: all quotas" in exported
+    s.run("acl", "allow", "User:shop", "describe_configs", "--cluster")
+    assert '{ user = "*", produce = "1MiB" }' in run("export", "--profile", "p")
+
+
+def test_ten_thousand_acls(site):
+    s = site()
+    acls = [f'{{ principal = "User:u{i % 500}", topic = "t{i}", '
+            'allow = { "read" } }' for i in range(10_000)]
+    assert "Applied 10,000 changes." in s.apply(security("", acls))
+    assert "Nothing to do." in s.plan(code=0)
+    s.config.write_text(security("", acls[1:]))
+    assert "Plan: 1 to delete." in s.plan()
+
+
+def test_below_feature_level_8_nobody_logs_in(start_broker, tmp_path):
+    config = tmp_path / "config.lua"
+    config.write_text("""cluster = { max_feature_level = 7 }
+        listeners = { { bind = "127.0.0.1:1", sasl = true } }
+        security = { superusers = { "User:boss" } }""")
+    broker = start_broker(CONFIG=str(config))
+    assert "listeners with a login let nobody in" in broker.log()
+    with Connection(broker.bootstrap) as raw, pytest.raises(Closed):
+        secure.handshake(raw, "SCRAM-SHA-256")
+    s = Secure(broker)
+    s.await_log("needs feature level 8: upgrade all brokers")
+    assert "needs feature level 8" in s.run("plan", "--config", config, code=1)
