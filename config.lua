@@ -28,6 +28,20 @@ node = {
 --     tls = "auto", sasl = true },
 -- }
 
+-- Who may do what. `tidemark plan` and `tidemark apply` work as for topics, but
+-- a right that you remove from this file is revoked. A listener with a login
+-- makes the mode "enforce". See core/docs/security.md.
+-- security = {
+--   superusers = { "User:boss" },
+--   users = { shop = { password = secret("file:shop.pw"), roles = { "eu" } } },
+--   acls = {
+--     { principal = "User:shop", topic = "orders*", allow = { "write" } },
+--     { principal = "Role:eu", topic = "prices", allow = { "read" } },
+--     { principal = "Role:eu", group = "eu-*", allow = { "read" } },
+--   },
+--   quotas = { { user = "*", produce = "10MiB", consume = "50MiB" } },
+-- }
+
 -- Several brokers. All have this same file, and each has its own node.id. Make
 -- the secret once and copy it to all:  openssl rand -hex 32 > cluster.secret
 -- cluster = {

@@ -5,13 +5,17 @@
 #include "base/memtext.h"
 #include "base/must.h"
 #include "plan/plan_steps.h"
+#include "policy/policy_json.h"
+#include "policy/policy_text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 
 /* Uses the plan as `apply FILE` does. */
 static void use_plan(const struct plan_file *file)
 {
-    struct state state = {.cluster_id = "c"};
+    struct auth auth = {0};
+    struct state state = {.cluster_id = "c", .auth = &auth};
+    struct arena arena = {0};
     struct memtext text;
     FILE *out = memtext_open(&text);
     struct why why;
@@ -26,6 +30,14 @@ static void use_plan(const struct plan_file *file)
         fputs(item->wanted == NULL ? item->lineup->file : item->wanted->file,
               out);
     }
+    for (size_t i = 0; i < file->plan.policy.count; i++) {
+        const struct policy_item *item = &file->plan.policy.items[i];
+
+        policy_json_write_step(item, out);
+        fputs(policy_subject(item, &arena).ptr, out);
+        fputs(policy_text(item, &arena).ptr, out);
+    }
+    arena_reset(&arena);
     memtext_free(&text);
 }
 

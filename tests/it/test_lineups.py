@@ -110,12 +110,13 @@ def test_a_mistake_is_named_with_line_key_and_remedy(folder, root, mistakes):
 def test_the_examples_of_the_shipped_config_are_valid(tmp_path):
     shutil.copytree(clients.ROOT / "plugins", tmp_path / "plugins")
     text, count = re.subn(
-        r"(?ms)^-- (topics\.payments|groups) = .*?\n\n",
+        r"(?ms)^-- (topics\.payments|groups|security) = .*?\n\n",
         lambda found: re.sub(r"(?m)^-- ", "", found[0]),
         (clients.ROOT / "config.lua").read_text())
     (tmp_path / "config.lua").write_text(text)
+    (tmp_path / "shop.pw").write_text("a password")
     done = run(tmp_path, "config", "check")
-    assert (count, done.returncode) == (2, 0), done
+    assert (count, done.returncode) == (3, 0), done
 
 
 def test_sighup_replaces_a_whole_list_or_nothing(folder):
