@@ -47,8 +47,8 @@ static void sessions_review_one(struct session *session)
         trace_gated(&session->loop->ends, env_now_ms(env), END_LINES_A_SECOND,
                     "closed %s: %s was deleted, or its password has ended",
                     conn_peer(session->conn), session->name);
+        /* Not at once: a user that changes its own password gets the answer. */
         session_end(session);
-        conn_drop(session->conn);
     }
 }
 

@@ -10,6 +10,7 @@
 #include "settings/settings.h"
 #include "base/mem.h"
 #include "base/trace.h"
+#include "base/units.h"
 #include "settings/settings_private.h"
 #include "settings/settings_sent.h"
 #include "script/evaluate.h"
@@ -113,6 +114,72 @@ static bool settings_read_file(struct settings_work *work)
     }
     settings_take_file(work, &root);
     return true;
+}
+
+static void settings_check_replication(struct settings_work *work)
+{
+    int16_t copies = work->out->defaults.replication_factor;
+    const struct setting_given *given =
+        settings_given(work, "defaults.replication_factor");
+
+    settings_check_copies(work, given, copies);
+    if (copies == 0) {
+        complaint_add(&work->complaints, given->value->place, given->path,
+                      "expected -1, or 1 and above, got 0");
+    }
+}
+
+/* Puts the home folder in place of "~". */
+static void settings_check_data_dir(struct settings_work *work)
+{
+    const struct setting_given *given = settings_given(work, "node.data_dir");
+    const char **dir = &work->out->node.data_dir;
+    const char *path = evaluate_home(&work->out->arena, work->env, *dir);
+
+    if (path == NULL) {
+        complaint_add(&work->complaints, given->value->place, given->path, "%s",
+                      EVALUATE_NO_HOME);
+    } else if (path[0] == '$') {
+        complaint_add(&work->complaints, given->value->place, given->path,
+                      "%s: variables have no value here: write %s", path,
+                      given->source == SETTING_FROM_FILE
+                          ? "env(\"NAME\") .. \"/folder\""
+                          : "the whole path");
+    } else {
+        *dir = path;
+    }
+}
+
+static void settings_check(struct settings_work *work)
+{
+    struct settings *out = work->out;
+
+    for (size_t i = 0; i < settings_scalar_count; i++) {
+        if (settings_scalars[i].type < SETTING_CONFIG) {
+            settings_store(work, &settings_scalars[i], &work->scalars[i], out);
+        }
+    }
+    if (out->coordinator.session_ms_min > out->coordinator.session_ms_max) {
+        struct value_place place = {work->input->config_path, 0};
+
+        complaint_add(&work->complaints, place, "coordinator",
+                      "session_min (%s) is longer than session_max (%s)",
+                      units_duration_text(work->complaints.arena,
+                                          out->coordinator.session_ms_min),
+                      units_duration_text(work->complaints.arena,
+                                          out->coordinator.session_ms_max));
+    }
+    settings_check_data_dir(work);
+    settings_check_guard(work);
+    settings_check_configs(work);
+    settings_check_folders(work);
+    settings_check_sources(work);
+    settings_check_listeners(work);
+    settings_check_security(work);
+    settings_check_cluster(work);
+    settings_check_replication(work);
+    settings_check_topics(work);
+    settings_check_groups(work);
 }
 
 /* A relative folder means: relative to the file that names it. */

@@ -235,7 +235,6 @@ MUST_USE bool settings_address(struct arena *arena, struct str text,
                                const char **host, uint16_t *port);
 
 /* settings_check.c */
-void settings_check(struct settings_work *work);
 /* Parses what was given, or the default, into the field of base. False, and a
  * complaint, when it is wrong; the field then holds the default. */
 bool settings_store(struct settings_work *work, const struct setting *setting,

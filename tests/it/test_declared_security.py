@@ -19,6 +19,7 @@ FIRST, SECOND = "first-secret-word", "second-secret-word"
 SHOP = 'shop = { password = secret("file:shop.pw"), roles = { "eu" } }'
 WRITE = '{ principal = "User:shop", topic = "orders*", allow = { "write" } }'
 READ = '{ principal = "Role:eu", topic = "prices", allow = { "read" } }'
+ALTER = '{ principal = "User:shop", cluster = true, allow = "alter" }'
 
 
 def security(users=SHOP, acls=(WRITE, READ), more=""):
@@ -64,6 +65,25 @@ class Site(Secure):
         rows = objects(self.run("acl", "list", "--json"))
         return sorted(f"{r['principal']} {r['operation']} {r['resource']}"
                       for r in rows)
+
+    def add_runner(self):
+        """A folder that stands for another machine, where shop logs in."""
+        ci = self.folder / "ci"
+        ci.mkdir()
+        (ci / "shop.pw").write_text(FIRST)
+        self.remote("profile", "add", "ci", "--server", self.bootstrap,
+                    "--user", "shop", "--password-file", self.write(FIRST),
+                    "--ca", self.ca)
+        return ci
+
+    def remote(self, *args, code=0):
+        ci = self.folder / "ci"
+        done = subprocess.run(
+            [clients.PROGRAM, *map(str, args)], cwd=ci, text=True, timeout=60,
+            capture_output=True, env={**os.environ, "XDG_CONFIG_HOME": str(ci),
+                                      "TIDEMARK_PROFILE": "ci"})
+        assert done.returncode == code, done
+        return done.stdout
 
     def logs_in(self, password, user="shop"):
         try:
@@ -253,34 +273,26 @@ def test_the_plan_names_clients_that_would_lose_a_right(site):
 
 
 def test_apply_from_another_machine(site):
-    admin = '{ principal = "User:shop", cluster = true, allow = "alter" }'
-    s = site(security(acls=[admin]))
-    ci = s.folder / "ci"
-    ci.mkdir()
-    (ci / "shop.pw").write_text(FIRST)
+    s = site(security(acls=[ALTER]))
+    ci = s.add_runner()
     (ci / "new.pw").write_text(SECOND)
-
-    def run(*args, code=0):
-        done = subprocess.run(
-            [clients.PROGRAM, *map(str, args)], cwd=ci, text=True, timeout=60,
-            capture_output=True, env={**os.environ, "XDG_CONFIG_HOME": str(ci)})
-        assert done.returncode == code, done
-        return done.stdout
-
-    run("profile", "add", "ci", "--server", s.bootstrap, "--user", "shop",
-        "--password-file", "shop.pw", "--ca", s.ca)
     users = SHOP + ', new = { password = secret("file:new.pw") }'
-    (ci / "config.lua").write_text(security(users, [admin]))
-    assert lines(run("apply", "--yes", "--profile", "ci")) == [
+    (ci / "config.lua").write_text(security(users, [ALTER]))
+    assert lines(s.remote("apply", "--yes")) == [
         f"+ user new with the password from file:{ci}/new.pw"]
     assert s.logs_in(SECOND, "new")
-    run("plan", "--profile", "ci")
+    s.remote("plan")
     (ci / "config.lua").write_text(security(users, []))
-    assert "this locks you out" in run("plan", "--profile", "ci", code=2)
+    assert "this locks you out" in s.remote("plan", code=2)
 
-    (ci / "config.lua").write_text(security(users, [admin]).replace(
-        "shop.pw", "new.pw"))
-    assert "its password changes" in run("apply", "--yes", "--profile", "ci")
+
+@pytest.mark.slow
+def test_a_caller_changes_its_own_password(site):
+    s = site(security(acls=[ALTER]))
+    ci = s.add_runner()
+    (ci / "shop.pw").write_text(SECOND)
+    (ci / "config.lua").write_text(security(acls=[ALTER]))
+    assert "its password changes" in s.remote("apply", "--yes")
     assert s.logs_in(SECOND)
 
 
@@ -303,23 +315,13 @@ def test_the_plan_of_an_export_is_empty(site):
 
 
 def test_export_reads_acls_and_quotas_with_kafkas_protocol(site):
-    describe = '{ principal = "User:shop", cluster = true, allow = "%s" }'
-    s = site(security(acls=[WRITE, describe % "describe"],
+    s = site(security(acls=[WRITE, ALTER.replace("alter", "describe")],
                       more='quotas = { { user = "*", produce = "1MiB" } }'))
-
-    def run(*args):
-        done = subprocess.run(
-            [clients.PROGRAM, *map(str, args)], cwd=s.broker.handle, text=True,
-            timeout=60, check=True, capture_output=True,
-            env={**os.environ, "XDG_CONFIG_HOME": str(s.folder)})
-        return done.stdout + done.stderr
-
-    run("profile", "add", "p", "--server", s.bootstrap, "--user", "shop",
-        "--password-file", s.folder / "shop.pw", "--ca", s.ca)
-    exported = run("export", "--profile", "p")
+    s.add_runner()
+    exported = s.remote("export")
     assert WRITE in exported and "-- left out: all quotas" in exported
     s.run("acl", "allow", "User:shop", "describe_configs", "--cluster")
-    assert '{ user = "*", produce = "1MiB" }' in run("export", "--profile", "p")
+    assert '{ user = "*", produce = "1MiB" }' in s.remote("export")
 
 
 def test_ten_thousand_acls(site):
