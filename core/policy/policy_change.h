@@ -28,6 +28,7 @@ struct policy_change {
     size_t logged;
 };
 
+/* Starts the first command. */
 void policy_change_start(struct policy_change *change);
 
 #endif

@@ -8,8 +8,9 @@
 
 #include <stdarg.h>
 
-void policy_refuse(struct policy_taken *p, const struct setting_given *given,
-                   const char *format, ...)
+void settings_policy_refuse(struct policy_taken *p,
+                            const struct setting_given *given,
+                            const char *format, ...)
 {
     struct why why;
     va_list args;
@@ -34,9 +35,9 @@ static struct str policy_full_path(struct policy_taken *p, const char *file)
     return *path;
 }
 
-struct wanted_item *policy_take(struct policy_taken *p,
-                                const struct setting_given *given,
-                                struct auth_change change)
+struct wanted_item *settings_policy_take(struct policy_taken *p,
+                                         const struct setting_given *given,
+                                         struct auth_change change)
 {
     struct why why = {""};
 
@@ -47,12 +48,12 @@ struct wanted_item *policy_take(struct policy_taken *p,
     change.origin.is_declared = given->source != SETTING_NOT_GIVEN;
     if (!text_is_utf8(change.name) || !text_is_utf8(change.quota.user) ||
         !text_is_utf8(change.quota.client_id)) {
-        policy_refuse(p, given,
-                      "a name is not UTF-8: save the file with that encoding");
+        settings_policy_refuse(
+            p, given, "a name is not UTF-8: save the file with that encoding");
         return NULL;
     }
     if (auth_change_check(&change, &why) != ERR_NONE) {
-        policy_refuse(p, given, "%s", why.text);
+        settings_policy_refuse(p, given, "%s", why.text);
         return NULL;
     }
     if (map_put(&p->keys, wanted_key(&change, p->work->complaints.arena), p)) {
@@ -66,8 +67,9 @@ struct wanted_item *policy_take(struct policy_taken *p,
     return &p->items[p->count++];
 }
 
-struct setting_given policy_entry(struct policy_taken *p,
-                                  const struct setting_given *table, size_t at)
+struct setting_given settings_policy_entry(struct policy_taken *p,
+                                           const struct setting_given *table,
+                                           size_t at)
 {
     return (struct setting_given){
         &table->value->table.items[at],
@@ -98,27 +100,31 @@ static void policy_refuse_key(struct policy_taken *p,
     }
     nearest = complaint_nearest(key, names, count);
     if (str_to_i64(key, &position)) {
-        policy_refuse(p, &given, "a value has no name; the keys are %s", all);
+        settings_policy_refuse(p, &given,
+                               "a value has no name; the keys are %s", all);
     } else if (nearest != NULL) {
-        policy_refuse(p, &given, "unknown key \"%.*s\"; did you mean \"%s\"?",
-                      STR_ARG(key), nearest);
+        settings_policy_refuse(p, &given,
+                               "unknown key \"%.*s\"; did you mean \"%s\"?",
+                               STR_ARG(key), nearest);
     } else {
-        policy_refuse(p, &given, "unknown key \"%.*s\"; the keys are %s",
-                      STR_ARG(key), all);
+        settings_policy_refuse(p, &given,
+                               "unknown key \"%.*s\"; the keys are %s",
+                               STR_ARG(key), all);
     }
 }
 
-bool policy_take_fields(struct policy_taken *p,
-                        const struct setting_given *table, const char *example,
-                        const struct setting *fields, size_t count,
-                        struct setting_given *slots)
+bool settings_policy_take_fields(struct policy_taken *p,
+                                 const struct setting_given *table,
+                                 const char *example,
+                                 const struct setting *fields, size_t count,
+                                 struct setting_given *slots)
 {
     const struct value *value = table->value;
     bool is_good = value->kind == VALUE_MAP;
 
     if (!is_good && value->kind != VALUE_MISSING) {
-        policy_refuse(p, table, "expected a table such as %s, got %s", example,
-                      value_kind_name(value->kind));
+        settings_policy_refuse(p, table, "expected a table such as %s, got %s",
+                               example, value_kind_name(value->kind));
     }
     for (size_t i = 0; value->kind == VALUE_MAP && i < value->table.count;
          i++) {
@@ -128,16 +134,16 @@ bool policy_take_fields(struct policy_taken *p,
         if (slot == NULL) {
             policy_refuse_key(p, table, i, fields, count);
         } else {
-            *slot = policy_entry(p, table, i);
+            *slot = settings_policy_entry(p, table, i);
         }
         is_good = is_good && slot != NULL && slot->value->kind != VALUE_MISSING;
     }
     return is_good;
 }
 
-size_t policy_count_entries(struct policy_taken *p,
-                            const struct setting_given *list,
-                            const char *example)
+size_t settings_policy_count_entries(struct policy_taken *p,
+                                     const struct setting_given *list,
+                                     const char *example)
 {
     const struct value *value = list->value;
 
@@ -146,11 +152,12 @@ size_t policy_count_entries(struct policy_taken *p,
         return 0;
     }
     if (value->kind != VALUE_LIST) {
-        policy_refuse(p, list, "%s a list of tables such as { %s }",
-                      list->source == SETTING_FROM_SET
-                          ? "cannot be given with --set: in config.lua, write"
-                          : "expected",
-                      example);
+        settings_policy_refuse(
+            p, list, "%s a list of tables such as { %s }",
+            list->source == SETTING_FROM_SET
+                ? "cannot be given with --set: in config.lua, write"
+                : "expected",
+            example);
         return 0;
     }
     return value->table.count;
@@ -172,9 +179,9 @@ static size_t policy_split(struct str text, struct arena *arena,
     return count;
 }
 
-size_t policy_take_texts(struct policy_taken *p,
-                         const struct setting_given *given,
-                         const struct setting *field, struct str **out)
+size_t settings_policy_take_texts(struct policy_taken *p,
+                                  const struct setting_given *given,
+                                  const struct setting *field, struct str **out)
 {
     struct arena *arena = &p->work->out->arena;
     const struct value *value = given->value;
@@ -198,8 +205,9 @@ size_t policy_take_texts(struct policy_taken *p,
             return 0;
         }
         if (items[i].kind != VALUE_TEXT || !text_is_utf8(items[i].text)) {
-            policy_refuse(p, given, "expected UTF-8 text, as in %s = %s",
-                          field->path, field->example);
+            settings_policy_refuse(p, given,
+                                   "expected UTF-8 text, as in %s = %s",
+                                   field->path, field->example);
             return 0;
         }
         (*out)[i] = arena_str(arena, take_trim(items[i].text));
@@ -249,7 +257,7 @@ static void policy_take_mode(struct policy_taken *p)
     } else {
         return;
     }
-    (void)policy_take(p, given, change);
+    (void)settings_policy_take(p, given, change);
 }
 
 static void policy_take_superusers(struct policy_taken *p)
@@ -259,16 +267,17 @@ static void policy_take_superusers(struct policy_taken *p)
     const struct setting_given *given =
         settings_given(p->work, "security.superusers");
     struct str *names = NULL;
-    size_t count = policy_take_texts(p, given, &field, &names);
+    size_t count = settings_policy_take_texts(p, given, &field, &names);
     struct why why = {""};
 
     for (size_t i = 0; i < count; i++) {
         if (wanted_check_superuser(names[i], &why) != ERR_NONE) {
-            policy_refuse(p, given, "%s", why.text);
+            settings_policy_refuse(p, given, "%s", why.text);
         } else {
-            (void)policy_take(p, given,
-                              (struct auth_change){.kind = AUTH_ADD_SUPERUSER,
-                                                   .name = names[i]});
+            (void)settings_policy_take(
+                p, given,
+                (struct auth_change){.kind = AUTH_ADD_SUPERUSER,
+                                     .name = names[i]});
         }
     }
 }
@@ -283,8 +292,8 @@ static void policy_take_quota(struct policy_taken *p,
     struct setting_given slots[QUOTA_FIELDS] = {0};
     struct quota_given quota = {0};
     size_t complaints = p->work->complaints.count;
-    bool is_good = policy_take_fields(p, entry, POLICY_QUOTA_EXAMPLE,
-                                      settings_of_quota, QUOTA_FIELDS, slots);
+    bool is_good = settings_policy_take_fields(
+        p, entry, POLICY_QUOTA_EXAMPLE, settings_of_quota, QUOTA_FIELDS, slots);
 
     for (size_t i = 0; i < QUOTA_FIELDS; i++) {
         if (slots[i].source != SETTING_NOT_GIVEN) {
@@ -297,24 +306,28 @@ static void policy_take_quota(struct policy_taken *p,
     }
     if ((quota.user == NULL && quota.client_id == NULL) ||
         (quota.produce == 0 && quota.consume == 0)) {
-        policy_refuse(p, entry,
-                      "needs user or client_id, and produce or consume, as in "
-                      "%s",
-                      POLICY_QUOTA_EXAMPLE);
+        settings_policy_refuse(
+            p, entry,
+            "needs user or client_id, and produce or consume, as in "
+            "%s",
+            POLICY_QUOTA_EXAMPLE);
     } else if (quota.user != NULL && strncmp(quota.user, "User:", 5) == 0) {
-        policy_refuse(p, &slots[QUOTA_USER], "write \"%s\", without \"User:\"",
-                      quota.user + 5);
-    } else if (policy_take(p, entry,
-                           (struct auth_change){
-                               .kind = AUTH_SET_QUOTA,
-                               .quota = {.user = str_of(quota.user),
-                                         .client_id = str_of(quota.client_id),
-                                         .produce = quota.produce,
-                                         .consume = quota.consume}}) == NULL &&
+        settings_policy_refuse(p, &slots[QUOTA_USER],
+                               "write \"%s\", without \"User:\"",
+                               quota.user + 5);
+    } else if (settings_policy_take(
+                   p, entry,
+                   (struct auth_change){
+                       .kind = AUTH_SET_QUOTA,
+                       .quota = {.user = str_of(quota.user),
+                                 .client_id = str_of(quota.client_id),
+                                 .produce = quota.produce,
+                                 .consume = quota.consume}}) == NULL &&
                p->work->complaints.count == complaints) {
-        policy_refuse(p, entry,
-                      "an earlier quota is for the same clients: write produce "
-                      "and consume in one table");
+        settings_policy_refuse(
+            p, entry,
+            "an earlier quota is for the same clients: write produce "
+            "and consume in one table");
     }
 }
 
@@ -322,10 +335,10 @@ static void policy_take_quotas(struct policy_taken *p)
 {
     const struct setting_given *list =
         settings_given(p->work, "security.quotas");
-    size_t count = policy_count_entries(p, list, POLICY_QUOTA_EXAMPLE);
+    size_t count = settings_policy_count_entries(p, list, POLICY_QUOTA_EXAMPLE);
 
     for (size_t i = 0; i < count; i++) {
-        struct setting_given entry = policy_entry(p, list, i);
+        struct setting_given entry = settings_policy_entry(p, list, i);
 
         policy_take_quota(p, &entry);
     }
@@ -350,8 +363,8 @@ void settings_check_policy(struct settings_work *work)
 
     policy_take_mode(&p);
     policy_take_superusers(&p);
-    policy_take_users(&p);
-    policy_take_acls(&p);
+    settings_users_take(&p);
+    settings_acls_take(&p);
     policy_take_quotas(&p);
     kept->wanted = (struct auth_wanted){
         .items = p.items, .count = p.count, .has_table = work->has_security};

@@ -21,33 +21,37 @@ struct policy_taken {
 /* Adds a declaration whose texts are in the settings' arena. Gives it, until
  * the next call. NULL: it is there already, or is invalid and there is a
  * complaint. */
-struct wanted_item *policy_take(struct policy_taken *p,
-                                const struct setting_given *given,
-                                struct auth_change change);
+struct wanted_item *settings_policy_take(struct policy_taken *p,
+                                         const struct setting_given *given,
+                                         struct auth_change change);
 /* Puts the entries of a table into the slots of its fields. False after a
  * complaint. example: of the table. */
-bool policy_take_fields(struct policy_taken *p,
-                        const struct setting_given *table, const char *example,
-                        const struct setting *fields, size_t count,
-                        struct setting_given *slots);
+bool settings_policy_take_fields(struct policy_taken *p,
+                                 const struct setting_given *table,
+                                 const char *example,
+                                 const struct setting *fields, size_t count,
+                                 struct setting_given *slots);
 /* The number of entries of a list of tables; 0 after a complaint. */
-size_t policy_count_entries(struct policy_taken *p,
-                            const struct setting_given *list,
-                            const char *example);
+size_t settings_policy_count_entries(struct policy_taken *p,
+                                     const struct setting_given *list,
+                                     const char *example);
 /* The entry at a place of a list or a map. */
-struct setting_given policy_entry(struct policy_taken *p,
-                                  const struct setting_given *table, size_t at);
+struct setting_given settings_policy_entry(struct policy_taken *p,
+                                           const struct setting_given *table,
+                                           size_t at);
 /* A text, or a list of texts, in the settings' arena. Gives how many; 0 also
  * after a complaint. */
-size_t policy_take_texts(struct policy_taken *p,
-                         const struct setting_given *given,
-                         const struct setting *field, struct str **out);
+size_t settings_policy_take_texts(struct policy_taken *p,
+                                  const struct setting_given *given,
+                                  const struct setting *field,
+                                  struct str **out);
 /* Complains about the value. */
-void policy_refuse(struct policy_taken *p, const struct setting_given *given,
-                   const char *format, ...) PRINTF_LIKE(3, 4);
+void settings_policy_refuse(struct policy_taken *p,
+                            const struct setting_given *given,
+                            const char *format, ...) PRINTF_LIKE(3, 4);
 
 /* settings_users.c, settings_acls.c */
-void policy_take_users(struct policy_taken *p);
-void policy_take_acls(struct policy_taken *p);
+void settings_users_take(struct policy_taken *p);
+void settings_acls_take(struct policy_taken *p);
 
 #endif

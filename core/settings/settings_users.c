@@ -34,11 +34,12 @@ static void users_take_password(struct policy_taken *p,
     struct why why = {""};
 
     if (reference.kind != VALUE_SECRET) {
-        policy_refuse(p, given,
-                      "a password does not belong in the config: put it into a "
-                      "file and write secret(\"file:%.*s.pw\"), or write "
-                      "secret(\"env:NAME\")",
-                      STR_ARG(item->change.name));
+        settings_policy_refuse(
+            p, given,
+            "a password does not belong in the config: put it into a "
+            "file and write secret(\"file:%.*s.pw\"), or write "
+            "secret(\"env:NAME\")",
+            STR_ARG(item->change.name));
         return;
     }
     settings_secret_anchor(work, &reference);
@@ -49,7 +50,7 @@ static void users_take_password(struct policy_taken *p,
     }
     if (credentials_resolve(item->reference.ptr, work->env, &work->out->arena,
                             &item->password, &why) != ERR_NONE) {
-        policy_refuse(p, given, "%s", why.text);
+        settings_policy_refuse(p, given, "%s", why.text);
     } else {
         item->password_hash = users_hash_password(item, work->complaints.arena);
     }
@@ -59,23 +60,23 @@ static void users_take_roles(struct policy_taken *p,
                              const struct setting_given *given, struct str name)
 {
     struct str *roles = NULL;
-    size_t count =
-        policy_take_texts(p, given, &settings_of_user[USER_ROLES], &roles);
+    size_t count = settings_policy_take_texts(
+        p, given, &settings_of_user[USER_ROLES], &roles);
 
     if (count > AUTH_ROLES_MAX) {
-        policy_refuse(p, given, "a user can have %d roles, not %zu",
-                      AUTH_ROLES_MAX, count);
+        settings_policy_refuse(p, given, "a user can have %d roles, not %zu",
+                               AUTH_ROLES_MAX, count);
         return;
     }
     for (size_t i = 0; i < count; i++) {
         if (strncmp(roles[i].ptr, "Role:", strlen("Role:")) == 0) {
-            policy_refuse(p, given, "write \"%s\", without \"Role:\"",
-                          roles[i].ptr + strlen("Role:"));
+            settings_policy_refuse(p, given, "write \"%s\", without \"Role:\"",
+                                   roles[i].ptr + strlen("Role:"));
         } else {
-            (void)policy_take(p, given,
-                              (struct auth_change){.kind = AUTH_ADD_ROLE,
-                                                   .name = name,
-                                                   .role = roles[i]});
+            (void)settings_policy_take(
+                p, given,
+                (struct auth_change){
+                    .kind = AUTH_ADD_ROLE, .name = name, .role = roles[i]});
         }
     }
 }
@@ -88,21 +89,21 @@ static void users_take_user(struct policy_taken *p,
     struct wanted_item *item;
 
     if (strncmp(name.ptr, "User:", strlen("User:")) == 0) {
-        policy_refuse(p, entry, "write \"%s\", without \"User:\"",
-                      name.ptr + strlen("User:"));
+        settings_policy_refuse(p, entry, "write \"%s\", without \"User:\"",
+                               name.ptr + strlen("User:"));
         return;
     }
-    if (!policy_take_fields(p, entry, USERS_EXAMPLE, settings_of_user,
-                            USER_FIELDS, slots) ||
+    if (!settings_policy_take_fields(p, entry, USERS_EXAMPLE, settings_of_user,
+                                     USER_FIELDS, slots) ||
         !settings_store(p->work, &settings_of_user[USER_STATE],
                         &slots[USER_STATE], &user)) {
         return;
     }
-    item = policy_take(p, entry,
-                       (struct auth_change){.kind = user.state == 0
-                                                        ? AUTH_ADD_USER
-                                                        : AUTH_REMOVE_USER,
-                                            .name = name});
+    item = settings_policy_take(
+        p, entry,
+        (struct auth_change){.kind = user.state == 0 ? AUTH_ADD_USER
+                                                     : AUTH_REMOVE_USER,
+                             .name = name});
     if (item == NULL || user.state != 0) {
         return;
     }
@@ -112,7 +113,7 @@ static void users_take_user(struct policy_taken *p,
     users_take_roles(p, &slots[USER_ROLES], name);
 }
 
-void policy_take_users(struct policy_taken *p)
+void settings_users_take(struct policy_taken *p)
 {
     const struct setting_given *users =
         settings_given(p->work, "security.users");
@@ -122,15 +123,16 @@ void policy_take_users(struct policy_taken *p)
         return;
     }
     if (users->value->kind != VALUE_MAP) {
-        policy_refuse(p, users, "%s users by name, such as { shop = %s }",
-                      users->source == SETTING_FROM_SET
-                          ? "cannot be given with --set: in config.lua, write"
-                          : "expected",
-                      USERS_EXAMPLE);
+        settings_policy_refuse(
+            p, users, "%s users by name, such as { shop = %s }",
+            users->source == SETTING_FROM_SET
+                ? "cannot be given with --set: in config.lua, write"
+                : "expected",
+            USERS_EXAMPLE);
         return;
     }
     for (size_t i = 0; i < users->value->table.count; i++) {
-        struct setting_given entry = policy_entry(p, users, i);
+        struct setting_given entry = settings_policy_entry(p, users, i);
 
         users_take_user(
             p, &entry,
