@@ -8,13 +8,13 @@
 #include "api/lookup.h"
 #include "api/session.h"
 #include "audit/audit.h"
-#include "base/bytes.h"
+#include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "net/conn_login.h"
 
 enum {
-    GRANTS_COUNT = 4096, /* of one loop; a newer grant replaces an older one */
+    GRANTS_COUNT = 2048, /* of one loop; a newer grant replaces an older one */
     LOGGED_COUNT = 256,
     LOG_AGAIN_MS = 60000, /* for a denial that is repeated */
     LOG_LINES_A_SECOND = 10,
@@ -22,10 +22,12 @@ enum {
 
 /* A connection may send requests of this key for the topic. */
 struct authorize_grant {
-    struct uuid topic_id;
     uint64_t conn_id;
     uint64_t epoch; /* valid while it is the loop's */
     int16_t key;
+    bool by_id;
+    uint8_t topic_bytes;
+    char topic[TOPIC_NAME_BYTES_MAX]; /* its name or its id */
 };
 
 struct authorize_logged {
@@ -279,81 +281,105 @@ enum err authorize_creation(struct api_request *r, struct str topic)
 
 /* --- topics --- */
 
-/* The place where the grant is, or would be. */
-static struct authorize_grant *
-authorize_find_grant(struct authorize_loop *loop,
-                     const struct authorize_grant *wanted)
+/* The name or the id, as the request has it. The name that belongs to an id
+ * never changes, so a grant needs no lookup. */
+static struct str authorize_topic_key(const struct lookup_topic *named)
 {
-    uint64_t mixed = (uint64_t)bytes_get_i64(wanted->topic_id.bytes + 8) +
-                     wanted->conn_id * 2654435761U + (uint64_t)wanted->key;
+    return named->by_id ? str_sub(named->id.bytes, sizeof(named->id.bytes))
+                        : named->name;
+}
+
+/* The place where the grant is, or would be. */
+static struct authorize_grant *authorize_find_grant(struct authorize_loop *loop,
+                                                    const struct api_request *r,
+                                                    struct str topic)
+{
+    uint64_t place = crc32c(0, topic.ptr, topic.len) +
+                     conn_id(r->request->conn) * 2654435761U + (uint64_t)r->key;
 
     if (loop->grants == NULL) {
         loop->grants = mem_zalloc(GRANTS_COUNT * sizeof(*loop->grants));
     }
-    return &loop->grants[mixed % GRANTS_COUNT];
+    return &loop->grants[place % GRANTS_COUNT];
 }
 
-static struct verdict authorize_decide_topic(const struct api_request *r,
-                                             const struct auth *auth,
-                                             const struct access *access,
-                                             struct uuid topic_id)
+/* Has the id in place of a name that the client may not know. */
+static struct str authorize_topic_text(const struct api_request *r,
+                                       const struct lookup_topic *named,
+                                       struct access access)
 {
-    struct authorize_loop *loop = authorize_loop_of(r);
-    struct authorize_grant wanted = {.topic_id = topic_id,
-                                     .conn_id = conn_id(r->request->conn),
-                                     .key = r->key};
-    struct authorize_grant *grant = authorize_find_grant(loop, &wanted);
-    struct verdict verdict;
+    char id[UUID_TEXT_BYTES];
 
-    if (loop->version != auth->version) {
-        loop->version = auth->version;
-        loop->epoch++;
+    if (named->by_id &&
+        !authorize_permits(r, ACL_DESCRIBE, ACL_TOPIC, access.name)) {
+        uuid_text(named->id, id);
+        access.name = str_of(id);
     }
-    wanted.epoch = loop->epoch;
-    if (grant->epoch == wanted.epoch && grant->conn_id == wanted.conn_id &&
-        grant->key == wanted.key && uuid_eq(grant->topic_id, topic_id)) {
-        return (struct verdict){.is_allowed = true};
+    return access_denied_text(api_principal(r), &access, r->arena);
+}
+
+/* is_granted: an ACL allows it, and not only the mode "audit". */
+static enum err authorize_decide_topic(struct api_request *r,
+                                       const struct auth *auth,
+                                       const struct lookup_topic *named,
+                                       struct str *text, bool *is_granted)
+{
+    const struct topic *topic = named->by_id ? lookup_topic(r, named) : NULL;
+    struct access access = authorize_declared(
+        r, ACL_TOPIC, topic != NULL ? topic->name : named->name);
+    struct verdict verdict;
+    enum err err;
+
+    /* The handler's own lookup may see a newer image that has the id. */
+    if (named->by_id && topic == NULL) {
+        return ERR_UNKNOWN_TOPIC_ID;
     }
-    verdict = authorize_decide(r, auth, access, r->rights->or_cluster);
-    if (verdict.is_allowed) {
-        *grant = wanted;
+    verdict = authorize_decide(r, auth, &access, r->rights->or_cluster);
+    *is_granted = verdict.is_allowed;
+    err = verdict.is_allowed ? ERR_NONE
+                             : authorize_deny(r, auth, &access, &verdict);
+    if (err != ERR_NONE && text != NULL) {
+        *text = authorize_topic_text(r, named, access);
     }
-    return verdict;
+    return err;
 }
 
 enum err authorize_topic(struct api_request *r,
                          const struct lookup_topic *named, struct str *text)
 {
     const struct auth *auth = authorize_auth(r);
-    const struct topic *topic;
-    struct verdict verdict;
-    struct access access;
+    struct str topic = authorize_topic_key(named);
+    struct authorize_grant *grant;
+    struct authorize_loop *loop;
+    bool is_granted = false;
     enum err err;
 
     if (authorize_is_off(auth)) {
         return ERR_NONE;
     }
-    topic = lookup_topic(r, named);
-    if (topic == NULL) {
-        /* The handler's own lookup may see a newer image that has the id. */
-        return named->by_id ? ERR_UNKNOWN_TOPIC_ID
-                            : authorize(r, ACL_TOPIC, named->name, text);
+    if (topic.len == 0 || topic.len > sizeof(grant->topic)) {
+        return authorize(r, ACL_TOPIC, topic, text);
     }
-    access = authorize_declared(r, ACL_TOPIC, topic->name);
-    verdict = authorize_decide_topic(r, auth, &access, topic->id);
-    if (verdict.is_allowed) {
+    loop = authorize_loop_of(r);
+    if (loop->version != auth->version) {
+        loop->version = auth->version;
+        loop->epoch++;
+    }
+    grant = authorize_find_grant(loop, r, topic);
+    if (grant->epoch == loop->epoch &&
+        grant->conn_id == conn_id(r->request->conn) && grant->key == r->key &&
+        grant->by_id == named->by_id &&
+        str_eq(str_sub(grant->topic, grant->topic_bytes), topic)) {
         return ERR_NONE;
     }
-    err = authorize_deny(r, auth, &access, &verdict);
-    if (err != ERR_NONE && text != NULL) {
-        char id[UUID_TEXT_BYTES];
-
-        if (named->by_id &&
-            !authorize_permits(r, ACL_DESCRIBE, ACL_TOPIC, topic->name)) {
-            uuid_text(topic->id, id);
-            access.name = str_of(id);
-        }
-        *text = access_denied_text(api_principal(r), &access, r->arena);
+    err = authorize_decide_topic(r, auth, named, text, &is_granted);
+    if (is_granted) {
+        *grant = (struct authorize_grant){.conn_id = conn_id(r->request->conn),
+                                          .epoch = loop->epoch,
+                                          .key = r->key,
+                                          .by_id = named->by_id,
+                                          .topic_bytes = (uint8_t)topic.len};
+        memcpy(grant->topic, topic.ptr, topic.len);
     }
     return err;
 }
