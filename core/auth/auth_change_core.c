@@ -395,9 +395,11 @@ static enum err auth_change_role(struct auth_step *step)
     struct str roles[AUTH_ROLES_MAX];
     int32_t count = 0;
 
-    if (adds ? found >= 0 && !auth_origin_is_news(&user.role_origins[found],
-                                                  &change->origin)
-             : found < 0) {
+    if (!adds && found < 0) {
+        return ERR_NONE;
+    }
+    if (adds && found >= 0 && found < user.roles_count &&
+        !auth_origin_is_news(&user.role_origins[found], &change->origin)) {
         return ERR_NONE;
     }
     if (found < 0 && user.roles_count >= AUTH_ROLES_MAX) {

@@ -12,7 +12,8 @@ from test_membership import commit_until_the_log_is_cut
 def add_secure_listener(node):
     node.secure = node.network.address()
     node.settings |= {"listeners.2.name": "APPS", "listeners.2.sasl": "true",
-                      "listeners.2.bind": node.secure, "listeners.2.tls": "auto"}
+                      "listeners.2.bind": node.secure,
+                      "listeners.2.tls": "auto"}
 
 
 def start_secure(new_cluster, volume_bytes=None):

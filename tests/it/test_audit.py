@@ -1,4 +1,5 @@
 """The table audit, `acl why` and `acl suggest`."""
+# ruff: noqa: F811
 import json
 import pathlib
 import shlex
@@ -7,8 +8,8 @@ import pytest
 
 import calls
 from records import batch
-from secure import (BOSS, PASSWORD, LoginFailed, secure,  # noqa: F401
-                    start_secure, wait_for)
+from secure import BOSS, PASSWORD, LoginFailed, wait_for
+from secure import secure, start_secure  # noqa: F401
 from wire import Connection
 
 pytestmark = pytest.mark.ours
