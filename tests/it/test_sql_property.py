@@ -31,6 +31,7 @@ def fill(site, raw):
                  "partitions = 2, partitioner = 'murmur2'")
     site.run("produce", "masked", '{"email":"a"}')
     site.declare("7", "{ 'redact', mask = { 'email' } }")
+    site.run("quota", "set", "--user", "7", "--produce", "1MiB")  # for audit
     append(raw, "7", batch([b'{"a":1}', b"3", b'"x"', b"7"]))
     for topic in ("orders", "Orders", "gone"):
         create(raw, topic, 3, **{"retention.ms": "-1"})
