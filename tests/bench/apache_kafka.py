@@ -45,8 +45,8 @@ def fetch() -> None:
 
 
 def prepare(folder: str, node: int, port: int,
-            controller_ports: dict[int, int], more: dict | None = None,
-            format_flags: tuple[str, ...] = ()) -> list[str]:
+            controller_ports: dict[int, int],
+            more: dict | None = None) -> list[str]:
     """Formats the storage of a node that is both broker and controller.
     `more` adds or replaces settings. Returns the command that starts it."""
     fetch()
@@ -73,5 +73,5 @@ def prepare(folder: str, node: int, port: int,
         "".join(f"{name}={value}\n" for name, value in settings.items()))
     call("format Kafka's storage", "java", "-XX:TieredStopAtLevel=1",
          *CLASSPATH, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID,
-         "-c", file, *format_flags)
+         "-c", file)
     return ["java", *JVM, *CLASSPATH, "kafka.Kafka", file]

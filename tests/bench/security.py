@@ -1,7 +1,10 @@
 """The cost of security: TLS with SCRAM beside Kafka, and many ACLs.
 
 The secure brokers have the same certificate, user and ACL. The runner's own
-requests use a second listener without a login, where it is a superuser."""
+requests use a second listener without a login, where it is a superuser.
+
+Kafka gets the password by PLAIN, because it refuses the SCRAM of librdkafka
+before 2.6.1, which Debian 12 has. A login happens once for each connection."""
 import functools
 import pathlib
 import statistics
@@ -16,7 +19,7 @@ from cases import Goal
 from options import PAIRS, SCALE, SHORT, TMP
 from results import Row, progress, short, spread
 
-USER, PASSWORD, MECHANISM = "bench", "only for loopback", "SCRAM-SHA-512"
+USER, PASSWORD = "bench", "only for loopback"
 GOALS = (Goal("rate", "kafka", least=1), Goal("cpu_ns", "kafka", most=0.5))
 ACLS = 10_000
 ACL_COST_MAX = 1.02
@@ -52,7 +55,7 @@ class Secure:
 
     @property
     def properties(self) -> tuple[str, ...]:
-        return ("security.protocol=SASL_SSL", f"sasl.mechanism={MECHANISM}",
+        return ("security.protocol=SASL_SSL", f"sasl.mechanism={self.mechanism}",
                 f"sasl.username={USER}", f"sasl.password={PASSWORD}",
                 f"ssl.ca.location={certificate()}",
                 "ssl.endpoint.identification.algorithm=https")
@@ -66,6 +69,8 @@ class Secure:
 
 
 class SecureTidemark(Secure, Tidemark):
+    mechanism = "SCRAM-SHA-512"
+
     def command(self) -> list[str]:
         settings = (f"listeners.2.bind={self.boot}", "listeners.2.sasl=true",
                     f"listeners.2.tls.cert={certificate()}",
@@ -84,31 +89,35 @@ class SecureTidemark(Secure, Tidemark):
 
 
 class SecureKafka(Secure, Kafka):
+    mechanism = "PLAIN"
+
     def command(self) -> list[str]:
         controller = free_port()
-        jaas = "org.apache.kafka.common.security.scram.ScramLoginModule"
+        jaas = "org.apache.kafka.common.security.plain.PlainLoginModule"
         return apache_kafka.prepare(self.dir, 1, self.port, {1: controller}, {
             "listeners": f"PLAINTEXT://127.0.0.1:{self.port},"
                          f"SASL_SSL://{self.boot},"
                          f"CONTROLLER://127.0.0.1:{controller}",
-            "sasl.enabled.mechanisms": MECHANISM,
-            f"listener.name.sasl_ssl.{MECHANISM.lower()}.sasl.jaas.config":
-                f"{jaas} required;",
+            "listener.security.protocol.map":
+                "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT",
+            "sasl.enabled.mechanisms": self.mechanism,
+            "listener.name.sasl_ssl.plain.sasl.jaas.config":
+                f'{jaas} required user_{USER}="{PASSWORD}";',
             "ssl.keystore.type": "PEM",
             "ssl.keystore.location": certificate(),
             "ssl.cipher.suites": "TLS_AES_128_GCM_SHA256",
             "authorizer.class.name":
                 "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "super.users": "User:ANONYMOUS",
-        }, ("--add-scram", f"{MECHANISM}=[name={USER},password={PASSWORD}]"))
+        })
 
     def add_user(self) -> None:
-        """Its storage was formatted with the user."""
+        """Its settings have the user."""
 
 
 def secured(case: cases.Case) -> cases.Case:
     case.floor = False
-    case.title += ", TLS and SCRAM"
+    case.title += ", TLS and a login"
     return case
 
 
