@@ -24,6 +24,7 @@ MUST_USE enum err tls_pem_key(struct tls_pem pem, EVP_PKEY **out,
 /* certificates: NULL is accepted. */
 void tls_pem_free(STACK_OF(X509) * certificates);
 
+/* That of the certificate which ends first. */
 struct tls_expiry tls_pem_expiry(const STACK_OF(X509) * certificates);
 
 /* Gives the context its certificate, the chain behind it, and its key.

@@ -17,8 +17,10 @@ struct tls_queue {
     uint32_t steps;
 };
 
+/* The queue must stay where it is. */
 void tls_queue_init(struct tls_queue *queue, struct env *env,
                     void (*step)(struct list *node));
+/* No node may wait any more. */
 void tls_queue_fini(struct tls_queue *queue);
 /* Calls step() later, once. list_remove() of the node cancels that. */
 void tls_queue_add(struct tls_queue *queue, struct list *node);

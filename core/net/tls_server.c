@@ -281,7 +281,8 @@ static SSL_CTX *server_context(struct tls_server *server,
     if (str_is_null(server->ca.key)) {
         why_set(why, ERR_INVALID,
                 "listener %s has no certificate, because the cluster's CA is "
-                "not available; an earlier line says why",
+                "not available: the broker is starting, or an earlier line "
+                "says why",
                 server->name);
         return NULL;
     }
