@@ -38,14 +38,16 @@ class Laptop:
         password = json.loads(cluster[1].cli(
             "user", "add", user, "--json", *rights).stdout)["password"]
         shutil.copy(cluster[1].data / "ca.crt", self.home)
-        self.cli("profile", "add", "prod", "--server", cluster.bootstrap, "--ca",
-                 "ca.crt", "--user", user, "--password-file", "-", data=password)
+        self.cli("profile", "add", "prod", "--server", cluster.bootstrap,
+                 "--ca", "ca.crt", "--user", user, "--password-file", "-",
+                 data=password)
         self.env["TIDEMARK_PROFILE"] = "prod"
 
     def cli(self, *args, status=0, data=""):
         done = subprocess.run(
             [*self.enter, self.program, *map(str, args)], cwd=self.home,
-            input=data, env=self.env, capture_output=True, text=True, timeout=120)
+            input=data, env=self.env, capture_output=True, text=True,
+            timeout=120)
         assert status in (None, done.returncode), done
         return done.stdout + done.stderr
 
@@ -88,7 +90,8 @@ def test_a_brokers_machine_reaches_all_leaders_without_a_login(secure):
     def cli(node, *args, data=None):
         """If the folder were not found, a command without flags would try the
         default port. So flags are left out only where that port is ours."""
-        where = () if os.environ["OWN_NETWORK"] == "1" else ("--data", node.data)
+        is_own = os.environ["OWN_NETWORK"] == "1"
+        where = () if is_own else ("--data", node.data)
         return node.cli(*args, *where, data=data).stdout
 
     lines = "".join(f"{n}\n" for n in range(100000))
@@ -107,12 +110,13 @@ def test_a_principal_travels_to_the_controller(secure):
     await_metadata(secure)
     for node in secure:  # two of them are not the controller
         at = ("--server", node.bootstrap, "--to", "end", "--yes")
-        until("the partitions are open", lambda at=at: "not open" not in ada.cli(
+        until("the leaders serve", lambda at=at: "not open" not in ada.cli(
             "group", "reset", "ada", "--topic", "mine", *at, status=None))
         assert 'User:ada needs describe on group "g"' in ada.cli(
             "group", "reset", "g", *at, status=1)
-        authors = node.sql("select distinct by_principal from offsets_history "
-                           "where group_id = 'ada' and by_address != 'admin.sock'")
+        authors = node.sql(
+            "select distinct by_principal from offsets_history "
+            "where group_id = 'ada' and by_address != 'admin.sock'")
         assert authors == [("User:ada",)]
         secure[1].cli("group", "delete", "ada", "--yes")
 

@@ -48,12 +48,15 @@ def alter(connection, names, validate=False, **rates):
 
 
 def limit(connection, client_id, **rates):
-    assert alter(connection, {"client-id": client_id}, **rates)["ErrorCode"] == 0
+    entry = alter(connection, {"client-id": client_id}, **rates)
+    assert entry["ErrorCode"] == 0
 
 
 def describe(connection, *components, strict=False):
-    answer = connection.call("DescribeClientQuotas", 1, Strict=strict, Components=[
-        {"EntityType": t, "MatchType": m, "Match": n} for t, m, n in components])
+    answer = connection.call(
+        "DescribeClientQuotas", 1, Strict=strict, Components=[
+            {"EntityType": t, "MatchType": m, "Match": n}
+            for t, m, n in components])
     return answer["ErrorCode"] or {
         tuple(e["EntityName"] for e in one["Entity"]):
         {v["Key"]: v["Value"] for v in one["Values"]}
@@ -95,7 +98,8 @@ def test_a_throttled_connection_is_not_read(broker, raw, topic, acks):
             eager.frame("Produce", 9, **fields) for _ in range(5)))
         assert calls.offsets(calls.fetch(raw, topic, wait=15000, low=1)) == [0]
         for offset in (1, 2):
-            assert calls.produce(raw, topic, batch([b"y"]))["BaseOffset"] == offset
+            part = calls.produce(raw, topic, batch([b"y"]))
+            assert part["BaseOffset"] == offset
 
 
 def test_a_muted_connection_goes_on_afterwards(broker, raw, topic):
@@ -113,7 +117,8 @@ def test_a_fetch_over_the_quota_is_empty_and_keeps_its_session(
     calls.append(raw, topic, *[batch([b"x" * 50000])] * 3)
     limit(raw, topic, **{CONSUME: 100})
     with Connection(broker.bootstrap, client_id=topic) as reader:
-        first = reader.call("Fetch", 11, SessionEpoch=0, **calls.to_fetch(topic))
+        first = reader.call("Fetch", 11, SessionEpoch=0,
+                            **calls.to_fetch(topic))
         # The first batch always fits, or the consumer would never advance.
         assert calls.offsets(first["Responses"][0]["Partitions"][0]) == [0]
         assert first["ThrottleTimeMs"] == 0 and first["SessionId"] != 0
@@ -141,8 +146,10 @@ def test_quotas_are_described_by_kafkas_filters(raw, request):
     assert set(describe(raw, ada)) == {("ada",), ("ada", "x")}
     assert set(describe(raw, anybody, strict=True)) == {("ada",), (None,)}
     assert set(describe(raw, ("user", 1, None))) == {(None,)}
-    assert set(describe(raw, anybody, ("client-id", 1, None))) == {("bob", None)}
-    assert describe(raw, ("user", 0, "*")) == describe(raw, ("ip", 2, None)) == {}
+    assert set(describe(raw, anybody, ("client-id", 1, None))) == {
+        ("bob", None)}
+    assert describe(raw, ("user", 0, "*")) == {}
+    assert describe(raw, ("ip", 2, None)) == {}
     assert describe(raw, ada, ada) == describe(raw, ("user", 0, None)) == 42
     assert describe(raw, ("team", 2, None)) == 35
 
@@ -184,7 +191,8 @@ def test_a_users_quota_holds_for_all_its_clients_but_not_for_admin_sock(topic):
         secure.run("topic", "create", topic)
         secure.run("quota", "set", "--user", "*", "--produce", "100")
         with secure.connect("shop", client_id="one") as one:
-            assert alter(one, {"user": "shop"}, **{PRODUCE: 1e9})["ErrorCode"] == 31
+            entry = alter(one, {"user": "shop"}, **{PRODUCE: 1e9})
+            assert entry["ErrorCode"] == 31
             assert describe(one) == 31
             assert produce(one, topic, 100000) > 990000
         with secure.connect("shop", client_id="two") as two:

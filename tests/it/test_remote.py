@@ -63,9 +63,9 @@ def remote(secure, user, *args, code=0):
 
     def run(*words):
         return subprocess.run(
-            [clients.PROGRAM, *map(str, words)], cwd=home, text=True, timeout=60,
-            stdin=subprocess.DEVNULL, capture_output=True, env={
-                **os.environ, "XDG_CONFIG_HOME": str(home), "TMPDIR": str(home)})
+            [clients.PROGRAM, *map(str, words)], cwd=home, text=True,
+            timeout=60, stdin=subprocess.DEVNULL, capture_output=True,
+            env={**os.environ, "XDG_CONFIG_HOME": home, "TMPDIR": home})
 
     if not home.exists():
         home.mkdir()
@@ -123,7 +123,7 @@ def test_rights_on_verbs_hold_in_every_mode(mode):
             assert verb(boss, "plugin.list") == [{"done": True}]
 
 
-def test_alter_on_the_cluster_shows_no_stored_bytes_and_no_key(secure, tmp_path):
+def test_alter_on_the_cluster_shows_no_stored_bytes_or_key(secure, tmp_path):
     with secure.connect("admin") as admin:
         for name in SUPERUSER:
             assert is_denied(verb(admin, name, **ABOUT)), name
@@ -158,10 +158,13 @@ def test_group_commands_need_the_rights_of_kafkas_requests(secure, topic):
         assert calls.committed(boss, "g") == {(topic, 0): 0, ("hidden", 0): 2}
         group("undo", "g")
         assert calls.committed(boss, "g")[topic, 0] == 3
+        group("reset", "g", "--from-sql",
+              "select group_id, topic, partition, 1 as offset from offsets")
+        assert calls.committed(boss, "g") == {(topic, 0): 1, ("hidden", 0): 2}
         with secure.connect("ada") as ada:
             assert is_denied(verb(ada, "group.reset", groups=[{
                 "group": "g", "topics": [
-                    {"topic": topic, "offsets": [[0, 3, None]]}]}]))
+                    {"topic": topic, "offsets": [[0, 1, None]]}]}]))
         assert 'delete on group "g"' in group("delete", "g", code=1)
         secure.run("acl", "allow", "User:ada", "delete", "--group", "g")
         assert "hidden" not in group("delete", "g")
