@@ -57,13 +57,14 @@ static void policy_check_client(struct policy_look *look,
     struct str id = jsontree_member(row, "client_id")->text;
     struct str mechanism = jsontree_member(row, "mechanism")->text;
     struct policy_warning *warning;
+    const char *port;
     struct str text;
 
     if (client.name.len == 0 || !client.address.is_known) {
         return;
     }
-    while (host.len > 0 && host.ptr[--host.len] != ':') {
-    }
+    port = memrchr(host.ptr, ':', host.len);
+    host.len = port == NULL ? host.len : (size_t)(port - host.ptr);
     if (map_put(&look->clients,
                 arena_printf(arena, "%.*s %.*s %.*s", STR_ARG(host),
                              STR_ARG(client.name), STR_ARG(id)),

@@ -3,6 +3,7 @@
 #include "policy/policy_core.h"
 
 #include "base/map.h"
+#include "base/must.h"
 #include "base/units.h"
 
 #include <inttypes.h>
@@ -263,6 +264,7 @@ static void policy_compare_stored(struct policy_work *work,
         return;
     }
     item.seen = policy_value(work->auth, &change, work->arena, &item.stored);
+    must(item.stored != NULL);
     if (removal != 0 && policy_has_left(work, item.stored)) {
         item.action = POLICY_REMOVE;
         item.change.kind = removal;

@@ -195,8 +195,13 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
                                      re.M)
     assignor, unassigned = examples.pop("Groups")
     retention, = examples.pop("Dead letters")
-    assert [len(lines) > 2 for lines in examples.values()] == [True] * 6
+    assert [len(lines) > 2 for lines in examples.values()] == [True] * 9
     join = ", ".join
+    who, *resources, allow, deny, host = examples["ACLs"]
+    acls = [f"{{ {who}, {what}, {deny}, {host} }}" for what in resources]
+    acls.append(f"{{ {who}, {resources[0]}, {allow} }}")
+    password, roles, state = examples["Users"]
+    (tmp_path / "shop.pw").write_text("a password\n")
     *plain, sasl, auto, cert, key, client_ca, principal = examples["Listeners"]
     own = [line.removeprefix("tls = {").removesuffix("}")
            for line in (cert, key, client_ca, principal)]
@@ -211,6 +216,10 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
         "return function(key, all) return all[1] end")
     (tmp_path / "config.lua").write_text("\n".join([
         *examples["Broker"],
+        f"security.users.a = {{ {password}, {roles} }}",
+        f"security.users.b = {{ {state} }}",
+        *(f"table.insert(security.acls, {acl})" for acl in acls),
+        f"table.insert(security.quotas, {{ {join(examples['Quotas'])} }})",
         f"listeners = {{ {{ {join(plain)} }},",
         f"  {{ bind = '127.0.0.1:1', {sasl}, {auto} }},",
         f"  {{ bind = '127.0.0.1:2', tls = {{ {join(own)} }} }} }}",

@@ -1,10 +1,10 @@
 /* The table `security`: what it declares, and what is said about mistakes. */
 #include "auth/wanted_core.h"
 #include "base/mem.h"
+#include "run/file.h"
 #include "settings/settings.h"
 
 #include "lib/fixture.h"
-#include <stdio.h>
 #include <unistd.h>
 
 static char folder[FIXTURE_PATH_BYTES];
@@ -20,15 +20,6 @@ static int teardown(void **state)
     assert_int_equal(chdir("/"), 0);
     fixture_remove(folder);
     return 0;
-}
-
-static void write_file(const char *path, const char *text)
-{
-    FILE *file = fopen(path, "w");
-
-    assert_non_null(file);
-    assert_true(fputs(text, file) >= 0);
-    assert_int_equal(fclose(file), 0);
 }
 
 static const char *one_variable(const char *name)
@@ -47,7 +38,9 @@ static struct settings *load(const char *config, const char *expected)
     char *report;
     enum err err;
 
-    write_file("config.lua", config);
+    assert_int_equal(
+        disk_replace(disk_real(), "config.lua", config, strlen(config), NULL),
+        ERR_NONE);
     err = settings_load(&input, &settings, &report);
     if (expected == NULL ? err != ERR_NONE
                          : strstr(report, expected) == NULL ||
