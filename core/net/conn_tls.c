@@ -11,6 +11,8 @@
 #include "net/tls_server.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <unistd.h>
 
 /* A client that connects and leaves without a byte is a health check. */
@@ -42,7 +44,11 @@ void conn_tls_await_step(struct conn *conn)
 static void conn_tls_finish_handshake(struct conn *conn)
 {
     struct why why;
+    int one = 1;
 
+    /* Nothing answers the client's last message. A client with Nagle's
+     * algorithm would hold its first request until our delayed ACK. */
+    setsockopt(conn->fd, IPPROTO_TCP, TCP_QUICKACK, &one, sizeof(one));
     if (tls_server_principal(conn->guard->tls, conn->tls,
                              &conn->certificate_principal, &why) &&
         !conn->guard->has_sasl) {

@@ -1,23 +1,35 @@
 /* tls_queue.c - see tls_queue.h. */
 #include "net/tls_queue.h"
 
-enum { ROUND_STEPS = 4, ROUND_MS = 4 };
+#include <uv.h>
+
+enum {
+    MS_NS = 1000 * 1000,
+    ROUND_NS = 2 * MS_NS,
+    /* A round that took longer was not running all the time. */
+    PERIOD_MS_MAX = 40,
+};
+
+static void queue_set_timer(struct tls_queue *queue)
+{
+    env_timer_set(queue->env, &queue->timer,
+                  queue->next_ms - env_now_ms(queue->env));
+}
 
 static void queue_run(struct env_timer *timer)
 {
     struct tls_queue *queue = container_of(timer, struct tls_queue, timer);
-    int64_t now = env_now_ms(queue->env);
+    uint64_t begun_ns = uv_hrtime();
+    uint64_t spent_ns = 0;
 
-    if (now - queue->begun_ms >= ROUND_MS) {
-        queue->begun_ms = now;
-        queue->steps = 0;
-    }
-    while (queue->steps < ROUND_STEPS && !list_is_empty(&queue->waiting)) {
-        queue->steps++;
+    while (spent_ns < ROUND_NS && !list_is_empty(&queue->waiting)) {
         queue->step(list_pop(&queue->waiting));
+        spent_ns = uv_hrtime() - begun_ns;
     }
+    queue->next_ms = env_now_ms(queue->env) +
+                     MIN((int64_t)(2 * spent_ns / MS_NS), PERIOD_MS_MAX);
     if (!list_is_empty(&queue->waiting)) {
-        env_timer_set(queue->env, timer, queue->begun_ms + ROUND_MS - now);
+        queue_set_timer(queue);
     }
 }
 
@@ -37,7 +49,7 @@ void tls_queue_fini(struct tls_queue *queue)
 void tls_queue_add(struct tls_queue *queue, struct list *node)
 {
     if (list_is_empty(&queue->waiting)) {
-        env_timer_set(queue->env, &queue->timer, 0);
+        queue_set_timer(queue);
     }
     list_push(&queue->waiting, node);
 }

@@ -1,8 +1,8 @@
 /* tls_queue.h - handshakes that wait for their next step.
  *
- * A step costs up to a millisecond of CPU. A queue runs at most 4 steps in 4
- * ms, in the order of their arrival, so that a flood of handshakes leaves time
- * for the other connections of the loop. One loop only. */
+ * A step can cost milliseconds of CPU. A queue runs steps for about 2 ms, in
+ * the order of their arrival, and then pauses for as long as they took. So a
+ * flood of handshakes leaves half of the loop to others. One loop only. */
 #ifndef NET_TLS_QUEUE_H
 #define NET_TLS_QUEUE_H
 
@@ -13,8 +13,7 @@ struct tls_queue {
     void (*step)(struct list *node);
     struct list waiting;
     struct env_timer timer;
-    int64_t begun_ms; /* since then, so many steps have run: */
-    uint32_t steps;
+    int64_t next_ms; /* the end of the pause */
 };
 
 /* The queue must stay where it is. */
