@@ -113,7 +113,7 @@ void sql_bounds_start(struct sql *sql, int64_t timeout_ms, int64_t memory_bytes)
                               {0, BOUNDS_TICK_MS * 1000}};
     struct arena arena = {0};
 
-    if (sql_is_remote(sql)) {
+    if (sql != NULL && sql_is_remote(sql)) {
         return;
     }
     sql_bounds_lower_priority();

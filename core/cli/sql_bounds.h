@@ -11,7 +11,8 @@
 void sql_bounds_lower_priority(void);
 /* Limits this process to so many bytes beyond the memory that it has now. */
 void sql_bounds_limit_memory(int64_t bytes);
-/* Once. timeout_ms: 0: none. Does nothing if a broker runs the queries. */
+/* Once. timeout_ms: 0: none. Does nothing if a broker runs the queries.
+ * sql: NULL bounds only the process. */
 void sql_bounds_start(struct sql *sql, int64_t timeout_ms,
                       int64_t memory_bytes);
 /* The time between the two does not count: output waits for its reader. A
