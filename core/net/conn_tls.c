@@ -7,6 +7,7 @@
  *    the rules of conn_out.c hold unchanged. */
 #include "net/net_private.h"
 
+#include "base/must.h"
 #include "net/tls_private.h"
 #include "net/tls_server.h"
 
@@ -76,6 +77,7 @@ void conn_tls_step(struct list *node)
         conn_close(conn);
         return;
     }
+    must(conn->tls != NULL);
     status = tls_handshake(conn->tls);
     if (status == TLS_DONE) {
         conn_tls_finish_handshake(conn);

@@ -41,9 +41,10 @@ static size_t records_count(const struct tls_records *records)
 static void records_move(struct tls_records *records, size_t room)
 {
     size_t count = records_count(records);
-    uint8_t *bytes = count + room == 0 ? NULL : mem_alloc(count + room);
+    uint8_t *bytes = count == 0 && room == 0 ? NULL : mem_alloc(count + room);
 
     if (count > 0) {
+        must(records->bytes != NULL);
         memcpy(bytes, records->bytes + records->at, count);
     }
     if (!records->is_lent) {

@@ -63,6 +63,7 @@ static enum err pem_open(struct tls_pem pem, BIO **out, struct why *why)
     if (pem_read_file(pem.name, &bytes, &count, why)) {
         return ERR_INVALID;
     }
+    must(bytes != NULL);
     *out = pem_decode(str_sub(bytes, count));
     explicit_bzero(bytes, count);
     mem_free(bytes);

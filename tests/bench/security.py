@@ -25,10 +25,12 @@ ACLS = 10_000
 ACL_COST_MAX = 1.02
 # Names and prefixes around the topic "t", and other users on it.
 ACL_CONFIG = f"""
-local acls = {{ {{ principal = "User:ANONYMOUS", topic = "t", allow = {{ "all" }} }} }}
+local acls = {{
+  {{ principal = "User:ANONYMOUS", topic = "t", allow = {{ "all" }} }} }}
 for i = 2, {ACLS} do
   local topics = {{ "t", "t" .. i, "t" .. i .. "*", "orders." .. i }}
-  acls[i] = {{ principal = "User:u" .. i, topic = topics[i % 4 + 1], allow = {{ "write" }} }}
+  acls[i] = {{ principal = "User:u" .. i, topic = topics[i % 4 + 1],
+              allow = {{ "write" }} }}
 end
 security = {{ mode = "enforce", acls = acls }}
 """
@@ -55,7 +57,8 @@ class Secure:
 
     @property
     def properties(self) -> tuple[str, ...]:
-        return ("security.protocol=SASL_SSL", f"sasl.mechanism={self.mechanism}",
+        return ("security.protocol=SASL_SSL",
+                f"sasl.mechanism={self.mechanism}",
                 f"sasl.username={USER}", f"sasl.password={PASSWORD}",
                 f"ssl.ca.location={certificate()}",
                 "ssl.endpoint.identification.algorithm=https")

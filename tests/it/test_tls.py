@@ -22,8 +22,8 @@ EXPIRY = "tidemark_tls_certificate_expiry_timestamp_seconds"
 
 
 def tidemark(*args, cwd):
-    done = subprocess.run([clients.PROGRAM, *map(str, args)], cwd=cwd, text=True,
-                          capture_output=True, timeout=60)
+    done = subprocess.run([clients.PROGRAM, *map(str, args)], cwd=cwd,
+                          text=True, capture_output=True, timeout=60)
     return done.returncode, done.stdout + done.stderr
 
 
@@ -183,7 +183,7 @@ def test_own_certificates_are_reloaded(start_broker, pki, tmp_path):
 @pytest.mark.parametrize("principal, name", (
     ("cn", "User:shop"), ("dn", "User:CN=shop,O=Acme"),
     ("uri", "User:spiffe://acme/shop")))
-def test_a_client_certificate_names_the_user(start_broker, pki, principal, name):
+def test_a_certificate_names_the_user(start_broker, pki, principal, name):
     broker = start_broker(**{"listeners.1.tls.client_ca": pki / "root.crt",
                              "listeners.1.tls.principal": principal})
     to = broker.bootstrap, pathlib.Path(broker.dir()) / "ca.crt"
@@ -224,11 +224,12 @@ def test_the_brokers_of_a_cluster_share_one_ca():
     servers, handle = subprocess.check_output(
         [launcher, "start", "3", "listeners.1.tls=auto"], text=True).split()
     try:
-        [ca] = {path.read_text()
-                for path in pathlib.Path(handle).glob("?/data/ca.crt")}
+        files = [pathlib.Path(handle, node, "data/ca.crt") for node in "123"]
+        wait_for(lambda: all(file.exists() for file in files))
+        [ca] = {file.read_text() for file in files}
         assert "BEGIN CERTIFICATE" in ca
         for server in servers.split(","):
-            wrap(server, f"{handle}/2/data/ca.crt").close()
+            wrap(server, files[1]).close()
     finally:
         subprocess.run([launcher, "rm", handle], check=True)
 
