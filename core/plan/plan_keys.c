@@ -19,6 +19,7 @@ enum {
     KEYS_RECORDS_IN_ALL = 200000,
     KEYS_BYTES_IN_ALL = 128 << 20,
     KEYS_CPU_MS_IN_ALL = 10000,
+    KEYS_CPU_MS_OF_JOB = 2000, /* the broker kills a job after 10 s */
     KEYS_CPU_MS_MIN = 100,
     KEYS_DECODED_BYTES_MAX = 64 << 20,
 };
@@ -325,6 +326,10 @@ void plan_keys_count(const struct plan_look *look,
                     .host = STR_LIT("127.0.0.1"),
                     .listener = STR_LIT("PLAINTEXT"),
                     .is_idempotent = true}};
+    int64_t cpu_ms =
+        look->settings->is_received
+            ? KEYS_CPU_MS_OF_JOB / (int64_t)topics
+            : MAX(KEYS_CPU_MS_IN_ALL / (int64_t)topics, KEYS_CPU_MS_MIN);
     int64_t all = 0;
 
     must(job.item != NULL);
@@ -334,8 +339,7 @@ void plan_keys_count(const struct plan_look *look,
     /* The log lines of the plugins would flood the plan. */
     trace_level_set(TRACE_ERROR);
     if (all > 0 && keys_open_sides(&job)) {
-        job.end_ms = keys_cpu_ms() +
-                     MAX(KEYS_CPU_MS_IN_ALL / (int64_t)topics, KEYS_CPU_MS_MIN);
+        job.end_ms = keys_cpu_ms() + cpu_ms;
         keys_read(&job, all, MIN(MAX(records, KEYS_RECORDS_MIN), KEYS_RECORDS),
                   KEYS_BYTES_IN_ALL / topics);
     }

@@ -127,6 +127,18 @@ def test_a_saved_plan_is_the_same_file_and_goes_stale(site):
     assert "would delete records" in site.both("apply", "--yes")[2]
 
 
+@pytest.mark.slow
+def test_the_sample_of_a_slow_partitioner_ends_before_the_job(site):
+    site.write("topics = { slow = { partitions = 2 } }")
+    site.ci.run("apply", "--yes", code=0)
+    with site.secure.connect(BOSS) as raw:
+        for _ in range(10000):
+            append(raw, "slow", batch([b"v"], key=b"k"))
+    site.write("""topics = { slow = { partitions = 2, partitioner = inline [[
+        return function() for _ = 1, 300000 do end return 1 end ]] } }""")
+    assert '"keys_moved":' in site.ci.run("plan", "--json", code=2)[1]
+
+
 def test_ci_needs_no_key_or_secret_of_the_broker(site):
     site.write(BROKERS + """
         cluster = { peers = { "1@127.0.0.1:2" }, secret = secret "file:lost" }
