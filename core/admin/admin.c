@@ -232,6 +232,7 @@ enum err admin_open(const struct admin_options *options, struct admin **out,
     list_init(&admin->dialed);
     list_init(&admin->served);
     list_init(&admin->jobs_queue);
+    list_init(&admin->jobs_running);
     relayed_open(admin);
     *out = admin;
     return ERR_NONE;

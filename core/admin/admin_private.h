@@ -23,9 +23,9 @@ struct admin {
     struct trace_gate denials;
     size_t copied_bytes; /* of meta.db, in the answers under way */
     unsigned users; /* the socket, and each open request of another broker */
-    unsigned jobs_running;
     unsigned jobs_queued;
-    struct list jobs_queue; /* of jobs.c: they wait for a place */
+    struct list jobs_queue;   /* of jobs.c: they wait for a place */
+    struct list jobs_running; /* they have one */
     void (*done)(void *arg);
     void *done_arg;
 };

@@ -11,6 +11,10 @@
 #include "run/child.h"
 
 enum {
+    /* Users without alter on the cluster leave a place for plans and for
+     * administrators, and each of them leaves one for the other users. */
+    JOBS_PLAIN_MAX = JOBS_MAX - 1,
+    JOBS_OF_PLAIN_USER_MAX = JOBS_PLAIN_MAX - 1,
     JOBS_QUEUED_MAX = 32,
     JOB_TICK_MS = 250,
     JOB_QUEUE_MS = 5000,
@@ -23,7 +27,7 @@ enum job_phase { JOB_QUEUED, JOB_RUNS, JOB_AWAITS_READER, JOB_PHASES };
 struct job {
     struct admin_call *call;
     struct env *env;
-    struct list node; /* in the queue */
+    struct list node; /* in jobs_queue or jobs_running */
     struct child *child;
     struct env_timer tick;
     enum job_phase phase;
@@ -31,8 +35,8 @@ struct job {
     int64_t spent_ms[JOB_PHASES];
     int64_t timeout_ms;
     const char *failure; /* why the broker ended it; NULL: it has not */
-    bool has_place;
-    bool is_within_row; /* the last output did not end with a newline */
+    bool is_plain;       /* its caller may not alter the cluster */
+    bool is_within_row;  /* the last output did not end with a newline */
 };
 
 static void job_run(struct job *job);
@@ -55,26 +59,55 @@ static void job_set_tick(struct job *job)
                                          : JOB_TICK_MS);
 }
 
-/* Gives the job's place to the first job of the queue. */
+static bool job_may_run(const struct job *job)
+{
+    const struct list *running = &job->call->admin->jobs_running;
+    int all = 0;
+    int plain = 0;
+    int own = 0;
+
+    for (const struct list *at = running->next; at != running; at = at->next) {
+        const struct job *other = container_of(at, struct job, node);
+
+        all++;
+        plain += other->is_plain;
+        own += str_eq(other->call->principal->name, job->call->principal->name);
+    }
+    return all < JOBS_MAX && (!job->is_plain || (plain < JOBS_PLAIN_MAX &&
+                                                 own < JOBS_OF_PLAIN_USER_MAX));
+}
+
+/* Starts the queued jobs that may run, the oldest first. */
+static void jobs_run_queued(struct admin *admin)
+{
+    struct list *at = admin->jobs_queue.next;
+
+    while (at != &admin->jobs_queue) {
+        struct job *job = container_of(at, struct job, node);
+
+        at = at->next;
+        if (job_may_run(job)) {
+            list_remove(&job->node);
+            admin->jobs_queued--;
+            job_run(job);
+        }
+    }
+}
+
+/* Frees the job's place, or takes it from the queue. It may be repeated. */
 static void job_leave(struct job *job)
 {
     struct admin *admin = job->call->admin;
-    struct list *next;
 
     env_timer_stop(job->env, &job->tick);
-    if (!list_is_empty(&job->node)) {
-        list_remove(&job->node);
-        admin->jobs_queued--;
-    }
-    if (!job->has_place) {
+    if (list_is_empty(&job->node)) {
         return;
     }
-    job->has_place = false;
-    admin->jobs_running--;
-    next = list_pop(&admin->jobs_queue);
-    if (next != NULL) {
+    list_remove(&job->node);
+    if (job->phase == JOB_QUEUED) {
         admin->jobs_queued--;
-        job_run(container_of(next, struct job, node));
+    } else {
+        jobs_run_queued(admin);
     }
 }
 
@@ -191,8 +224,7 @@ static void job_run(struct job *job)
     static const char *const argv[] = {"tidemark", JOB_FLAG, NULL};
     struct admin_call *call = job->call;
 
-    job->has_place = true;
-    call->admin->jobs_running++;
+    list_push(&call->admin->jobs_running, &job->node);
     job_enter(job, JOB_RUNS);
     job_set_tick(job);
     job->child = child_start(&(struct child_options){
@@ -218,6 +250,7 @@ static void job_start(struct admin_call *call)
     job->phase_begun_ms = env_now_ms(job->env);
     job->timeout_ms =
         asked_ms > 0 ? MIN(asked_ms, (int64_t)JOB_TIMEOUT_MS) : JOB_TIMEOUT_MS;
+    job->is_plain = !admin_allows(call, access_to_cluster(ACL_ALTER));
     list_init(&job->node);
     audit_record(
         controller_audit(call->options->controller),
@@ -227,7 +260,7 @@ static void job_start(struct admin_call *call)
             .address = call->peer,
             .request = str_of(call->verb->name),
             .reason = jsontree_bytes(call->request, "query", &call->arena)});
-    if (admin->jobs_running < JOBS_MAX) {
+    if (job_may_run(job)) {
         job_run(job);
     } else if (admin->jobs_queued < JOBS_QUEUED_MAX) {
         list_push(&admin->jobs_queue, &job->node);

@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "cli/sql_ask.h"
 #include "meta/db.h"
+#include "meta/topic_config_core.h"
 #include "security/authorizer_core.h"
 #include "sql/sql_remote.h"
 #include "sql/viewer.h"
@@ -87,8 +88,20 @@ static enum err query_require_cluster(void *arg, enum acl_operation operation,
 static enum err query_require_records(void *arg, struct str topic,
                                       struct why *why)
 {
-    enum err err = query_require(arg, "topic", topic, why);
+    struct query *query = arg;
+    struct access read = {ACL_READ, ACL_TOPIC, topic};
+    enum err err = query_require(query, "topic", topic, why);
 
+    /* An analyst should not ask for alter on the cluster to get past this. */
+    if (err == ERR_DENIED && !topic_name_is_lanes(topic) &&
+        authorizer_decide(query->auth, &query->job->principal, &read)
+            .is_allowed) {
+        return why_wrap(why, err,
+                        "a plugin masks topic \"%.*s\", and SQL would show the "
+                        "stored bytes (`tidemark consume` shows the masked "
+                        "records)",
+                        STR_ARG(topic));
+    }
     return err ? why_wrap(why, err, "cannot read the stored records")
                : ERR_NONE;
 }

@@ -137,52 +137,73 @@ static bool filter_shows_row(const struct filter *filter,
     return row_names_are_shown(&names, filter->viewer);
 }
 
-/* Whether it is a consumer's assignment that names only shown topics. */
-static bool filter_shows_assignment(const struct filter *filter,
-                                    struct str bytes)
+/* A consumer's assignment with only the shown topics, which `lag` needs. It
+ * lacks the user data, which may name any topic. Empty: no topic is left. */
+static struct str filter_stored_assignment(const struct filter *filter,
+                                           struct str bytes,
+                                           struct arena *arena)
 {
     struct consumer_protocol_assignment assignment;
-    struct arena arena = {0};
-    bool is_shown = assigned_read(bytes, &arena, &assignment);
+    int32_t count = 0;
+    struct writer w;
 
-    for (int32_t i = 0; is_shown && i < assignment.assigned_partitions_count;
-         i++) {
-        is_shown = row_topic_is_shown(assignment.assigned_partitions[i].topic,
-                                      filter->viewer);
+    if (!assigned_read(bytes, arena, &assignment)) {
+        return STR_LIT("");
     }
-    arena_reset(&arena);
-    return is_shown;
+    for (int32_t i = 0; i < assignment.assigned_partitions_count; i++) {
+        if (row_topic_is_shown(assignment.assigned_partitions[i].topic,
+                               filter->viewer)) {
+            assignment.assigned_partitions[count++] =
+                assignment.assigned_partitions[i];
+        }
+    }
+    assignment.assigned_partitions_count = count;
+    assignment.user_data = STR_NULL;
+    writer_init(&w, arena, 64);
+    writer_i16(&w, 0);
+    consumer_protocol_assignment_encode(&w, 0, &assignment);
+    return count == 0 ? STR_LIT("") : writer_output(&w);
 }
 
 /* Bytes can hold anything, such as sealed keys, or topics in the subscription
  * of a member. So they are hidden unless a rule here shows them. */
-static bool filter_shows_bytes(const struct filter *filter,
-                               const struct table_rule *rule, sqlite3_stmt *row,
-                               int column)
+static struct str filter_shown_bytes(const struct filter *filter,
+                                     const struct table_rule *rule,
+                                     sqlite3_stmt *row, int column,
+                                     struct arena *arena)
 {
-    const char *name = sqlite3_column_name(row, column);
+    struct str bytes = filter_bytes(row, column);
+    bool is_member = strcmp(rule->table, "group_members") == 0;
 
-    if (strcmp(rule->table, "group_members") == 0) {
-        return filter->viewer->is_superuser ||
-               (strcmp(name, "assignment") == 0 &&
-                filter_shows_assignment(filter, filter_bytes(row, column)));
+    if ((is_member && filter->viewer->is_superuser) ||
+        strcmp(rule->table, "plugin_errors") == 0) {
+        return bytes;
     }
-    return strcmp(rule->table, "plugin_errors") == 0;
+    return is_member &&
+                   strcmp(sqlite3_column_name(row, column), "assignment") == 0
+               ? filter_stored_assignment(filter, bytes, arena)
+               : STR_LIT("");
 }
 
 static int filter_insert(const struct filter *filter,
                          const struct table_rule *rule, sqlite3_stmt *row,
                          sqlite3_stmt *insert)
 {
+    struct arena arena = {0};
     int rc = SQLITE_OK;
 
     for (int i = 0; i < sqlite3_column_count(row) && rc == SQLITE_OK; i++) {
-        rc = sqlite3_column_type(row, i) == SQLITE_BLOB &&
-                     !filter_shows_bytes(filter, rule, row, i)
-                 ? sqlite3_bind_zeroblob(insert, i + 1, 0)
-                 : sqlite3_bind_value(insert, i + 1,
-                                      sqlite3_column_value(row, i));
+        if (sqlite3_column_type(row, i) == SQLITE_BLOB) {
+            struct str bytes = filter_shown_bytes(filter, rule, row, i, &arena);
+
+            rc = sqlite3_bind_blob64(insert, i + 1, bytes.ptr, bytes.len,
+                                     SQLITE_TRANSIENT);
+        } else {
+            rc =
+                sqlite3_bind_value(insert, i + 1, sqlite3_column_value(row, i));
+        }
     }
+    arena_reset(&arena);
     if (rc == SQLITE_OK) {
         (void)sqlite3_step(insert);
         rc = sqlite3_reset(insert);

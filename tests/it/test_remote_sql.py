@@ -35,10 +35,10 @@ OF_PLUGINS = ["plugins", "plugin_files", "plugin_attachments", "plugin_stats",
               "readable_plugins"]
 
 
-def assignment(*topics):
+def assignment(*topics, user_data=b""):
     return struct.pack(">hi", 0, len(topics)) + b"".join(
         struct.pack(f">h{len(t)}sii", len(t), t.encode(), 1, 0)
-        for t in topics) + struct.pack(">i", -1)
+        for t in topics) + struct.pack(">i", len(user_data)) + user_data
 
 
 @pytest.fixture(scope="module")
@@ -60,7 +60,8 @@ def shop(tmp_path_factory):
         for group in ("billing-live", "wages-live"):
             joined = enter(raw, group, SessionTimeoutMs=900000)
             assert sync(raw, group, joined, [(
-                joined["MemberId"], assignment("wages", "orders"))
+                joined["MemberId"],
+                assignment("wages", "orders", user_data=b"wages"))
             ])["ErrorCode"] == 0
         secure.add_user("hush", "--read", "wages")
         for user in ("ann", "ops"):
@@ -126,7 +127,8 @@ def test_each_table_has_a_rule_and_hides_other_topics_and_groups(shop):
     assert "wages" not in shown["ops"]
     assert shop.users["ops"].rows(
         "select hex(assignment) as a, hex(subscription) as s "
-        "from group_members") == [{"a": "", "s": ""}]
+        "from group_members") == [
+        {"a": assignment("orders")[:-4].hex().upper() + "FFFFFFFF", "s": ""}]
 
 
 def test_an_analyst_needs_no_right_on_the_cluster(shop):
@@ -134,6 +136,8 @@ def test_an_analyst_needs_no_right_on_the_cluster(shop):
     assert ann.rows("select group_id, topic, lag, behind_ms >= 0 as old from "
                     "lag where offset not null") == [
         {"group_id": "billing", "topic": "orders", "lag": 1, "old": 1}]
+    assert ann.rows("select group_id, topic from lag where offset is null") == [
+        {"group_id": "billing-live", "topic": "orders"}]
     assert ann.rows("select group_id, assignment from members") == [
         {"group_id": "billing-live", "assignment": '{"orders":[0]}'}]
     assert ann.rows(
@@ -184,7 +188,9 @@ def test_records_need_read_and_masked_records_need_more(shop):
     assert read("ann", "wages") == read("ann", "nobody").replace(
         "nobody", "wages")
     assert 'needs read on topic "orders.dlq"' in read("ops", "orders.dlq")
-    assert "needs alter on the cluster" in read("ann", "orders.masked")
+    masked = read("ann", "orders.masked")
+    assert "needs alter on the cluster" in masked
+    assert "`tidemark consume` shows the masked records" in masked
     assert "a@b.c" not in shop.users["ann"].run(
         "sql",
         "select value from records where topic = 'orders.dlq' || char(0)")[1]
@@ -219,17 +225,17 @@ def test_bad_requests_get_an_answer(shop):
 
 
 @contextlib.contextmanager
-def endless(secure, user, count=1):
-    """Yields the callers of endless queries, and their stopped jobs, which so
-    take no processor time."""
+def endless(secure, user, count=1, others=0):
+    """Yields the callers of endless queries, and all jobs. These are stopped,
+    and so take no processor time. others: how many jobs exist before."""
     broker = secure.broker.pid()
-    wait_for(lambda: not jobs(broker))
+    wait_for(lambda: len(jobs(broker)) == others)
     with contextlib.ExitStack() as stack:
         callers = [stack.enter_context(user.start("sql", ENDLESS))
                    for _ in range(count)]
         for caller in callers:
             stack.callback(caller.kill)
-        wait_for(lambda: sum(map(is_job, jobs(broker))) == count)
+        wait_for(lambda: sum(map(is_job, jobs(broker))) == others + count)
         for job in (pids := jobs(broker)):
             os.kill(job, signal.SIGSTOP)
         yield callers, pids
@@ -249,7 +255,7 @@ def test_a_job_inherits_nothing_and_ends_with_its_caller(shop):
 
 
 def test_a_fifth_job_waits_for_a_place(shop):
-    with endless(shop, shop.users["ann"], 4) as (callers, pids), \
+    with endless(shop, shop.users[BOSS], 4) as (callers, pids), \
             socket.socket(socket.AF_UNIX) as fifth:
         fifth.connect(str(shop.data / "admin.sock"))
         fifth.sendall(b'{"verb":"sql","query":"select 5"}\n')
@@ -264,9 +270,22 @@ def test_a_fifth_job_waits_for_a_place(shop):
 
 
 @pytest.mark.slow
+def test_analysts_leave_places_for_others(shop):
+    def waits(user):
+        return "the broker is busy" in user.run("sql", "select 5")[2]
+
+    ann, hush = shop.users["ann"], shop.remote("hush")
+    with endless(shop, ann, 2):
+        assert waits(ann)
+    with endless(shop, ann, 2), endless(shop, hush, others=2):
+        assert shop.users["ops"].rows("select 5 as n") == [{"n": 5}]
+        assert waits(hush)
+
+
+@pytest.mark.slow
 def test_the_limits_of_waiting_time_and_memory(shop):
     ann = shop.users["ann"]
-    with endless(shop, ann, 4) as (callers, _):
+    with endless(shop, shop.users[BOSS], 4) as (callers, _):
         assert "the broker is busy" in ann.run("sql", "select 5", code=1)[2]
         assert "longer than 10s, the limit for other machines" in (
             callers[0].communicate(timeout=60)[1])
