@@ -6,6 +6,7 @@
  * Source: KIP-62, KIP-345, KIP-394, KIP-559, KIP-814. */
 #include "api/ask.h"
 #include "api/dispatch.h"
+#include "tm/seating_core.h"
 #include "wire/join_group.h"
 
 struct join_group {
@@ -71,6 +72,40 @@ join_group_protocols(struct arena *arena, const struct join_group_request *body)
     return protocols;
 }
 
+/* Whether a consumer subscribes to a topic that it may not describe, or to too
+ * many to check. Each version of a subscription begins with its topics. */
+static bool
+join_group_has_forbidden_topic(const struct api_request *r,
+                               const struct join_group_request *body)
+{
+    int32_t checked = 0;
+
+    if (authorize_auth(r)->mode != AUTH_MODE_ENFORCE ||
+        !str_eq(body->protocol_type, STR_LIT("consumer"))) {
+        return false;
+    }
+    for (int32_t i = 0; i < body->protocols_count; i++) {
+        struct str subscription = body->protocols[i].metadata;
+        struct reader in;
+
+        if (subscription.len == 0) {
+            continue;
+        }
+        reader_init(&in, subscription.ptr, subscription.len);
+        (void)reader_i16(&in); /* the version */
+        for (int32_t left = reader_i32(&in); left > 0 && !in.failed; left--) {
+            struct str topic = reader_str(&in, false);
+
+            if (++checked > SEATING_SUBSCRIPTIONS_MAX ||
+                (!in.failed &&
+                 !authorize_permits(r, ACL_DESCRIBE, ACL_TOPIC, topic))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 void handle_join_group(struct api_request *r)
 {
     struct join_group *j = ARENA_NEW(r->arena, struct join_group);
@@ -100,7 +135,8 @@ void handle_join_group(struct api_request *r)
         .rebalance_timeout_ms = r->version == 0 ? body.session_timeout_ms
                                                 : body.rebalance_timeout_ms,
         .id_required = r->version >= 4,
-        .can_skip = r->version >= 9};
+        .can_skip = r->version >= 9,
+        .has_forbidden_topic = join_group_has_forbidden_topic(r, &body)};
     ask_may_park(r, &j->join.ask);
     coordinator_join(&j->join);
 }

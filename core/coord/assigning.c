@@ -78,7 +78,8 @@ static void assigning_begin(struct hosted *hosted)
     struct assigning next = {.index = assigning_index_of(runner)};
     struct why why;
 
-    if (runner != NULL && round_check_protocol(hosted->group, &why)) {
+    if (runner != NULL && (round_check_protocol(hosted->group, &why) ||
+                           round_check_rights(hosted->group, &why))) {
         next.note = assigning_note_fallback(why.text);
         if (runner_may_log(runner, hosted_now_ms(hosted))) {
             trace(TRACE_INFO, "group \"%.*s\": assignor %s: %s",

@@ -89,12 +89,13 @@ struct group_member {
     struct str assignment;
     int64_t joined_at_ms; /* join->wall_ms; -1: in an earlier run of the node */
     uint64_t bytes;       /* as counted in the group's */
-    uint64_t stored_bytes; /* as counted in the group's */
-    bool is_pending;       /* an id that was handed out; not a member yet */
-    bool is_new;           /* has not completed a join yet */
-    bool synced;           /* since the last join completed */
-    void *join;            /* parked; NULL: none */
-    void *sync;            /* parked; NULL: none */
+    uint64_t stored_bytes;    /* as counted in the group's */
+    bool is_pending;          /* an id that was handed out; not a member yet */
+    bool is_new;              /* has not completed a join yet */
+    bool synced;              /* since the last join completed */
+    bool has_forbidden_topic; /* as in its last join; not stored */
+    void *join;               /* parked; NULL: none */
+    void *sync;               /* parked; NULL: none */
     struct group_timer timer;
     struct heap_node patience; /* in the group's; not of a pending member */
     struct list node;          /* in the group's members or pending */
@@ -236,8 +237,9 @@ struct group_join {
     int32_t protocols_count;
     int32_t session_timeout_ms;
     int32_t rebalance_timeout_ms;
-    bool id_required; /* version 4 on */
-    bool can_skip;    /* version 9 on */
+    bool id_required;         /* version 4 on */
+    bool can_skip;            /* version 9 on */
+    bool has_forbidden_topic; /* it subscribes without the right to describe */
 };
 
 struct group_sync {

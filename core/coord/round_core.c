@@ -43,6 +43,23 @@ enum err round_check_protocol(const struct group *group, struct why *why)
                    STR_ARG(group->protocol));
 }
 
+enum err round_check_rights(const struct group *group, struct why *why)
+{
+    list_each(node, &group->members)
+    {
+        const struct group_member *member =
+            container_of(node, struct group_member, node);
+
+        if (member->has_forbidden_topic) {
+            return why_set(why, ERR_INVALID,
+                           "member %.*s subscribes to a topic that it may not "
+                           "describe",
+                           STR_ARG(member->id));
+        }
+    }
+    return ERR_NONE;
+}
+
 static const char *round_name_reason(enum group_reason reason)
 {
     switch (reason) {

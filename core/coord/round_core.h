@@ -39,6 +39,10 @@ struct round {
  * Errors: ERR_INVALID. */
 MUST_USE enum err round_check_protocol(const struct group *group,
                                        struct why *why);
+/* Whether all members may describe their topics. Otherwise a plan would tell
+ * them which of those topics exist. Errors: ERR_INVALID. */
+MUST_USE enum err round_check_rights(const struct group *group,
+                                     struct why *why);
 
 /* before: an earlier round whose rebalance was interrupted, or NULL. Another
  * thread may still work on it. */

@@ -3,9 +3,10 @@ import pytest
 
 import acls
 import calls
+import consumers
 import records
 import secure
-from acls import READ, WRITE, acl
+from acls import GROUP, READ, WRITE, acl
 from secure import BOSS
 from test_plugin_kit import Kit
 
@@ -32,6 +33,7 @@ CONFIG = """topics = {
     { "redact", mask = { "email" }, on = "fetch",
       except = { "Role:support" } } } },
 }
+groups = { crew = { assignor = "lag-aware" } }
 """
 
 
@@ -87,6 +89,23 @@ def test_dead_letters_are_read_only_with_their_exact_name(site):
         assert read(shop, "notes.dlq") == ["bad"]
         assert b"tidemark.dlq.principal" + records.field(b"User:shop") in (
             calls.fetch(shop, "notes.dlq")["Records"])
+
+
+def test_an_assignor_does_not_reveal_a_forbidden_topic(site):
+    def assigned(*topics):
+        member.topics = topics
+        consumers.rebalance([member], consumers.assignment({}))
+        return member.owned
+
+    with site.connect("shop") as shop, site.connect(BOSS) as boss:
+        calls.create(boss, "wages")
+        acls.create(boss, acl("shop", READ, "crew", GROUP),
+                    acl("shop", acls.ALL, "wages", permission=acls.DENY))
+        member = consumers.Consumer(shop, "crew", ())
+        secure.wait_for(lambda: assigned("users") == {"users": [0]})
+        assert assigned("users", "wages") == {}
+        assert "may not describe" in site.run("group", "describe", "crew")
+        secure.wait_for(lambda: assigned("users") == {"users": [0]})
 
 
 def test_plugin_run_takes_a_principal_and_roles(tmp_path):
