@@ -5,8 +5,8 @@
  * Kafka, a request may set, or delete, both mechanisms of one user.
  *
  * As in Kafka, the request works while the mode is "off", but here only for a
- * client that has logged in or is on this machine. Otherwise a stranger could
- * leave a password behind that works once the cluster is secured.
+ * user with its right, or without a login from this machine. Otherwise anybody
+ * could set a superuser's password, which opens the admin verbs in every mode.
  *
  * Source: KIP-554. */
 #include "api/authorize.h"
@@ -207,10 +207,14 @@ static void alter_credentials_done(struct security_change *change)
 static enum err alter_credentials_authorize(struct api_request *r,
                                             struct str *text)
 {
-    if (api_principal(r)->has_logged_in || conn_is_local(r->request->conn)) {
-        return authorize_cluster(r, text);
-    }
-    return authorize_security(r, text);
+    const struct principal *principal = api_principal(r);
+    struct access access = access_to_cluster(ACL_ALTER);
+    bool works_while_off =
+        authorizer_decide(authorize_auth(r), principal, &access).is_allowed ||
+        (!principal->has_logged_in && conn_is_local(r->request->conn));
+
+    return works_while_off ? authorize_cluster(r, text)
+                           : authorize_security(r, text);
 }
 
 /* True: at least one user has no error. */

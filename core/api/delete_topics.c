@@ -84,7 +84,10 @@ static void delete_topics_changed(struct controller_change *change)
         item->out->error_message =
             arena_str(d->r->arena, str_of(change->why.text));
     } else if (change->topic != NULL) {
-        item->out->name = arena_str(d->r->arena, change->topic->name);
+        if (authorize_permits(d->r, ACL_DESCRIBE, ACL_TOPIC,
+                              change->topic->name)) {
+            item->out->name = arena_str(d->r->arena, change->topic->name);
+        }
         item->out->topic_id = change->topic->id;
     }
     controller_change_end(change);

@@ -13,7 +13,7 @@ from acls import (ALL, ALTER, ALTER_CONFIGS, CREATE, DELETE, DENY, DESCRIBE,
                   DESCRIBE_CONFIGS, GROUP, LITERAL, MATCH, PREFIXED, READ,
                   TOPIC, WRITE, acl)
 from secure import (BOSS, PASSWORD, java_settings, properties,  # noqa: F401
-                    secure, start_secure, wait_for)
+                    secure, start_secure, upsertion, wait_for)
 from test_console import tool
 from test_http import LISTENER, Pages, value
 from test_rights_table import errors, found, make
@@ -107,7 +107,7 @@ def test_lists_have_only_what_the_user_may_describe(boss, me, user, pair):
     assert f"{me}-other" in found(user.call("ListGroups", 4), "GroupId")
 
 
-def test_an_answer_does_not_link_a_forbidden_id_to_a_name(user, pair):
+def test_an_answer_does_not_link_a_forbidden_id_to_a_name(boss, me, user, pair):
     both = [{"Name": pair[1].topic}, {"Name": None, "TopicId": pair[1].id}]
     for name, version, field in (("Metadata", 12, "Topics"),
                                  ("DeleteTopics", 6, "Responses")):
@@ -115,6 +115,10 @@ def test_an_answer_does_not_link_a_forbidden_id_to_a_name(user, pair):
         assert [item["ErrorCode"] for item in items] == [29, 29]
         assert all((item["Name"] is None) == (item["TopicId"] == pair[1].id)
                    for item in items)
+    acls.create(boss, acl(me, DELETE))
+    item, = user.call("DeleteTopics", 6, TimeoutMs=10000,
+                      Topics=both[1:])["Responses"]
+    assert (item["ErrorCode"], item["Name"]) == (0, None)
 
 
 def test_a_refused_name_does_not_reveal_the_topic_that_it_collides_with(
@@ -348,6 +352,20 @@ def test_without_security_the_requests_about_acls_are_disabled(raw):
                      "ErrorCode") == [54, 54]
         assert found(raw.call("DeleteAcls", version, Filters=[acls.matching()]),
                      "ErrorCode") == [54]
+
+
+@pytest.mark.slow
+def test_with_the_mode_off_a_user_cannot_take_over_a_superuser(start_secure):
+    def set_password(caller):
+        with site.connect(caller) as connection:
+            return found(connection.call(
+                "AlterUserScramCredentials", 0, Upsertions=[upsertion(BOSS)]),
+                "ErrorCode")
+
+    site = start_secure(**{"security.mode": "off"})
+    site.add_user("shop")
+    assert set_password("shop") == [54]
+    assert set_password(BOSS) == [0]
 
 
 def test_a_repeated_denial_is_logged_once(secure, me, user, pair):
