@@ -229,6 +229,24 @@ static struct principal list_read_principal(struct admin_call *call,
     return principal;
 }
 
+/* As for requests, create or delete on the cluster covers every topic. Then
+ * `access` is changed to the one that decides. */
+static struct verdict list_decide(const struct auth *auth,
+                                  const struct principal *principal,
+                                  struct access *access)
+{
+    struct verdict verdict = authorizer_decide(auth, principal, access);
+    struct access instead = access_to_cluster(access->operation);
+
+    if (!verdict.is_allowed && access->resource == ACL_TOPIC &&
+        (access->operation == ACL_CREATE || access->operation == ACL_DELETE) &&
+        authorizer_decide(auth, principal, &instead).is_allowed) {
+        *access = instead;
+        return authorizer_decide(auth, principal, access);
+    }
+    return verdict;
+}
+
 static bool list_verdict_row(struct admin_call *call)
 {
     struct security_list *list = call->own;
@@ -241,7 +259,7 @@ static bool list_verdict_row(struct admin_call *call)
         return false;
     }
     principal = list_read_principal(call, &asked);
-    verdict = authorizer_decide(list->auth, &principal, &access);
+    verdict = list_decide(list->auth, &principal, &access);
     fprintf(call->out, "{\"allowed\":%s",
             verdict.is_allowed ? "true" : "false");
     live_text(call,

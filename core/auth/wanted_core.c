@@ -143,19 +143,27 @@ static const enum acl_operation *wanted_operations(enum acl_resource resource)
     return lists[resource];
 }
 
+bool wanted_has_operation(enum acl_resource resource,
+                          enum acl_operation operation)
+{
+    const enum acl_operation *at = wanted_operations(resource);
+
+    while (*at != ACL_OPERATION_UNKNOWN && *at != operation) {
+        at++;
+    }
+    return *at != ACL_OPERATION_UNKNOWN;
+}
+
 static enum err wanted_check_operation(const struct acl *acl, struct why *why)
 {
-    const enum acl_operation *at = wanted_operations(acl->resource);
     struct arena arena = {0};
     struct str words = STR_LIT("");
 
-    while (*at != ACL_OPERATION_UNKNOWN && *at != acl->operation) {
-        at++;
-    }
-    if (*at != ACL_OPERATION_UNKNOWN) {
+    if (wanted_has_operation(acl->resource, acl->operation)) {
         return ERR_NONE;
     }
-    for (at = wanted_operations(acl->resource); *at != 0; at++) {
+    for (const enum acl_operation *at = wanted_operations(acl->resource);
+         *at != 0; at++) {
         words = arena_printf(&arena, "%s%s\"%s\"", words.ptr,
                              words.len == 0   ? ""
                              : *at == ACL_ALL ? " and "
@@ -199,9 +207,11 @@ static enum err wanted_check_name(const struct acl *acl, struct why *why)
     if (acl->resource == ACL_TOPIC && !wanted_is_topic_name(acl->name)) {
         return why_set(why, ERR_INVALID,
                        "\"%.*s\" would match no topic: a name has only "
-                       "letters, digits, \".\", \"_\" and \"-\"; write several "
-                       "as { \"a\", \"b\" }",
-                       STR_ARG(acl->name));
+                       "letters, digits, \".\", \"_\" and \"-\"%s",
+                       STR_ARG(acl->name),
+                       memchr(acl->name.ptr, ',', acl->name.len) == NULL
+                           ? ""
+                           : "; write several as { \"a\", \"b\" }");
     }
     return ERR_NONE;
 }

@@ -35,6 +35,10 @@ struct str wanted_key(const struct auth_change *change, struct arena *arena);
 /* An operation as people write it: also "describe-configs", and Kafka's
  * "DescribeConfigs". Any other text gives ACL_OPERATION_UNKNOWN. */
 enum acl_operation wanted_operation_of(const char *text);
+/* Whether some request needs the operation on a topic, a group, the cluster or
+ * a transactional id. */
+bool wanted_has_operation(enum acl_resource resource,
+                          enum acl_operation operation);
 
 /* Whether a config file can declare the superuser, or the ACL. Kafka's
  * requests also store ACLs that can never match.

@@ -9,6 +9,7 @@
 #include "cli_security/security_job.h"
 #include "security/principal_core.h"
 
+enum { ACL_VERIFIED_MAX = 20 }; /* changes of a command; each costs a request */
 
 /* The operands and options of a command. */
 struct acl_job {
@@ -111,6 +112,77 @@ static void acl_print_changes(const struct security_job *job,
     fflush(stdout); /* before any warning */
 }
 
+/* asked: a prefix stands for a name that begins with it. NULL: the job failed.
+ */
+static const struct security_row *acl_ask_verdict(struct security_job *job,
+                                                  struct acl asked,
+                                                  const char *const *roles,
+                                                  size_t count)
+{
+    const struct security_row *row;
+    struct memtext request;
+    FILE *out = memtext_open(&request);
+
+    asked.name = acl_name_text(&asked, job->args->arena);
+    fputs("{\"verb\":\"acl.check\",", out);
+    auth_json_write_acl(out, &asked);
+    fputs(",\"roles\":[", out);
+    for (size_t i = 0; i < count; i++) {
+        fputs(i == 0 ? "" : ",", out);
+        jsonwrite_text(out, str_of(roles[i]));
+    }
+    fputs("]}", out);
+    row = security_job_ask(job, memtext_get(&request));
+    memtext_free(&request);
+    return row;
+}
+
+static bool acl_is_allowed(const struct security_row *verdict)
+{
+    return verdict != NULL &&
+           jsontree_member(verdict->tree, "allowed")->whole != 0;
+}
+
+/* Warns if another rule overrules the command's intention. */
+static void acl_warn_overruled(struct security_job *job, struct acl acl,
+                               bool grants)
+{
+    const char *slash = memchr(acl.host.ptr, '/', acl.host.len);
+    const struct security_row *verdict;
+
+    if (slash != NULL) { /* the network's first address */
+        acl.host.len = (size_t)(slash - acl.host.ptr);
+    }
+    verdict = acl_ask_verdict(job, acl, NULL, 0);
+    if (verdict != NULL && acl_is_allowed(verdict) != grants) {
+        print_warning(
+            arena_printf(
+                job->args->arena, "%.*s is still %s: %.*s",
+                STR_ARG(acl.principal), grants ? "denied" : "allowed",
+                STR_ARG(jsontree_member(verdict->tree, "reason")->text))
+                .ptr);
+    }
+}
+
+/* Verifies the changes that the job has sent. A removed denial grants nothing
+ * by itself. */
+static void acl_verify_changes(struct security_job *job)
+{
+    size_t count = MIN(job->changes_count, (size_t)ACL_VERIFIED_MAX);
+
+    /* The change is stored, even if the caller has lost its right to ask. */
+    job->is_optional = true;
+    for (size_t i = 0; i < count && job->code == ARGS_DONE; i++) {
+        const struct acl *acl = &job->changes[i].acl;
+        bool is_added = job->changes[i].kind == AUTH_ADD_ACL;
+        bool allows = acl->permission == ACL_ALLOW;
+
+        if (is_added || allows) {
+            acl_warn_overruled(job, *acl, is_added && allows);
+        }
+    }
+}
+
 /* Kafka stores such ACLs too, but they would never match. */
 static void acl_check_useful(struct acl_job *acl)
 {
@@ -134,6 +206,25 @@ static void acl_check_useful(struct acl_job *acl)
     }
 }
 
+/* `read write --topic T --group G` has no ACL for writing to the group. But an
+ * operation or a resource that fits nothing is a mistake. */
+static bool acl_is_spare(const struct acl_job *acl, const struct acl *pair)
+{
+    bool uses_operation = false;
+    bool uses_resource = false;
+
+    for (size_t i = 0; i < acl->resources_count; i++) {
+        uses_operation |=
+            wanted_has_operation(acl->resources[i].resource, pair->operation);
+    }
+    for (size_t i = 0; i < acl->operations_count; i++) {
+        uses_resource |=
+            wanted_has_operation(pair->resource, acl->operations[i]);
+    }
+    return uses_operation && uses_resource &&
+           !wanted_has_operation(pair->resource, pair->operation);
+}
+
 static int acl_add(const struct args *args, enum acl_permission permission)
 {
     struct acl_job acl = acl_read(args);
@@ -149,13 +240,16 @@ static int acl_add(const struct args *args, enum acl_permission permission)
         change.acl.permission = permission;
         for (size_t o = 0; o < acl.operations_count; o++) {
             change.acl.operation = acl.operations[o];
-            security_job_add(&acl.job, &change);
+            if (!acl_is_spare(&acl, &change.acl)) {
+                security_job_add(&acl.job, &change);
+            }
         }
     }
     (void)security_job_list(&acl.job, "acl.list", "principal",
                             STR_LIT("")); /* the mode */
     security_job_send(&acl.job);
     acl_print_changes(&acl.job, "added");
+    acl_verify_changes(&acl.job);
     acl_warn_mode(&acl.job);
     return security_job_end(&acl.job);
 }
@@ -255,6 +349,7 @@ int acl_verb_remove(const struct args *args)
     acl_confirm_removal(&acl.job);
     security_job_send(&acl.job);
     acl_print_changes(&acl.job, "removed");
+    acl_verify_changes(&acl.job);
     return security_job_end(&acl.job);
 }
 
@@ -288,32 +383,6 @@ int acl_verb_list(const struct args *args)
     return security_job_end(&acl.job);
 }
 
-static const struct security_row *acl_ask_verdict(struct acl_job *acl)
-{
-    struct acl asked = acl->resources[0];
-    const struct security_row *row;
-    struct memtext request;
-    FILE *out = memtext_open(&request);
-    size_t count;
-    const char *const *roles = args_values(acl->job.args, "role", &count);
-
-    asked.name = acl_name_text(&asked, acl->job.args->arena);
-    asked.principal = acl->principal;
-    asked.host = acl->host;
-    asked.operation = acl->operations[0];
-    fputs("{\"verb\":\"acl.check\",", out);
-    auth_json_write_acl(out, &asked);
-    fputs(",\"roles\":[", out);
-    for (size_t i = 0; i < count; i++) {
-        fputs(i == 0 ? "" : ",", out);
-        jsonwrite_text(out, str_of(roles[i]));
-    }
-    fputs("]}", out);
-    row = security_job_ask(&acl->job, memtext_get(&request));
-    memtext_free(&request);
-    return row;
-}
-
 int acl_verb_check(const struct args *args)
 {
     struct acl_job acl = acl_read(args);
@@ -330,9 +399,17 @@ int acl_verb_check(const struct args *args)
                              "--host: expected one IP address, got \"%s\"",
                              acl.host.ptr);
     }
-    row = acl.job.code == ARGS_DONE ? acl_ask_verdict(&acl) : NULL;
-    is_allowed =
-        row != NULL && jsontree_member(row->tree, "allowed")->whole != 0;
+    if (acl.job.code == ARGS_DONE) {
+        struct acl asked = acl.resources[0];
+        size_t count;
+        const char *const *roles = args_values(args, "role", &count);
+
+        asked.principal = acl.principal;
+        asked.host = acl.host;
+        asked.operation = acl.operations[0];
+        row = acl_ask_verdict(&acl.job, asked, roles, count);
+    }
+    is_allowed = acl_is_allowed(row);
     if (row != NULL && security_job_prints_json(&acl.job)) {
         printf("%s\n", row->text.ptr);
     } else if (row != NULL) {

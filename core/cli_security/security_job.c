@@ -3,6 +3,7 @@
 
 #include "admin/ask.h"
 #include "auth/auth_json.h"
+#include "auth/wanted_core.h"
 #include "base/jsonwrite.h"
 #include "base/mem.h"
 #include "base/memtext.h"
@@ -54,7 +55,8 @@ static void job_take_row(void *arg, const struct jsontree *row, struct str text)
 
     if (jsontree_member(row, "stale")->kind == JSONTREE_BOOL) {
         answer->job->mode = auth_mode_of(jsontree_member(row, "mode")->text);
-        if (jsontree_member(row, "stale")->whole != 0) {
+        if (jsontree_member(row, "stale")->whole != 0 &&
+            !answer->job->is_optional) {
             print_warning("this broker reaches no majority of the cluster, so "
                           "it may not know the latest changes");
         }
@@ -104,7 +106,8 @@ const struct security_row *security_job_ask(struct security_job *job,
         job->code = job->place == NULL ? ARGS_FAILED : ARGS_DONE;
     }
     if (job->code == ARGS_DONE &&
-        ask(job->place, request, job_take_row, &answer, &why)) {
+        ask(job->place, request, job_take_row, &answer, &why) &&
+        !job->is_optional) {
         job->code = cli_failed(&why);
     }
     return job->code == ARGS_DONE ? answer.first : NULL;
@@ -164,7 +167,9 @@ void security_job_add(struct security_job *job,
 {
     struct why why = {{0}};
 
-    if (auth_change_check(change, &why)) {
+    if (auth_change_check(change, &why) ||
+        (change->kind == AUTH_ADD_ACL &&
+         wanted_check_acl(&change->acl, &why))) {
         security_job_misused(job, "%s", why.text);
         return;
     }

@@ -23,6 +23,7 @@ struct security_job {
     size_t changes_count;
     size_t changes_capacity;
     int64_t keep_old_ms; /* for changes with an old_end_ms */
+    bool is_optional;    /* from now on, a request that fails gives no rows */
 };
 
 /* A row of an answer, in the arena of args. */

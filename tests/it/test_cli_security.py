@@ -172,6 +172,11 @@ def test_mistakes_are_named_and_change_nothing(secure):
             (2, "not User:NAME", "acl", "allow", "user:x", "read", "--cluster"),
             (2, "IP address", "acl", "deny", "x", "all", "--cluster", "--host",
              "h"),
+            (2, "match nobody", "acl", "deny", "temp*", "all", "--cluster"),
+            (2, "match no topic", "acl", "deny", "x", "all", "--topic", "^a.+"),
+            (2, "match no topic", "user", "add", "x", "--read", "a b"),
+            (2, "has only the operations", "acl", "deny", "x", "read",
+             "--cluster"),
             (1, "no ACL matches", "acl", "remove", "x"),
             (2, "give --user", "quota", "set", "--produce", "1MiB"),
             (2, "above 0", "quota", "set", "--user", "x", "--produce", "0"),
@@ -201,6 +206,24 @@ def test_check_names_the_deciding_acl(secure, name):
     secure.run("acl", "remove", name, code=1)
     secure.run("acl", "remove", name, "all", "--topic", "ab")
     assert secure.run("acl", "list", name, "--json") == ""
+
+
+def test_a_change_that_another_rule_overrules_is_reported(secure, name):
+    def acl(verb, *flags):
+        return secure.run("acl", verb, name, *flags)
+
+    added = acl("allow", "read", "write", "--topic", "a*", "--group", "g")
+    assert added.count("added") == 3 and "warning" not in added
+    assert "warning" not in acl("allow", "read", "--topic", "ab")
+    assert 'is still allowed: an ACL allows read on topic "ab"' in acl(
+        "remove", "read", "--topic", "ab")
+    assert "warning" not in acl("deny", "all", "--topic", "ac")
+    assert "is still denied: an ACL denies" in acl(
+        "allow", "write", "--topic", "ac", "--host", "10.0.0.0/8")
+    acl("allow", "create", "--cluster")
+    assert "create on the cluster" in acl("check", "create", "--topic", "ac")
+    acl("remove")
+    acl("remove", "--deny")
 
 
 def test_the_rates_of_a_quota_change_separately(secure, name):
