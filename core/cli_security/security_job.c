@@ -15,6 +15,8 @@
 #include <inttypes.h>
 #include <stdarg.h>
 
+enum { JOB_SENT_CHANGES_MAX = 2000 }; /* the broker limits a request's size */
+
 struct job_answer {
     struct security_job *job;
     struct security_row *first;
@@ -181,8 +183,9 @@ void security_job_add(struct security_job *job,
     job->changes[job->changes_count++] = *change;
 }
 
-int64_t security_job_send(struct security_job *job)
+static int64_t job_send_part(struct security_job *job, size_t first)
 {
+    size_t end = MIN(first + JOB_SENT_CHANGES_MAX, job->changes_count);
     const struct security_row *row;
     struct memtext request;
     FILE *out = memtext_open(&request);
@@ -191,14 +194,26 @@ int64_t security_job_send(struct security_job *job)
             job->keep_old_ms);
     ask_write_author(out);
     fputs(",\"changes\":[", out);
-    for (size_t i = 0; i < job->changes_count; i++) {
-        fputs(i == 0 ? "" : ",", out);
+    for (size_t i = first; i < end; i++) {
+        fputs(i == first ? "" : ",", out);
         auth_json_write_change(out, &job->changes[i]);
     }
     fputs("]}", out);
     row = security_job_ask(job, memtext_get(&request));
     memtext_free(&request);
     return row == NULL ? 0 : jsontree_number(row->tree, "changed");
+}
+
+int64_t security_job_send(struct security_job *job)
+{
+    int64_t changed = 0;
+    size_t first = 0;
+
+    do {
+        changed += job_send_part(job, first);
+        first += JOB_SENT_CHANGES_MAX;
+    } while (first < job->changes_count);
+    return changed;
 }
 
 void security_job_confirm(struct security_job *job, const char *question)

@@ -57,7 +57,8 @@ void security_job_name_acl(struct security_job *job, struct acl *acl,
 /* Adds a change to the batch. A malformed change is misuse. */
 void security_job_add(struct security_job *job,
                       const struct auth_change *change);
-/* Sends the batch. Gives how many of its changes had an effect. */
+/* Sends the batch; thousands of changes go in several requests. Gives how many
+ * of them had an effect. */
 int64_t security_job_send(struct security_job *job);
 
 /* On a terminal without --yes it asks, and fails the job unless the answer is

@@ -305,6 +305,18 @@ def test_a_request_has_at_most_ten_thousand_acls(start_secure):
         assert acls.describe(boss) == many[:1]
 
 
+@pytest.mark.slow
+def test_a_user_with_more_acls_than_one_request_holds_is_deleted(start_secure):
+    site = start_secure()
+    site.add_user("shop")
+    with site.connect(BOSS) as boss:
+        for part in "abc":
+            acls.create(boss, *(acl("shop", READ, f"{part}{i:0240}")
+                                for i in range(10000)))
+        site.run("user", "delete", "shop")
+        assert acls.describe(boss) == []
+
+
 def kafka_acls(site, *args):
     settings = site.write(properties(
         java_settings(site, BOSS, PASSWORD, "SCRAM-SHA-512")))
