@@ -206,6 +206,9 @@ static void audit_read_run(struct work *work)
     }
     read->err = audit_db_read(&audit->db, &read->page, env_wall_ms(audit->env),
                               &read->why);
+    if (read->err == ERR_DAMAGED) {
+        trace(TRACE_WARN, "audit: %s", read->why.text);
+    }
 }
 
 static void audit_read_done(struct work *work)

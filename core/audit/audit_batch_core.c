@@ -12,6 +12,14 @@ enum {
     ROW_EXTRA_BYTES = 256,
 };
 
+int audit_pool_of(const struct audit_event *event)
+{
+    return event->kind == AUDIT_CHANGE &&
+                   str_eq(event->request, STR_LIT(AUDIT_SECURITY_REQUEST))
+               ? AUDIT_POOL_SECURITY
+               : (int)event->kind;
+}
+
 /* Each connection has another port, which would keep equal events apart. */
 static struct str audit_without_port(struct str address)
 {
@@ -71,7 +79,7 @@ static struct audit_row *audit_new_row(struct audit_batch *batch,
     }
     *(batch->last == NULL ? &batch->first : &batch->last->next) = row;
     batch->last = row;
-    batch->bytes[kind] += audit_row_bytes(row);
+    batch->bytes[audit_pool_of(&row->event)] += audit_row_bytes(row);
     map_put(&batch->rows, key, row);
     return row;
 }
@@ -85,11 +93,9 @@ void audit_batch_add(struct audit_batch *batch, const struct audit_event *event,
     struct str key = audit_write_key(event, now_ms, bytes);
     struct audit_row *row = map_find(&batch->rows, key);
 
-    if (row == NULL && batch->bytes[event->kind] >= limit) {
-        struct audit_event rest = {
-            .kind = event->kind,
-            .reason = STR_LIT(
-                "too many different events: their details were dropped")};
+    if (row == NULL && batch->bytes[audit_pool_of(event)] >= limit) {
+        struct audit_event rest = {.kind = event->kind,
+                                   .reason = STR_LIT(AUDIT_DROPPED)};
 
         key = audit_write_key(&rest, now_ms, bytes);
         row = map_find(&batch->rows, key);
@@ -109,5 +115,17 @@ void audit_batch_clear(struct audit_batch *batch)
 
 size_t audit_row_bytes(const struct audit_row *row)
 {
-    return row->key.len + ROW_EXTRA_BYTES;
+    size_t bytes = row->key.len + ROW_EXTRA_BYTES;
+
+    /* Clients choose the texts, and JSON writes some bytes as \uXXXX. */
+    for (int i = 0; i < AUDIT_FIELDS; i++) {
+        struct str text = row->event.fields[i];
+
+        for (size_t at = 0; at < text.len; at++) {
+            unsigned char c = (unsigned char)text.ptr[at];
+
+            bytes += c < ' ' || c > '~' ? 5 : c == '"' || c == '\\';
+        }
+    }
+    return bytes;
 }

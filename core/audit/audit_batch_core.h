@@ -17,6 +17,10 @@ enum {
     AUDIT_BATCH_CHANGE_BYTES = 24 << 20, /* one apply may make 40,000 changes */
 };
 
+/* Events of one pool share a limit. Each kind is a pool. Changes of security
+ * have one more, because any consumer can make changes by resetting offsets. */
+enum { AUDIT_POOL_SECURITY = AUDIT_KINDS, AUDIT_POOLS };
+
 struct audit_row {
     struct audit_event event;
     struct str key; /* equal for equal events of one minute */
@@ -27,16 +31,18 @@ struct audit_batch {
     struct audit_row *first; /* in the order of their first events */
     struct audit_row *last;  /* private from here on */
     struct map rows;
-    size_t bytes[AUDIT_KINDS];
+    size_t bytes[AUDIT_POOLS];
     struct arena arena;
 };
+
+int audit_pool_of(const struct audit_event *event);
 
 /* Copies the event, or counts it in the row of an equal one. */
 void audit_batch_add(struct audit_batch *batch, const struct audit_event *event,
                      int64_t now_ms);
 /* Leaves a valid empty batch. */
 void audit_batch_clear(struct audit_batch *batch);
-/* The size that the limits count for a row. It is no less than the row usually
+/* The size that the limits count for a row. It is no less than the row
  * takes in memory, in the file or as JSON. */
 size_t audit_row_bytes(const struct audit_row *row);
 

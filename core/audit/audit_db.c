@@ -8,16 +8,21 @@
 
 enum { AUDIT_PAGE_ROWS = 256, AUDIT_KEY_BYTES = 16 };
 
+#define AUDIT_IS_SECURITY "(request is '" AUDIT_SECURITY_REQUEST "')"
+
 /* Freed pages are used again, so the file stays within the limits. */
 static const char AUDIT_SCHEMA[] =
     "pragma journal_mode = wal; pragma synchronous = full;"
     "pragma journal_size_limit = 4194304; pragma cache_size = -1024;"
+    "pragma temp_store = memory;"
     "create table if not exists audit (id integer primary key,"
     " key blob not null unique, bytes integer not null, at integer not null,"
     " count integer not null, event text not null, principal text,"
     " address text, client_id text, request text, operation text,"
     " resource_type text, resource text, reason text);"
-    "create index if not exists audit_by_event on audit (event, id);";
+    "create index if not exists audit_by_event on audit (event, id);"
+    "create index if not exists audit_by_pool on audit"
+    " (event, " AUDIT_IS_SECURITY ", id);";
 
 static int audit_prepare(const struct audit_db *db, const char *text,
                          sqlite3_stmt **out)
@@ -86,18 +91,36 @@ static enum err audit_db_fail(struct audit_db *db, int rc, struct why *why)
 static int audit_count_bytes(struct audit_db *db)
 {
     sqlite3_stmt *row = NULL;
-    int rc = audit_prepare(
-        db, "select event, sum(bytes) from audit group by event", &row);
+    int rc = audit_prepare(db,
+                           "select event, " AUDIT_IS_SECURITY
+                           ", sum(bytes) from audit group by 1, 2",
+                           &row);
 
     memset(db->bytes, 0, sizeof(db->bytes));
     while (rc == SQLITE_OK && sqlite3_step(row) == SQLITE_ROW) {
         enum audit_kind kind = audit_kind_of(audit_column_text(row, 0));
 
         if (kind < AUDIT_KINDS) {
-            db->bytes[kind] = sqlite3_column_int64(row, 1);
+            db->bytes[sqlite3_column_int(row, 1) ? AUDIT_POOL_SECURITY
+                                                 : (int)kind] =
+                sqlite3_column_int64(row, 2);
         }
     }
     return audit_finish(row, rc);
+}
+
+/* Rows in a deleted file would be lost at the next stop. */
+static void audit_db_close_if_moved(struct audit_db *db)
+{
+    int has_moved = 0;
+
+    if (db->sql != NULL) {
+        sqlite3_file_control(db->sql, "main", SQLITE_FCNTL_HAS_MOVED,
+                             &has_moved);
+    }
+    if (has_moved) {
+        audit_db_close(db);
+    }
 }
 
 static enum err audit_db_open(struct audit_db *db, struct why *why)
@@ -106,6 +129,7 @@ static enum err audit_db_open(struct audit_db *db, struct why *why)
     enum err err;
     int rc;
 
+    audit_db_close_if_moved(db);
     if (db->sql != NULL) {
         return ERR_NONE;
     }
@@ -145,7 +169,7 @@ static int audit_store_row(struct audit_db *db, sqlite3_stmt *update,
     for (int i = 0; i < AUDIT_FIELDS; i++) {
         audit_bind_text(insert, 6 + i, event->fields[i]);
     }
-    db->bytes[event->kind] += bytes;
+    db->bytes[audit_pool_of(event)] += bytes;
     return audit_run(insert);
 }
 
@@ -168,32 +192,85 @@ static int audit_store(struct audit_db *db, const struct audit_batch *batch)
     return audit_finish(insert, audit_finish(update, rc));
 }
 
-/* Deletes the oldest rows of a kind while they are expired or too many. */
-static int audit_trim(struct audit_db *db, enum audit_kind kind, int64_t now_ms)
+static void audit_bind_pool(sqlite3_stmt *statement, int pool)
 {
-    struct str name = str_of(audit_kind_name(kind));
+    bool is_security = pool == AUDIT_POOL_SECURITY;
+    enum audit_kind kind = is_security ? AUDIT_CHANGE : (enum audit_kind)pool;
+
+    audit_bind_text(statement, 1, str_of(audit_kind_name(kind)));
+    sqlite3_bind_int(statement, 2, is_security);
+}
+
+/* Deletes the oldest rows of a pool while they are expired or too many. */
+static int audit_trim(struct audit_db *db, int pool, int64_t bytes_max,
+                      int64_t now_ms)
+{
     sqlite3_stmt *statement = NULL;
     int64_t last_id = 0;
-    int rc = audit_prepare(
-        db, "select id, at, bytes from audit where event = ? order by id",
-        &statement);
+    int rc = audit_prepare(db,
+                           "select id, at, bytes from audit where event = ? "
+                           "and " AUDIT_IS_SECURITY " = ? order by id",
+                           &statement);
 
-    audit_bind_text(statement, 1, name);
+    audit_bind_pool(statement, pool);
     while (rc == SQLITE_OK && sqlite3_step(statement) == SQLITE_ROW &&
-           (db->bytes[kind] > db->kind_bytes_max ||
+           (db->bytes[pool] > bytes_max ||
             sqlite3_column_int64(statement, 1) < now_ms - db->retention_ms)) {
         last_id = sqlite3_column_int64(statement, 0);
-        db->bytes[kind] -= sqlite3_column_int64(statement, 2);
+        db->bytes[pool] -= sqlite3_column_int64(statement, 2);
     }
     rc = audit_finish(statement, rc);
     if (rc != SQLITE_OK || last_id == 0) {
         return rc;
     }
-    rc = audit_prepare(db, "delete from audit where event = ? and id <= ?",
-                       &statement);
-    audit_bind_text(statement, 1, name);
-    sqlite3_bind_int64(statement, 2, last_id);
+    rc =
+        audit_prepare(db,
+                      "delete from audit where event = ? and " AUDIT_IS_SECURITY
+                      " = ? and id <= ?",
+                      &statement);
+    audit_bind_pool(statement, pool);
+    sqlite3_bind_int64(statement, 3, last_id);
     return audit_finish(statement, rc ? rc : audit_run(statement));
+}
+
+/* Busy clients fill would_deny within hours, but `acl suggest` also needs the
+ * right of a weekly job. So old rows go first if a newer one needs the same
+ * right. This reads all rows, so it frees an eighth of the limit or more. */
+static int audit_thin_out(struct audit_db *db, int64_t now_ms)
+{
+    sqlite3_stmt *statement = NULL;
+    int rc = audit_prepare(
+        db,
+        "delete from audit where id in (select id from audit where event = ?1 "
+        "and id not in (select max(id) from audit where event = ?1 group by "
+        "principal, address, operation, resource_type, resource) order by id "
+        "limit (select count(*) / 4 + 1 from audit where event = ?1))",
+        &statement);
+
+    audit_bind_text(statement, 1, str_of(audit_kind_name(AUDIT_WOULD_DENY)));
+    rc = audit_finish(statement, rc ? rc : audit_run(statement));
+    rc = rc ? rc : audit_count_bytes(db);
+    return rc ? rc
+              : audit_trim(db, AUDIT_WOULD_DENY, db->kind_bytes_max / 8 * 7,
+                           now_ms);
+}
+
+/* Changes of security may take three quarters of the room for changes. */
+static int audit_trim_all(struct audit_db *db, int64_t now_ms)
+{
+    int64_t max = db->kind_bytes_max;
+    int rc = audit_trim(db, AUDIT_POOL_SECURITY, max / 4 * 3, now_ms);
+
+    if (rc == SQLITE_OK && db->bytes[AUDIT_WOULD_DENY] > max) {
+        rc = audit_thin_out(db, now_ms);
+    }
+    for (int kind = 0; kind < AUDIT_KINDS && rc == SQLITE_OK; kind++) {
+        int64_t taken =
+            kind == AUDIT_CHANGE ? db->bytes[AUDIT_POOL_SECURITY] : 0;
+
+        rc = audit_trim(db, kind, max - taken, now_ms);
+    }
+    return rc;
 }
 
 enum err audit_db_write(struct audit_db *db, const struct audit_batch *batch,
@@ -207,10 +284,7 @@ enum err audit_db_write(struct audit_db *db, const struct audit_batch *batch,
     }
     rc = sqlite3_exec(db->sql, "begin immediate", NULL, NULL, NULL);
     rc = rc ? rc : audit_store(db, batch);
-    for (enum audit_kind kind = 0; kind < AUDIT_KINDS && rc == SQLITE_OK;
-         kind++) {
-        rc = audit_trim(db, kind, now_ms);
-    }
+    rc = rc ? rc : audit_trim_all(db, now_ms);
     rc = rc ? rc : sqlite3_exec(db->sql, "commit", NULL, NULL, NULL);
     return rc == SQLITE_OK ? ERR_NONE : audit_db_fail(db, rc, why);
 }

@@ -1,7 +1,8 @@
 /* audit_db.h - the file audit.db. All calls block; one thread at a time.
  *
  * The first write creates the file. A damaged file is renamed to
- * audit.db.damaged, and the next write starts a new one. */
+ * audit.db.damaged, and the next write starts a new one. So does the first
+ * write after somebody has deleted or moved the file. */
 #ifndef AUDIT_AUDIT_DB_H
 #define AUDIT_AUDIT_DB_H
 
@@ -12,11 +13,10 @@
 struct audit_db {
     const char *path;
     int64_t retention_ms;
-    int64_t
-        kind_bytes_max; /* beyond it, the oldest rows of a kind are deleted */
+    int64_t kind_bytes_max; /* beyond it, old rows of a kind are deleted */
 
     struct sqlite3 *sql; /* private from here on */
-    int64_t bytes[AUDIT_KINDS];
+    int64_t bytes[AUDIT_POOLS];
 };
 
 /* Rows in the order in which they were added. */

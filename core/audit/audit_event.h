@@ -14,6 +14,11 @@ enum audit_kind {
     AUDIT_KINDS,
 };
 
+/* The request of a change of the mode, a user, an ACL, a quota or the CA. */
+#define AUDIT_SECURITY_REQUEST "change_security"
+/* The reason in the row that counts the events of a flood. */
+#define AUDIT_DROPPED "too many different events: their details were dropped"
+
 /* The texts of an event, in the order of the table's columns. */
 enum audit_field {
     AUDIT_PRINCIPAL,

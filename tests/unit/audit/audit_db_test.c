@@ -130,6 +130,70 @@ static void a_flood_pushes_out_only_its_own_kind(void **state)
     assert_int_equal(read_all(w, AUDIT_CHANGE, 0).rows, 1);
 }
 
+static void other_changes_do_not_push_out_those_of_security(void **state)
+{
+    struct world *w = *state;
+    struct audit_page page = {.kind = AUDIT_CHANGE, .principal = STR_LIT("a")};
+
+    audit_batch_add(
+        &w->batch,
+        &(struct audit_event){.kind = AUDIT_CHANGE,
+                              .principal = page.principal,
+                              .request = STR_LIT("change_security")},
+        1);
+    for (int round = 0; round < 2; round++) {
+        flood(w, AUDIT_CHANGE, 600, round * MINUTE);
+        write_batch(w, MINUTE);
+        audit_db_close(&w->db);
+    }
+    assert_in_range(read_all(w, AUDIT_CHANGE, 0).rows, 300, KIND_BYTES / 256);
+    assert_int_equal(audit_db_read(&w->db, &page, 0, NULL), ERR_NONE);
+    assert_int_equal(page.count, 1);
+    arena_reset(&page.arena);
+}
+
+static void busy_clients_do_not_push_out_a_rare_need(void **state)
+{
+    struct world *w = *state;
+    struct audit_page page = {.kind = AUDIT_WOULD_DENY};
+
+    add(w, AUDIT_WOULD_DENY, "weekly", 1);
+    for (int64_t minute = 0; minute < 60; minute++) {
+        flood(w, AUDIT_WOULD_DENY, 20, minute * MINUTE);
+        if (minute % 2 == 1) {
+            write_batch(w, minute * MINUTE);
+        }
+    }
+    assert_in_range(read_all(w, AUDIT_WOULD_DENY, 0).rows, 200,
+                    KIND_BYTES / 256);
+    assert_int_equal(audit_db_read(&w->db, &page, 0, NULL), ERR_NONE);
+    assert_true(str_eq(page.events[0].address, STR_LIT("weekly")));
+    arena_reset(&page.arena);
+}
+
+static void the_limit_counts_the_escapes_of_json(void **state)
+{
+    struct world *w = *state;
+    char text[1001] = "";
+
+    memset(text, 1, 1000);
+    add(w, AUDIT_LOGIN_FAILED, text, 1);
+    assert_true(audit_row_bytes(w->batch.first) > 6000);
+}
+
+static void a_deleted_file_is_created_again(void **state)
+{
+    struct world *w = *state;
+
+    add(w, AUDIT_LOGIN, NULL, 1);
+    write_batch(w, 1);
+    assert_int_equal(disk_remove(disk_real(), w->path, NULL), ERR_NONE);
+    add(w, AUDIT_DENIED, NULL, 1);
+    write_batch(w, 1);
+    audit_db_close(&w->db);
+    assert_int_equal(read_all(w, AUDIT_DENIED, 1).rows, 1);
+}
+
 static void expired_rows_are_hidden_and_then_deleted(void **state)
 {
     struct world *w = *state;
@@ -167,6 +231,14 @@ int main(void)
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(
             expired_rows_are_hidden_and_then_deleted, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            other_changes_do_not_push_out_those_of_security, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            busy_clients_do_not_push_out_a_rare_need, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_limit_counts_the_escapes_of_json,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(a_deleted_file_is_created_again, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(a_damaged_file_is_replaced, setup,
                                         teardown),
     };
