@@ -132,9 +132,10 @@ enum err ask_read_seal_key(const char *place, int64_t id, struct seal_key *out,
     enum err err;
 
     *out = (struct seal_key){0};
-    if (!ask_is_remote(place)) {
-        return id == 0 ? ERR_NONE
-                       : seal_key_read(disk_real(), place, id, out, why);
+    if (!ask_is_remote(place) &&
+        (id == 0 ||
+         seal_key_read(disk_real(), place, id, out, NULL) == ERR_NONE)) {
+        return ERR_NONE;
     }
     err = ask(place, STR_LIT("{\"verb\":\"backup.key\"}"), ask_files_take_key,
               out, why);

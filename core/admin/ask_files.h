@@ -18,8 +18,8 @@ MUST_USE enum err ask_read_state(const char *place, struct state *state,
 /* As db_copy_file(). */
 MUST_USE enum err ask_copy_meta(const char *place, const char *to,
                                 struct why *why);
-/* As seal_key_read(). With id 0 it gives the missing key, but a remote caller
- * must be a superuser all the same. */
+/* As seal_key_read(); without a good file it asks the broker. With id 0 it
+ * gives the missing key, but a remote caller must be a superuser all the same. */
 MUST_USE enum err ask_read_seal_key(const char *place, int64_t id,
                                     struct seal_key *out, struct why *why);
 

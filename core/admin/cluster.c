@@ -146,6 +146,7 @@ static struct cluster_change *cluster_begin(struct admin_call *call,
     c->call = call;
     c->members = admin_members(call, &c->change.why);
     c->change.controller = call->options->controller;
+    c->change.by = admin_author(call);
     c->change.done = cluster_changed;
     c->change.command.type = type;
     return c;

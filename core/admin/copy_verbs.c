@@ -4,6 +4,7 @@
  * The copy of meta.db is made in memory, so it also works on a full disk. */
 #include "admin/admin_private.h"
 
+#include "audit/audit.h"
 #include "auth/seal_key.h"
 #include "base/mem.h"
 #include "meta/db_copy.h"
@@ -14,9 +15,6 @@ enum { COPIED_BYTES_MAX = 256 << 20 };
 struct copy {
     struct admin_call *call;
     struct work work;
-    struct disk *disk;
-    int64_t seal_id;
-    struct seal_key key;
     struct str image; /* of meta.db */
     size_t sent;
     enum err err;
@@ -30,23 +28,6 @@ static void copy_attach(struct admin_call *call, struct str bytes)
     (void)admin_end_row(call);
     fwrite(bytes.ptr, 1, bytes.len, call->out);
     (void)admin_send_rows(call);
-}
-
-static void copy_start(struct admin_call *call, void (*run)(struct work *work),
-                       void (*done)(struct work *work))
-{
-    struct controller *controller = call->options->controller;
-    struct env *env = loop_env(controller_loop(controller));
-    struct copy *copy = ARENA_NEW(&call->arena, struct copy);
-
-    call->own = copy;
-    copy->call = call;
-    copy->disk = env->disk;
-    copy->seal_id = controller_state(controller)->auth->seal_id;
-    /* One key for all, so copies are made one after the other. */
-    copy->work = (struct work){
-        .run = run, .done = done, .key = (uint64_t)(uintptr_t)call->admin};
-    env_work(env, &copy->work);
 }
 
 /* On a disk thread. */
@@ -99,37 +80,38 @@ static void copy_meta_done(struct work *work)
 
 static void copy_meta(struct admin_call *call)
 {
-    copy_start(call, copy_meta_run, copy_meta_done);
+    struct copy *copy = ARENA_NEW(&call->arena, struct copy);
+
+    call->own = copy;
+    copy->call = call;
+    /* One key for all, so copies are made one after the other. */
+    copy->work = (struct work){.run = copy_meta_run,
+                               .done = copy_meta_done,
+                               .key = (uint64_t)(uintptr_t)call->admin};
+    env_work(loop_env(controller_loop(call->options->controller)), &copy->work);
 }
 
-/* On a disk thread. */
-static void copy_key_run(struct work *work)
-{
-    struct copy *copy = container_of(work, struct copy, work);
-
-    if (copy->seal_id != 0) {
-        copy->err = seal_key_read(copy->disk, copy->call->options->data_folder,
-                                  copy->seal_id, &copy->key, &copy->why);
-    }
-}
-
-static void copy_key_done(struct work *work)
-{
-    struct copy *copy = container_of(work, struct copy, work);
-
-    if (copy->err != ERR_NONE) {
-        admin_fail(copy->call, "%s", copy->why.text);
-        return;
-    }
-    if (copy->seal_id != 0) {
-        copy_attach(copy->call, str_sub(copy->key.bytes, SEAL_KEY_BYTES));
-    }
-    admin_done(copy->call);
-}
-
+/* From memory, so a backup saves the key after its file was lost. */
 static void copy_key(struct admin_call *call)
 {
-    copy_start(call, copy_key_run, copy_key_done);
+    struct controller *controller = call->options->controller;
+    const struct image *image = controller_image(controller);
+
+    if (image->auth->seal_id != 0 && image->seal.id != image->auth->seal_id) {
+        admin_fail(call, "the broker lacks the cluster's " SEAL_KEY_FILE);
+        return;
+    }
+    if (image->auth->seal_id != 0) {
+        audit_record(
+            controller_audit(controller),
+            &(struct audit_event){.kind = AUDIT_QUERY,
+                                  .principal = call->principal->name,
+                                  .address = call->peer,
+                                  .request = str_of(call->verb->name),
+                                  .reason = STR_LIT("copy " SEAL_KEY_FILE)});
+        copy_attach(call, seal_key_bytes(&image->seal));
+    }
+    admin_done(call);
 }
 
 const struct admin_verb admin_copy_verbs[] = {

@@ -1,6 +1,7 @@
 /* live_problems.c - the verbs live.problems and cluster.accept_loss. */
 #include "admin/live.h"
 
+#include "cluster/change_audit.h"
 #include "problems/problems.h"
 #include "repair/repair.h"
 #include "replica/replica_manager.h"
@@ -64,6 +65,21 @@ struct loss {
     struct repair_acceptance acceptance;
 };
 
+static void loss_audit(struct admin_call *call, int32_t partition)
+{
+    struct controller *controller = call->options->controller;
+    struct author by = admin_author(call);
+
+    if (controller_state(controller)->auth->mode > AUTH_MODE_OFF) {
+        change_audit_record(
+            controller_audit(controller), &by, call->verb->name, ACL_ALTER,
+            ACL_TOPIC, admin_text(call, "topic"),
+            arena_printf(&call->arena,
+                         "accept the loss of records of partition %d",
+                         partition));
+    }
+}
+
 static void loss_answered(struct repair_acceptance *acceptance)
 {
     struct admin_call *call =
@@ -72,6 +88,7 @@ static void loss_answered(struct repair_acceptance *acceptance)
     if (acceptance->err) {
         admin_fail(call, "%s", acceptance->why.text);
     } else {
+        loss_audit(call, acceptance->partition);
         admin_done(call);
     }
 }

@@ -60,12 +60,21 @@ static void relay_answered(struct mesh_call *asked)
 {
     struct relay *relay = container_of(asked, struct relay, asked);
     const struct str done = STR_LIT(ADMIN_DONE_LINE);
+    const struct str unknown = STR_LIT("{\"error\":\"no such verb");
     struct str reply = asked->reply;
     enum err err = asked->err;
 
     if (err != ERR_NONE) {
         mesh_call_end(asked);
         relay_failed(relay, err);
+        return;
+    }
+    if (str_eq(str_sub(reply.ptr, MIN(reply.len, unknown.len)), unknown)) {
+        mesh_call_end(asked);
+        admin_fail(relay->call,
+                   "no such verb on broker %d, which runs an older version: "
+                   "upgrade it",
+                   relay->to);
         return;
     }
     relay->is_last =

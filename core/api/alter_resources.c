@@ -82,6 +82,7 @@ static struct topic_alter *alter_resources_add(struct alter_resources *all,
     c->alter.spec = &item->spec;
     c->alter.change.controller = all->r->api->options.controller;
     c->alter.change.check_only = all->validate_only;
+    c->alter.change.by = api_author(all->r);
     c->alter.change.done = alter_resources_changed;
     all->pending++;
     return &c->alter;

@@ -11,8 +11,7 @@
  * Source: KIP-107. */
 #include "api/dispatch.h"
 #include "api/lookup.h"
-#include "api/session.h"
-#include "audit/audit.h"
+#include "cluster/change_audit.h"
 #include "replica/replica.h"
 #include "wire/delete_records.h"
 
@@ -126,18 +125,12 @@ static enum err delete_records_check(const struct delete_records_item *item,
  */
 static void delete_records_audit(struct api_request *r, struct str topic)
 {
+    struct author by = api_author(r);
+
     if (authorize_auth(r)->mode > AUTH_MODE_OFF) {
-        audit_record(controller_audit(r->api->options.controller),
-                     &(struct audit_event){
-                         .kind = AUDIT_CHANGE,
-                         .principal = api_principal(r)->name,
-                         .address = str_of(conn_peer(r->request->conn)),
-                         .client_id = r->client_id,
-                         .request = STR_LIT("DeleteRecords"),
-                         .operation = str_of(acl_operation_name(ACL_DELETE)),
-                         .resource_type = str_of(acl_resource_name(ACL_TOPIC)),
-                         .resource = topic,
-                         .reason = STR_LIT("delete records of a partition")});
+        change_audit_record(controller_audit(r->api->options.controller), &by,
+                            "DeleteRecords", ACL_DELETE, ACL_TOPIC, topic,
+                            STR_LIT("delete records of a partition"));
     }
 }
 

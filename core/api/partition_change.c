@@ -83,6 +83,7 @@ enum flow_verdict partition_change_propose(struct flow *flow)
         return FLOW_NEXT;
     }
     p->change.controller = p->r->api->options.controller;
+    p->change.by = api_author(p->r);
     p->change.done = partition_change_done;
     controller_change(&p->change);
     return FLOW_WAIT;

@@ -11,9 +11,8 @@
 
 /* The end of each message about a missing key. */
 #define SEAL_KEY_REMEDY                                                        \
-    "Without it, no password works and tls = \"auto\" has no CA. A broker of " \
-    "a "                                                                       \
-    "cluster gets it from another broker automatically. Otherwise copy "       \
+    "Without it, no password works and tls = \"auto\" has no CA. A broker "    \
+    "of a cluster gets it from another broker automatically. Otherwise copy "  \
     "seal.key from a backup into the data folder and restart, or start over "  \
     "with `tidemark user forget-passwords`"
 

@@ -3,6 +3,7 @@
 
 #include "admin/ask.h"
 #include "base/mem.h"
+#include "base/memtext.h"
 #include "base/streams.h"
 #include "base/units.h"
 #include "cli/folder.h"
@@ -104,15 +105,32 @@ void cluster_batch_add(struct cluster_batch *batch,
     }
 }
 
+enum err cluster_job_change(struct cluster_job *job, struct str members,
+                            void (*row)(void *arg, const struct jsontree *row,
+                                        struct str text),
+                            void *arg)
+{
+    struct memtext request;
+    FILE *out = memtext_open(&request);
+    enum err err;
+
+    fprintf(out, "{%.*s", STR_ARG(members));
+    ask_write_author(out);
+    fputc('}', out);
+    err = ask(job->view.folder, memtext_get(&request), row, arg, &job->why);
+    memtext_free(&request);
+    return err;
+}
+
 enum err cluster_batch_end(struct cluster_batch *batch)
 {
     if (batch->count > 0 && !batch->err) {
-        struct str request =
-            arena_printf(&batch->arena, "{%s,\"partitions\":[%.*s]}",
-                         batch->head, STR_ARG(writer_output(&batch->text)));
+        struct str members =
+            arena_printf(&batch->arena, "%s,\"partitions\":[%.*s]", batch->head,
+                         STR_ARG(writer_output(&batch->text)));
 
-        batch->err = ask(batch->job->view.folder, request, batch_take_refusal,
-                         batch, &batch->job->why);
+        batch->err =
+            cluster_job_change(batch->job, members, batch_take_refusal, batch);
     }
     batch->count = 0;
     arena_reset(&batch->arena);

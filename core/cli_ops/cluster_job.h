@@ -3,6 +3,7 @@
 #ifndef CLI_OPS_CLUSTER_JOB_H
 #define CLI_OPS_CLUSTER_JOB_H
 
+#include "base/jsontree.h"
 #include "cli/cli_private.h"
 #include "cli_ops/cluster_view.h"
 
@@ -42,6 +43,13 @@ void cluster_batch_add(struct cluster_batch *batch,
                        const struct cluster_partition *p, struct str more);
 /* Sends the rest and returns batch->err. */
 MUST_USE enum err cluster_batch_end(struct cluster_batch *batch);
+
+/* As ask(), for a request that changes something: it names the user, for the
+ * audit log. members: those of the request, without braces. */
+MUST_USE enum err cluster_job_change(
+    struct cluster_job *job, struct str members,
+    void (*row)(void *arg, const struct jsontree *row, struct str text),
+    void *arg);
 
 /* The work that is left. */
 struct cluster_left {

@@ -43,12 +43,12 @@ static bool party_read(const struct args *args, struct party *party)
 
 static enum err party_mark(struct cluster_job *job, int32_t id, bool leaves)
 {
-    return ask(
-        job->view.folder,
+    return cluster_job_change(
+        job,
         arena_printf(&job->view.arena,
-                     "{\"verb\":\"cluster.leave\",\"id\":%d,\"leave\":%s}", id,
+                     "\"verb\":\"cluster.leave\",\"id\":%d,\"leave\":%s", id,
                      leaves ? "true" : "false"),
-        NULL, NULL, &job->why);
+        NULL, NULL);
 }
 
 static void party_print(const struct cluster_job *job,

@@ -166,13 +166,13 @@ static enum err loss_send(struct cluster_job *job, const struct loss_range *r,
                      r->topic.ptr, r->partition, (long long)r->first_offset,
                      (long long)r->last_offset)
             .ptr;
-    enum err err =
-        ask(job->view.folder,
-            arena_printf(&job->view.arena,
-                         "{\"verb\":\"cluster.accept_loss\",\"broker\":%d,%s,"
-                         "\"force\":%s}",
-                         r->broker, members, is_forced ? "true" : "false"),
-            NULL, NULL, &job->why);
+    enum err err = cluster_job_change(
+        job,
+        arena_printf(&job->view.arena,
+                     "\"verb\":\"cluster.accept_loss\",\"broker\":%d,%s,"
+                     "\"force\":%s",
+                     r->broker, members, is_forced ? "true" : "false"),
+        NULL, NULL);
 
     if (!err && job->is_json) {
         printf("{%s}\n", members);

@@ -23,6 +23,7 @@ struct suggestions {
     size_t count;
     size_t forbidden; /* denials by an ACL */
     size_t unnamed;   /* denials that no line can name */
+    bool has_dropped; /* a flood has left a row without details */
 };
 
 /* Other rights include these. */
@@ -42,6 +43,10 @@ static void suggest_for(struct suggestions *all,
                                       principal_parse_address(event->address)};
     struct verdict verdict = denial_decide(auth, event);
 
+    if (str_eq(event->reason, STR_LIT(AUDIT_DROPPED))) {
+        all->has_dropped = true;
+        return;
+    }
     if (verdict.is_allowed ||
         (access.operation == ACL_IDEMPOTENT_WRITE &&
          authorizer_allows_any(auth, &principal, ACL_WRITE, ACL_TOPIC))) {
@@ -135,7 +140,7 @@ static void suggest_print_lua(const struct suggestion *first, size_t count,
     } else if (!was_denied && str_eq(first->principal, anonymous) &&
                (before == NULL || !str_eq(before->principal, anonymous))) {
         puts("  -- " PRINCIPAL_ANONYMOUS " is every client without a login. "
-                                         "Drop its lines if all have moved.");
+             "Drop its lines if all have moved.");
     }
     printf("  %s{ principal = ", was_denied ? "-- " : "");
     literal_text(stdout, first->principal);
@@ -183,6 +188,10 @@ static void suggest_warn(const struct suggestions *all,
             "some recorded requests have no line, because they need a "
             "superuser, or no ACL can have exactly their names: see "
             "`tidemark acl why`");
+    }
+    if (all->has_dropped) {
+        print_warning("there were too many different requests to record all: "
+                      "apply these lines, then ask again later with --since");
     }
     if (job->code == ARGS_DONE && job->mode == AUTH_MODE_OFF) {
         print_warning("security.mode is \"off\", so nothing is recorded: set "

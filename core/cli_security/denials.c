@@ -148,6 +148,26 @@ static struct auth *denials_read_rights(struct security_job *job)
     return auth;
 }
 
+/* A broker that is down may have the only rows about a client. */
+static void denials_warn_absent(struct security_job *job)
+{
+    for (const struct security_row *row =
+             security_job_list(job, "cluster.quorum", NULL, STR_NULL);
+         row != NULL; row = row->next) {
+        const struct jsontree *reachable =
+            jsontree_member(row->tree, "reachable");
+
+        if (reachable->kind == JSONTREE_BOOL && reachable->whole == 0) {
+            print_warning(
+                arena_printf(
+                    job->args->arena,
+                    "broker %lld is not reachable, so its rows are missing",
+                    (long long)jsontree_number(row->tree, "id"))
+                    .ptr);
+        }
+    }
+}
+
 struct denials denials_read(struct security_job *job, const char *since,
                             bool has_logins)
 {
@@ -169,6 +189,7 @@ struct denials denials_read(struct security_job *job, const char *since,
         }
     }
     denials.auth = denials_read_rights(job);
+    denials_warn_absent(job);
     denials.items = arena_array(args->arena, count, sizeof(*denials.items));
     for (int kind = 0; kind < AUDIT_KINDS && job->code == ARGS_DONE; kind++) {
         for (const struct security_row *row = lists[kind]; row != NULL;

@@ -185,6 +185,7 @@ struct controller_change {
     int32_t term;
     void (*done)(struct controller_change *change); /* on the asking loop */
     struct command command;
+    struct author by; /* for the audit log, if the command has no author */
     struct arena arena;
     /* Out. err: of prepare(), of the quorum, or the command's own. */
     enum err err;

@@ -101,11 +101,9 @@ void controller_change_applied(struct controller_change *change,
 {
     change->controller->promised -= change->promised;
     controller_change_keep(change, result);
-    if (change->err == ERR_NONE &&
-        meta_state(change->controller->meta)->auth->mode > AUTH_MODE_OFF) {
-        change_audit(change->controller->options.audit, &change->command,
-                     change->topic);
-    }
+    change_audit(change->controller->options.audit,
+                 meta_state(change->controller->meta), &change->command,
+                 &change->by, result);
     spread_change(change);
 }
 

@@ -42,6 +42,7 @@ enum problem_kind {
     PROBLEM_WAL,         /* a reader of meta.db makes its WAL grow */
     PROBLEM_SECRET,      /* a change of cluster.secret is not finished */
     PROBLEM_CERTIFICATE, /* a certificate expires, or cannot be used */
+    PROBLEM_SEAL_KEY,    /* seal.key is missing or damaged */
     PROBLEM_KINDS,
 };
 
@@ -89,5 +90,6 @@ void problems_find_old_secret(struct problems *problems);
 void problems_find_awaited_disks(struct problems *problems);
 void problems_find_diverged_peer(struct problems *problems);
 void problems_find_certificates(struct problems *problems);
+void problems_find_lost_seal_key(struct problems *problems);
 
 #endif

@@ -3,7 +3,7 @@
  * with the winner's key. */
 #include "security/security_change.h"
 
-#include "audit/audit.h"
+#include "cluster/change_audit.h"
 #include "meta/author_core.h"
 #include "security/seal.h"
 
@@ -146,22 +146,15 @@ static void security_change_audit_one(struct audit *audit,
     bool is_acl = c->kind == AUTH_ADD_ACL || c->kind == AUTH_REMOVE_ACL;
     bool is_user = c->kind >= AUTH_ADD_USER && c->kind <= AUTH_REMOVE_ROLE;
     struct arena arena = {0};
-    struct audit_event event = {
-        .kind = AUDIT_CHANGE,
-        .principal = c->origin.by.principal,
-        .address = c->origin.by.address,
-        .client_id = c->origin.by.client_id,
-        .request = str_of(command_name(COMMAND_CHANGE_SECURITY)),
-        .operation = str_of(acl_operation_name(ACL_ALTER)),
-        .resource_type = str_of(acl_resource_name(is_acl    ? c->acl.resource
-                                                  : is_user ? ACL_USER
-                                                            : ACL_CLUSTER)),
-        .resource = is_acl    ? acl_name_text(&c->acl, &arena)
-                    : is_user ? c->name
-                              : STR_LIT(ACL_CLUSTER_NAME),
-        .reason = auth_change_text(c, &arena)};
 
-    audit_record(audit, &event);
+    change_audit_record(audit, &c->origin.by, AUDIT_SECURITY_REQUEST, ACL_ALTER,
+                        is_acl    ? c->acl.resource
+                        : is_user ? ACL_USER
+                                  : ACL_CLUSTER,
+                        is_acl    ? acl_name_text(&c->acl, &arena)
+                        : is_user ? c->name
+                                  : STR_LIT(ACL_CLUSTER_NAME),
+                        auth_change_text(c, &arena));
     arena_reset(&arena);
 }
 

@@ -49,6 +49,8 @@ def test_brokers_share_the_key_and_get_it_back(new_cluster):
     key = (cluster[1].data / "seal.key").read_bytes()
     cluster[2].stop()
     (cluster[2].data / "seal.key").unlink()
+    until("acl suggest misses the broker", lambda: "broker 2 is not reachable"
+          in cluster[1].cli("acl", "suggest", status=None).stderr)
     cluster.start()
     wait_login(cluster[2], ca)
     cluster[2].wait_says("got seal.key from broker")

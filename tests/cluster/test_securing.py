@@ -3,6 +3,7 @@ import itertools
 import json
 
 import confluent_kafka
+import pytest
 
 import calls
 from cluster import until
@@ -128,3 +129,24 @@ def test_from_insecure_to_enforce_without_a_failed_record(cluster, request):
     assert node.cli("sql", "--csv", "select distinct principal from audit "
                     "where event = 'denied'").stdout.split() == [
         "principal", "User:ANONYMOUS"]
+
+
+@pytest.mark.slow
+def test_elections_and_moves_are_changes(new_cluster):
+    cluster = new_cluster(config='security = { mode = "audit" }')
+    cluster.start()
+    node = cluster[1]
+    until("the mode is stored", lambda: node.sql(
+        "select 1 from security where mode = 'audit'"))
+    cluster.create(TOPIC, 1)
+    cluster.wait_in_sync(TOPIC)
+    first, *others = cluster.partition(TOPIC)["ReplicaNodes"]
+    node.call("AlterPartitionReassignments", 0, TimeoutMs=30000, Topics=[{
+        "Name": TOPIC, "Partitions": [{"Replicas": [*others, first]}]}])
+    node.call("ElectLeaders", 2, TimeoutMs=30000, TopicPartitions=[{
+        "Topic": TOPIC, "Partitions": [0]}])
+    node.cli("cluster", "leave", 3, "--yes", status=None)
+    found = node.cli("sql", "--csv", "select principal = 'User:ANONYMOUS', "
+                     "reason from audit where event = 'change'").stdout
+    assert {"1,move a partition", "1,elect the leader of a partition",
+            "0,let broker 3 leave"} <= set(found.splitlines())

@@ -92,13 +92,17 @@ def test_without_the_key_logins_fail_until_it_is_back(node):
     with_login(node).start()
     set_password(node)
     assert "has not lost" in run(node, "user", "forget-passwords", status=1)
-    node.stop()
     path = node.data / "seal.key"
     key = path.read_bytes()
     path.write_bytes(bytes(32))
+    assert "the key only until it stops" in run(node, "cluster", "status")
+    run(node, "backup", node.folder / "saved")
+    assert (node.folder / "saved" / "seal.key").read_bytes() == key
+    node.stop()
     with pytest.raises(LoginFailed):
         log_in(node.start())
     assert "belongs to another cluster" in node.told()
+    assert "accepts no password" in run(node, "cluster", "status")
     assert "copy seal.key from a backup" in set_password(node, "passwd", 1)
     assert "no password will work" in run(node, "backup", node.folder / "b")
     node.stop()

@@ -55,6 +55,25 @@ def test_logins_denials_and_changes_are_recorded(secure):
     assert PASSWORD not in everything and "wrong password\"" not in everything
 
 
+def test_resets_and_throttles_are_changes_but_commits_are_not(secure):
+    with secure.connect(BOSS) as connection:
+        calls.create(connection, "read")
+        for offset in 5, 6, 2, 3:
+            assert calls.commit(connection, "readers", "read", offset) == 0
+        connection.call("IncrementalAlterConfigs", 1, Resources=[{
+            "ResourceType": 4, "ResourceName": "1", "Configs": [{
+                "Name": "leader.replication.throttled.rate", "Value": "5"}]}])
+        connection.call("AlterPartitionReassignments", 0, Topics=[{
+            "Name": "read", "Partitions": [{"Replicas": [7]}]}])  # refused
+    assert rows(secure, """
+        select principal, resource, reason, count from audit
+        where event = 'change' and request in
+            ('commit_offsets', 'set_throttles', 'reassign') order by 2""") == [
+        ("User:boss", "kafka-cluster",
+         "set leader.replication.throttled.rate of broker 1 to 5", 1),
+        ("User:boss", "readers", 'reset an offset in topic "read"', 1)]
+
+
 def test_queries_from_another_machine_are_recorded(secure):
     secure.add_user("analyst")
     remote = secure.remote("analyst")
@@ -128,6 +147,8 @@ def test_suggested_acls_can_be_applied(start_secure):
     assert rows(broker, "select resource, operation from acls order by 1, 2"
                 ) == [(sly, "describe"), ("orders", "read"),
                       ("orders", "write")]
+    assert rows(broker, "select count(*) from audit where reason like "
+                "'set the mode to enforce (%:1)'") == [(1,)]
     assert "\n  { " not in broker.run("acl", "suggest")
 
 
