@@ -85,7 +85,7 @@ static int plan_compare(struct job *job, struct settings *settings)
 static int plan_of_config(struct job *job, struct str config,
                           const struct settings_secret *secrets)
 {
-    struct settings_received received;
+    struct settings_received received = {0};
     struct settings *settings;
     int code = ARGS_FAILED;
     char *report;
