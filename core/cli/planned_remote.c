@@ -3,6 +3,7 @@
 
 #include "base/base64.h"
 #include "base/jsonwrite.h"
+#include "base/mem.h"
 #include "base/memtext.h"
 #include "cli/cli_private.h"
 #include "policy/policy_json.h"
@@ -101,12 +102,14 @@ bool planned_remote_open(const struct args *args, struct planned *out)
 
 bool planned_remote_check(const char *place, const struct plan_file *file)
 {
+    char *excerpt = plan_file_excerpt(file);
     struct job_answer answer;
     struct memtext request;
     struct why why = {""};
 
     fputs("{\"verb\":\"plan\",", memtext_open(&request));
-    jsonwrite_bytes(request.out, "saved", file->whole);
+    jsonwrite_bytes(request.out, "saved", str_of(excerpt));
+    mem_free(excerpt);
     fputc('}', request.out);
     if (job_ask(place, memtext_get(&request), &answer, &why) == ERR_NONE) {
         job_answer_print(&answer, false);

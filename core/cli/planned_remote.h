@@ -1,7 +1,7 @@
 /* planned_remote.h - a plan that a broker on another machine makes.
  *
- * The verb `plan` takes "config" (settings/settings_sent.h) or "saved" (the
- * text of a saved plan), and the flags. Its job prints what the local command
+ * The verb `plan` takes "config" (settings/settings_sent.h) or "saved" (from
+ * plan_file_excerpt()), and the flags. Its job prints what the local command
  * would, and sends these texts if it has made a plan:
  *
  *   title      the first line of the plan

@@ -245,12 +245,23 @@ enum err plan_file_write(const char *path, struct str text, struct why *why)
     return err ? err : disk_replace(disk_real(), path, text.ptr, text.len, why);
 }
 
+/* Ends and frees the body. Returns the whole file, from mem_. */
+static char *file_finish(struct memtext *body)
+{
+    char hash[FILE_HASH_BYTES];
+    char *whole;
+
+    fputc('}', body->out);
+    file_hash(memtext_get(body), hash);
+    whole = mem_printf(FILE_FORMAT "%s\n%s\n", hash, body->text);
+    memtext_free(body);
+    return whole;
+}
+
 char *plan_file_text(const struct plan *plan, const struct plan_input *input,
                      const char *title)
 {
-    char hash[FILE_HASH_BYTES];
     struct memtext body;
-    char *whole;
 
     fprintf(memtext_open(&body),
             "{\"cluster\":\"%s\",\"blocked\":%zu,\"blocked_losses\":%zu,"
@@ -261,11 +272,58 @@ char *plan_file_text(const struct plan *plan, const struct plan_input *input,
     file_write_seen(body.out, input);
     file_write_steps(body.out, plan);
     file_write_policy(body.out, &plan->policy, input);
-    fputc('}', body.out);
-    file_hash(memtext_get(&body), hash);
-    whole = mem_printf(FILE_FORMAT "%s\n%s\n", hash, body.text);
-    memtext_free(&body);
-    return whole;
+    return file_finish(&body);
+}
+
+/* Writes a saved step without its plugins. */
+static void file_write_excerpt_of_step(FILE *out, const struct plan_item *item)
+{
+    struct arena arena = {0};
+    struct jsontree *tree;
+    struct memtext step;
+    struct why why;
+
+    (void)memtext_open(&step);
+    if (jsontree_parse(item->saved_step, &arena, &tree, &why) == ERR_NONE) {
+        for (struct jsontree *at = tree->first; at != NULL; at = at->next) {
+            if (str_eq(at->name, STR_LIT("files")) ||
+                str_eq(at->name, STR_LIT("plugins")) ||
+                str_eq(at->name, STR_LIT("options"))) {
+                at->kind = JSONTREE_NULL;
+            }
+        }
+        jsonwrite_tree(step.out, tree);
+    }
+    fprintf(out, "{\"kind\":%d,\"file\":\"\",\"topic\":", (int)item->kind);
+    jsonwrite_text(out, item->topic);
+    if (item->loss != NULL) {
+        fprintf(out, ",\"deletes\":%" PRId64, item->loss->records);
+    }
+    file_write_member(out, "step", &step);
+    fputc('}', out);
+    arena_reset(&arena);
+}
+
+char *plan_file_excerpt(const struct plan_file *file)
+{
+    struct memtext body;
+    FILE *out = memtext_open(&body);
+
+    fprintf(
+        out,
+        "{\"text\":\"\",\"json\":\"\",\"force\":%s,\"auth_version\":%" PRId64
+        ",\"cluster\":",
+        file->is_forced ? "true" : "false", file->auth_version);
+    jsonwrite_text(out, file->cluster_id);
+    fputs(",\"seen\":", out);
+    jsonwrite_tree(out, file->seen);
+    fputs(",\"steps\":[", out);
+    for (size_t i = 0; i < file->plan.count; i++) {
+        fputs(i == 0 ? "" : ",", out);
+        file_write_excerpt_of_step(out, &file->plan.items[i]);
+    }
+    fputc(']', out);
+    return file_finish(&body);
 }
 
 /* --- reading --- */
@@ -367,7 +425,6 @@ enum err plan_file_parse(const char *path, struct str bytes,
 
     *out = (struct plan_file){0};
     text = file_decode(bytes, &out->plan.arena);
-    out->whole = text;
     if (!file_starts(text, STR_LIT(FILE_MARK))) {
         return why_set(why, ERR_INVALID,
                        "%s is not a saved plan: make one with `tidemark plan "

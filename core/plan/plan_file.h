@@ -10,7 +10,6 @@
 #include "plan/plan.h"
 
 struct plan_file {
-    struct str whole; /* the text of the file */
     struct str cluster_id;
     struct str text; /* the plan as it was printed */
     struct str json; /* the same with --json */
@@ -41,6 +40,9 @@ MUST_USE enum err plan_file_read(const char *path, struct plan_file *out,
 /* The same for a file's content. path: for messages. */
 MUST_USE enum err plan_file_parse(const char *path, struct str bytes,
                                   struct plan_file *out, struct why *why);
+/* A file with only the parts that decide whether the plan is stale, from mem_.
+ * It fits into a request, because it lacks the sources of plugins. */
+char *plan_file_excerpt(const struct plan_file *file);
 /* Whether this is the plan's cluster, and no declared topic has changed.
  * Errors: ERR_INVALID. */
 MUST_USE enum err plan_file_check(const struct plan_file *file,

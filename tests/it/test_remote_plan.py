@@ -128,6 +128,30 @@ def test_a_saved_plan_is_the_same_file_and_goes_stale(site):
 
 
 @pytest.mark.slow
+def test_a_saved_plan_may_be_larger_than_a_request(site):
+    site.write("-- padding\n" * 10000 + "return function() return 0 end",
+               "plugins/large.lua")
+    site.write("topics = {} for i = 1, 110 do "
+               "topics['large' .. i] = { partitioner = 'large' } end")
+    site.ci.run("plan", "--out", "large.plan", code=2)
+    assert (site.ci.folder / "large.plan").stat().st_size > 12 << 20
+    site.ci.run("apply", "large.plan", code=0)
+    assert "the saved plan is stale" in site.both("apply", "large.plan")[2]
+
+
+@pytest.mark.slow
+def test_a_saved_plan_counts_its_deleted_records_again(site):
+    site.write("topics = { aged = {} }")
+    site.ci.run("apply", "--yes", code=0)
+    site.write("topics = { aged = { config = { ['retention.ms'] = 1000 } } }")
+    site.ci.run("plan", "--out", "aged.plan", code=2)
+    with site.secure.connect(BOSS) as raw:
+        append(raw, "aged", batch(
+            [b"old"], timestamp=int(time.time() - 3600) * 1000))
+    assert "but would now delete" in site.both("apply", "aged.plan")[2]
+
+
+@pytest.mark.slow
 def test_the_sample_of_a_slow_partitioner_ends_before_the_job(site):
     site.write("topics = { slow = { partitions = 2 } }")
     site.ci.run("apply", "--yes", code=0)
