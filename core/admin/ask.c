@@ -261,7 +261,9 @@ static enum err ask_receive(struct ask *ask, struct why *why)
         struct str line = str_sub(rest.ptr, (size_t)(end - rest.ptr));
 
         rest = str_sub(end + 1, rest.len - line.len - 1);
-        err = ask_line(ask, line, &rest, why);
+        if (line.len == 0 || line.ptr[line.len - 1] != ASK_CANCEL) {
+            err = ask_line(ask, line, &rest, why);
+        }
     }
     ask->count = rest.len;
     memmove(ask->bytes, rest.ptr, rest.len);

@@ -17,6 +17,9 @@
     "this broker reaches no majority of the cluster: see `tidemark cluster "   \
     "status`"
 #define ASK_REMOTE "kafka://"
+/* ASCII's "cancel" at the end of a line: the row is incomplete, and is skipped.
+ */
+#define ASK_CANCEL '\030'
 
 enum {
     ASK_TIMEOUT_MS = 10000, /* without a byte of the answer */

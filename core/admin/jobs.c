@@ -5,6 +5,7 @@
 #include "admin/jobs.h"
 
 #include "admin/admin_private.h"
+#include "admin/ask.h"
 #include "admin/job_input.h"
 #include "audit/audit.h"
 #include "base/units.h"
@@ -118,8 +119,7 @@ static void job_ended(void *arg, const char *failure)
 
     job_leave(job);
     if (job->is_within_row) {
-        /* Nothing valid can follow, and the caller reports a cut answer. */
-        fputc('\n', call->out);
+        fprintf(call->out, "%c\n", ASK_CANCEL);
     }
     if (job->failure != NULL) {
         admin_fail(call, "%s", job->failure);

@@ -270,6 +270,21 @@ def test_a_fifth_job_waits_for_a_place(shop):
 
 
 @pytest.mark.slow
+def test_a_job_that_ends_within_a_row_reports_its_cause(shop):
+    broker = shop.broker.pid()
+    wait_for(lambda: not jobs(broker))
+    # Nobody reads the output, so the job blocks while it writes a row.
+    with shop.users["ann"].start("sql", "--csv", ENDLESS.replace(
+            "count(*)", "zeroblob(3000000)")) as caller:
+        caller.stdout.read(100)
+        [job] = jobs(broker)
+        state = pathlib.Path(f"/proc/{job}/stat")
+        wait_for(lambda: ") S " in state.read_text())
+        os.kill(job, signal.SIGKILL)
+        assert "failed (signal 9)" in caller.communicate(timeout=60)[1]
+
+
+@pytest.mark.slow
 def test_analysts_leave_places_for_others(shop):
     def waits(user):
         return "the broker is busy" in user.run("sql", "select 5")[2]
