@@ -207,6 +207,16 @@ static bool apply_confirm(const struct planned *planned,
             .ptr);
 }
 
+static void apply_tell_skipped(size_t count, const char *noun)
+{
+    if (count > 0) {
+        fprintf(stderr,
+                "tidemark: skipped the deletion of %zu %s%s, which is an "
+                "error with strict = true: the plan names the missing flag\n",
+                count, noun, count == 1 ? "" : "s");
+    }
+}
+
 /* False, with a message: strict = true has held back changes. */
 static bool apply_allowed_all_loss(const struct plan *plan, const char *command,
                                    struct arena *arena)
@@ -218,14 +228,11 @@ static bool apply_allowed_all_loss(const struct plan *plan, const char *command,
                 "true, %s needs --allow-delete\n",
                 apply_changes(arena, plan->blocked_losses), command);
     }
-    if (plan->blocked_deletions > 0) {
-        fprintf(stderr,
-                "tidemark: skipped the deletion of %zu topic%s, which is an "
-                "error with strict = true: the plan names the missing flag\n",
-                plan->blocked_deletions,
-                plan->blocked_deletions == 1 ? "" : "s");
-    }
-    return plan->blocked_losses + plan->blocked_deletions == 0;
+    apply_tell_skipped(plan->blocked_deletions, "topic");
+    apply_tell_skipped(plan->blocked_users, "user");
+    return plan->blocked_losses + plan->blocked_deletions +
+               plan->blocked_users ==
+           0;
 }
 
 static int apply_planned(const struct args *args, const struct planned *planned)

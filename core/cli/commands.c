@@ -121,9 +121,9 @@ static const struct args_option cli_consume_options[] = {
     {"config", "FILE", "config file; by default that of `tidemark serve`"},    \
         CLI_LOCAL,                                                             \
         {"allow-delete", NULL,                                                 \
-         "delete absent topics, and records without asking"},                  \
+         "delete absent topics and users; records without asking"},            \
     {                                                                          \
-        "force", NULL, "also those that somebody has read within a day"        \
+        "force", NULL, "also topics that somebody has read within a day"       \
     }
 
 static const struct args_option cli_plan_options[] = {

@@ -11,6 +11,7 @@
 #include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/fingerprint.h"
+#include "policy/policy_core.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
@@ -23,12 +24,15 @@ enum {
     DECLARED_ENTRY_BYTES = 24,
     DECLARED_MISSING_MAX = 100000, /* entries that the config no longer has */
     DECLARED_ABSENT = 1,           /* the fingerprint of state = "absent" */
-    DECLARED_IN_FILE = 2,          /* the two fingerprints of DECLARED_POLICY */
-    DECLARED_LEFT_FILE = 3,
+    /* The fingerprints of DECLARED_POLICY. */
+    DECLARED_IN_FILE = 2,
+    DECLARED_REVOKED = 3, /* it has left the file, which revokes it */
+    DECLARED_AWAY = 4,    /* it has left the file, without any effect */
 };
 
 struct declared_builder {
     const struct declared *before;
+    const struct auth *auth;
     uint64_t index;
     struct declared next;
     size_t capacity;
@@ -88,6 +92,17 @@ bool declared_policy_since(const struct declared *declared,
     return entry != NULL;
 }
 
+bool declared_policy_is_revoked(const struct declared *declared,
+                                const struct auth_change *change)
+{
+    struct arena arena = {0};
+    const struct declared_entry *entry = declared_find(
+        declared, declared_key(wanted_key(change, &arena), DECLARED_POLICY));
+
+    arena_reset(&arena);
+    return entry != NULL && entry->fingerprint == DECLARED_REVOKED;
+}
+
 static void declared_push(struct declared_builder *builder,
                           struct declared_entry entry)
 {
@@ -116,6 +131,8 @@ static void declared_add(struct declared_builder *builder, struct str topic,
 
     if (old != NULL && (fingerprint == 0 || fingerprint == old->fingerprint)) {
         entry = *old;
+    } else if (old != NULL && old->fingerprint == DECLARED_AWAY) {
+        entry.since = old->since;
     } else if (old == NULL ? builder->before->is_known
                            : old->fingerprint != 0 || is_source) {
         entry.since = builder->index;
@@ -213,9 +230,15 @@ static void declared_add_policy(struct declared_builder *builder,
 {
     const struct auth_change *change = &item->change;
     struct arena arena = {0};
-    struct str key = wanted_key(change, &arena);
+    struct str key;
     uint64_t hash = 0;
 
+    /* A default without effect must not make a lower mode look new later. */
+    if (change->kind == AUTH_SET_MODE && !change->origin.is_declared &&
+        change->mode == builder->auth->mode) {
+        return;
+    }
+    key = wanted_key(change, &arena);
     declared_add(builder, key, DECLARED_POLICY, DECLARED_IN_FILE);
     if (change->kind != AUTH_ADD_ACL) {
         fingerprint_int(&hash, change->kind);
@@ -237,40 +260,71 @@ static void declared_sort(struct declared *declared)
     }
 }
 
+/* A stored right that has just left the file is revoked. That is an edit, and
+ * so is its return. Items that were already gone or that stay are only away. */
+static void declared_mark_revoked(struct declared_builder *builder,
+                                  const struct auth_wanted *wanted)
+{
+    struct arena arena = {0};
+    struct policy_plan plan = policy_compare(
+        wanted, builder->auth, POLICY_OF_ANY_CONFIG, false, &arena);
+
+    for (size_t i = 0; i < plan.count; i++) {
+        uint64_t key = declared_key(wanted_key(&plan.items[i].change, &arena),
+                                    DECLARED_POLICY);
+        const struct declared_entry *old = declared_find(builder->before, key);
+        const struct declared_entry *now = declared_find(&builder->next, key);
+
+        if (plan.items[i].action == POLICY_REMOVE && now != NULL &&
+            old != NULL && old->fingerprint == DECLARED_IN_FILE) {
+            builder->next.entries[now - builder->next.entries] =
+                (struct declared_entry){key, DECLARED_REVOKED, builder->index};
+        }
+    }
+    arena_reset(&arena);
+}
+
 /* An included file may be missing for one read. Its declarations must not look
- * new when it is back. But a right that leaves the file is revoked, so it is
- * new when it returns. has_file: the settings were read from a file. */
+ * new when it is back. */
 static void declared_keep_missing(struct declared_builder *builder,
-                                  bool has_file)
+                                  const struct settings *settings)
 {
     const struct declared *before = builder->before;
     struct declared *next = &builder->next;
     size_t count = next->count;
+    bool has_lost_security = false;
 
     for (size_t i = 0;
          i < before->count && next->count - count < DECLARED_MISSING_MAX; i++) {
         struct declared present = {.entries = next->entries, .count = count};
         struct declared_entry entry = before->entries[i];
 
-        if (has_file && entry.fingerprint == DECLARED_IN_FILE) {
-            entry.fingerprint = DECLARED_LEFT_FILE;
-            entry.since = builder->index;
+        if (declared_find(&present, entry.key) != NULL) {
+            continue;
         }
-        if (declared_find(&present, entry.key) == NULL) {
-            declared_push(builder, entry);
+        if (settings->config_path != NULL &&
+            entry.fingerprint == DECLARED_IN_FILE) {
+            entry.fingerprint = DECLARED_AWAY;
+            has_lost_security = true;
         }
+        declared_push(builder, entry);
     }
     if (next->count > count) {
         declared_sort(next);
     }
+    if (has_lost_security) {
+        declared_mark_revoked(builder, settings->security.wanted);
+    }
 }
 
 struct declared declared_next(const struct declared *before,
-                              const struct settings *settings, uint64_t index)
+                              const struct settings *settings,
+                              const struct auth *auth, uint64_t index)
 {
     const struct auth_wanted *wanted = settings->security.wanted;
     struct declared_builder builder = {
         .before = before,
+        .auth = auth,
         .index = index,
         .next = {.is_known = true, .is_first = !before->is_known}};
 
@@ -288,7 +342,7 @@ struct declared declared_next(const struct declared *before,
     }
     map_fini(&builder.skipped);
     declared_sort(&builder.next);
-    declared_keep_missing(&builder, settings->config_path != NULL);
+    declared_keep_missing(&builder, settings);
     return builder.next;
 }
 

@@ -3,7 +3,7 @@
  *
  * A declaration is a topic (partitions, replication factor and configs), its
  * partitioner, its shadow, its serializers, the assignors of all groups, or one
- * item of security. For security, leaving the file is an edit too.
+ * item of security. Leaving the file is an edit too, if it revokes a right.
  * Each has a fingerprint, and the index of the metadata at which the broker
  * first read it with that fingerprint. A change with a higher index is newer
  * than the file. Pure; any thread. */
@@ -57,9 +57,11 @@ struct declared {
 
 /* The declarations of settings that were read at this index of the metadata.
  * Unchanged declarations keep their index, also if they are missing for a
- * while. Free with declared_fini(). */
+ * while. auth: the stored security; NULL only if the settings have none.
+ * Free with declared_fini(). */
 struct declared declared_next(const struct declared *before,
-                              const struct settings *settings, uint64_t index);
+                              const struct settings *settings,
+                              const struct auth *auth, uint64_t index);
 void declared_fini(struct declared *declared);
 bool declared_eq(const struct declared *a, const struct declared *b);
 /* The index at which the declaration was first read; 0: unknown. */
@@ -70,6 +72,9 @@ uint64_t declared_since(const struct declared *declared, struct str topic,
  * has left the file. False: the file never had it. */
 bool declared_policy_since(const struct declared *declared,
                            const struct auth_change *change, uint64_t *since);
+/* Whether the item has left the file at a time when it was stored. */
+bool declared_policy_is_revoked(const struct declared *declared,
+                                const struct auth_change *change);
 
 /* The bytes of the file, in the arena. */
 struct str declared_encode(const struct declared *declared,

@@ -123,7 +123,7 @@ void declared_file_note(struct declared_file *file,
                         const struct settings *settings,
                         void (*done)(void *arg), void *arg)
 {
-    uint64_t index = controller_state(file->controller)->index;
+    const struct state *state = controller_state(file->controller);
 
     /* A run without the config must not make the config look new later. */
     if (settings->config_path == NULL && settings->topic_count == 0 &&
@@ -132,8 +132,9 @@ void declared_file_note(struct declared_file *file,
         return;
     }
     declared_fini(&file->before);
-    declared_file_replace(file, declared_next(&file->now, settings, index),
-                          done, arg);
+    declared_file_replace(
+        file, declared_next(&file->now, settings, state->auth, state->index),
+        done, arg);
 }
 
 void declared_file_undo(struct declared_file *file, void (*done)(void *arg),

@@ -177,6 +177,7 @@ struct plan {
     size_t blocked;           /* ... those that need a flag */
     size_t blocked_losses;    /* of these, those that delete records */
     size_t blocked_deletions; /* and those that delete a topic, if strict */
+    size_t blocked_users;     /* the same for a user */
     struct plan_setting *settings; /* set by plan_look_at_settings() */
     size_t settings_count;
     struct policy_plan policy; /* set by plan_look_at_policy() */
@@ -189,7 +190,7 @@ struct plan {
 static inline bool plan_has_changes(const struct plan *plan)
 {
     return plan->count > plan->kinds[PLAN_UNMANAGED] ||
-           policy_count_changes(&plan->policy) > 0;
+           policy_count_changes(&plan->policy) > 0 || plan->blocked > 0;
 }
 
 /* Compares. Pure, but for input->look. Any thread that may read the state. */

@@ -2,7 +2,8 @@
  *
  *   tidemark plan 1 SHA256
  *   {"cluster":"...","text":"...","json":"...","blocked":0,"blocked_losses":0,
- *    "blocked_deletions":0,"force":false,"seen":{"TOPIC":"SHA256"},
+ *    "blocked_deletions":0,"force":false,"blocked_users":0,
+ *    "seen":{"TOPIC":"SHA256"},
  *    "steps":[{"kind":0,"topic":"a","part":null,"file":"config.lua","line":3,
  *    "step":"{\"do\":...}"}],"auth_version":17,"policy":[{...}]}
  *
@@ -200,7 +201,7 @@ static void file_write_steps(FILE *out, const struct plan *plan)
 static void file_write_policy(FILE *out, const struct policy_plan *policy,
                               const struct plan_input *input)
 {
-    size_t count = policy->count - policy->counts[POLICY_UNMANAGED];
+    size_t count = policy_count_steps(policy);
 
     if (count == 0 && input->settings->security.wanted->count == 0) {
         return;
@@ -268,6 +269,7 @@ char *plan_file_text(const struct plan *plan, const struct plan_input *input,
             "\"blocked_deletions\":%zu,\"force\":%s",
             input->state->cluster_id, plan->blocked, plan->blocked_losses,
             plan->blocked_deletions, input->force ? "true" : "false");
+    fprintf(body.out, ",\"blocked_users\":%zu", plan->blocked_users);
     file_write_printed(body.out, plan, title);
     file_write_seen(body.out, input);
     file_write_steps(body.out, plan);
@@ -397,6 +399,8 @@ static bool file_read_body(struct str body, struct plan_file *out)
         (size_t)MAX(jsontree_number(root, "blocked_losses"), 0);
     out->plan.blocked_deletions =
         (size_t)MAX(jsontree_number(root, "blocked_deletions"), 0);
+    out->plan.blocked_users =
+        (size_t)MAX(jsontree_number(root, "blocked_users"), 0);
     out->is_forced = jsontree_member(root, "force")->whole != 0;
     out->seen = jsontree_member(root, "seen");
     steps = jsontree_member(root, "steps");

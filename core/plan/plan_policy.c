@@ -156,7 +156,8 @@ static bool policy_adds_idle_acl(const struct policy_plan *policy,
     return adds && mode == AUTH_MODE_OFF;
 }
 
-void plan_look_at_policy(const struct plan_look *look, struct plan *plan)
+void plan_look_at_policy(const struct plan_look *look, bool allow_delete,
+                         struct plan *plan)
 {
     const struct settings *settings = look->settings;
     const struct auth_wanted *wanted = settings->security.wanted;
@@ -167,7 +168,9 @@ void plan_look_at_policy(const struct plan_look *look, struct plan *plan)
                              wanted->has_table || settings->strict
                                  ? POLICY_OF_ANY_FILE
                                  : POLICY_OF_THIS_FILE,
-                             &plan->arena);
+                             allow_delete, &plan->arena);
+    plan->blocked += policy->counts[POLICY_BLOCKED];
+    plan->blocked_users = settings->strict ? policy->counts[POLICY_BLOCKED] : 0;
     plan->strays += settings->strict ? policy->declarable : 0;
     if (policy->count > 0 &&
         look->state.schema_version < STATE_SCHEMA_OF_FEATURES) {

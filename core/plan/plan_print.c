@@ -209,6 +209,9 @@ static void print_take_policy(struct printer *p,
                          policy_subject(item, &p->arena),
                          policy_text(item, &p->arena));
         }
+        if (item->action == POLICY_BLOCKED) {
+            group->last->line.note = STR_LIT("[needs --allow-delete]");
+        }
     }
     for (const struct policy_warning *at = policy->warnings; at;
          at = at->next) {

@@ -168,6 +168,9 @@ enum reconcile_action reconcile_select_policy(enum reconcile_occasion occasion,
     enum reconcile_age age = RECONCILE_OUTDATED;
     uint64_t since;
 
+    if (item->action == POLICY_BLOCKED) {
+        return RECONCILE_WARN;
+    }
     /* An item that this file never had came from another one. */
     if (item->action == POLICY_UNMANAGED ||
         (item->action == POLICY_REMOVE &&
@@ -177,6 +180,11 @@ enum reconcile_action reconcile_select_policy(enum reconcile_occasion occasion,
     if (item->action == POLICY_ADOPT) {
         return rule->lineup >= RECONCILE_EDITED ? RECONCILE_RUN
                                                 : RECONCILE_IGNORE;
+    }
+    /* The item is also missing if the broker runs without its file. */
+    if (item->action == POLICY_REMOVE &&
+        !declared_policy_is_revoked(declared, &item->change)) {
+        return rule->otherwise;
     }
     if (!policy_was_set(auth, &item->change)) {
         age = RECONCILE_UNSET;

@@ -6,6 +6,7 @@
  *   policy_change_start -> policy_changed: after a conflict, the next round */
 #include "plan/reconcile_private.h"
 
+#include "base/escape.h"
 #include "base/mem.h"
 #include "base/trace.h"
 #include "policy/policy_change.h"
@@ -100,7 +101,15 @@ static bool policy_can_seal(const struct reconcile_policy *own,
 static void policy_warn(struct reconcile_policy *own,
                         const struct policy_item *item, size_t *warnings)
 {
-    if (own->conflicts == 0 && (*warnings)++ < POLICY_WARNINGS_MAX) {
+    if (own->conflicts > 0) {
+        return;
+    }
+    if (item->action == POLICY_BLOCKED) {
+        trace(TRACE_WARN,
+              "user \"%s\" is declared absent, but it still exists and can "
+              "log in: run `tidemark apply --allow-delete`",
+              escape_text(&own->arena, item->change.name).ptr);
+    } else if ((*warnings)++ < POLICY_WARNINGS_MAX) {
         trace(TRACE_WARN, "%c %s: %s (not applied)", policy_mark(item),
               policy_subject(item, &own->arena).ptr,
               policy_text(item, &own->arena).ptr);
@@ -112,8 +121,9 @@ static void policy_select(struct work *work)
     struct reconcile_policy *own =
         container_of(work, struct reconcile_policy, work);
     struct auth_wanted wanted = policy_check_passwords(own);
-    struct policy_plan plan =
-        policy_compare(&wanted, own->auth, POLICY_OF_ANY_CONFIG, &own->arena);
+    struct policy_plan plan = policy_compare(
+        &wanted, own->auth, POLICY_OF_ANY_CONFIG, false, &own->arena);
+    struct str missing_user = STR_NULL; /* its roles follow it */
     size_t warnings = 0;
     size_t count = 0;
 
@@ -122,7 +132,16 @@ static void policy_select(struct work *work)
         enum reconcile_action action = policy_judge(own, item);
         bool is_password = item->change.kind == AUTH_SET_PASSWORD;
 
+        /* Adding a role would create the user. */
+        if (item->change.kind == AUTH_ADD_ROLE &&
+            str_eq(item->change.name, missing_user)) {
+            action = RECONCILE_WARN;
+        }
         if (action == RECONCILE_WARN) {
+            if (item->action == POLICY_ADD &&
+                (is_password || item->change.kind == AUTH_ADD_USER)) {
+                missing_user = item->change.name;
+            }
             policy_warn(own, item, &warnings);
         } else if (action == RECONCILE_RUN &&
                    (!is_password || policy_can_seal(own, item))) {

@@ -175,7 +175,7 @@ enum err policy_ask_apply(const struct policy_asker *asker,
                           const struct policy_plan *plan, size_t *done_count,
                           struct why *why)
 {
-    size_t count = plan->count - plan->counts[POLICY_UNMANAGED];
+    size_t count = policy_count_steps(plan);
     enum err err = ERR_NONE;
 
     *done_count = 0;

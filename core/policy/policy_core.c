@@ -15,6 +15,7 @@ enum policy_rank {
     RANK_LIFTED_DENIAL,
     RANK_MODE,
     RANK_ADOPTION,
+    RANK_BLOCKED,
     RANK_UNMANAGED,
     RANKS,
 };
@@ -28,6 +29,7 @@ struct policy_work {
     const struct auth_wanted *wanted;
     const struct auth *auth;
     enum policy_scope scope;
+    bool allow_delete;
     struct arena *arena;
     struct arena scratch;
     struct map declared; /* struct wanted_item, by key */
@@ -145,7 +147,9 @@ static enum policy_rank policy_rank(const struct policy_item *item)
     bool is_denial = item->change.acl.permission == ACL_DENY;
 
     if (item->action >= POLICY_ADOPT) {
-        return item->action == POLICY_ADOPT ? RANK_ADOPTION : RANK_UNMANAGED;
+        return item->action == POLICY_ADOPT     ? RANK_ADOPTION
+               : item->action == POLICY_BLOCKED ? RANK_BLOCKED
+                                                : RANK_UNMANAGED;
     }
     if (item->change.kind == AUTH_SET_MODE) {
         return RANK_MODE;
@@ -194,7 +198,7 @@ static enum policy_action policy_judge(struct policy_work *work,
     case AUTH_ADD_USER:
         return POLICY_ACTIONS;
     case AUTH_REMOVE_USER:
-        return POLICY_REMOVE;
+        return work->allow_delete ? POLICY_REMOVE : POLICY_BLOCKED;
     case AUTH_SET_PASSWORD:
         return wanted->is_stored ? POLICY_ACTIONS : POLICY_CHANGE;
     default:
@@ -284,7 +288,8 @@ static void policy_compare_user(struct policy_work *work,
     struct auth_change change = {.kind = AUTH_ADD_USER, .name = user->name};
     const struct wanted_item *wanted = policy_find_wanted(work, change);
 
-    if (wanted != NULL && wanted->change.kind == AUTH_REMOVE_USER) {
+    if (wanted != NULL && wanted->change.kind == AUTH_REMOVE_USER &&
+        work->allow_delete) {
         return;
     }
     policy_compare_stored(work, change, 0);
@@ -327,10 +332,14 @@ static void policy_compare_lists(struct policy_work *work)
 
 struct policy_plan policy_compare(const struct auth_wanted *wanted,
                                   const struct auth *auth,
-                                  enum policy_scope scope, struct arena *arena)
+                                  enum policy_scope scope, bool allow_delete,
+                                  struct arena *arena)
 {
-    struct policy_work work = {
-        .wanted = wanted, .auth = auth, .scope = scope, .arena = arena};
+    struct policy_work work = {.wanted = wanted,
+                               .auth = auth,
+                               .scope = scope,
+                               .allow_delete = allow_delete,
+                               .arena = arena};
     size_t count = 0;
 
     for (size_t i = 0; i < wanted->count; i++) {

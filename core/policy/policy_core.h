@@ -13,6 +13,7 @@ enum policy_action {
     /* The item is stored as declared, and only gets its place in the file. That
      * changes no right, so a plan does not show it. */
     POLICY_ADOPT,
+    POLICY_BLOCKED,   /* the deletion of a user, without --allow-delete */
     POLICY_UNMANAGED, /* the file does not mention it, and it stays */
     POLICY_ACTIONS,
 };
@@ -60,10 +61,12 @@ enum policy_scope {
     POLICY_OF_ANY_CONFIG, /* also those from a --set */
 };
 
-/* The items are in the arena, and borrow texts from wanted and auth. */
+/* The items are in the arena, and borrow texts from wanted and auth.
+ * allow_delete: absent users are deleted. */
 struct policy_plan policy_compare(const struct auth_wanted *wanted,
                                   const struct auth *auth,
-                                  enum policy_scope scope, struct arena *arena);
+                                  enum policy_scope scope, bool allow_delete,
+                                  struct arena *arena);
 
 /* The stored value of the item that the change is about, as text; null: it is
  * not stored. A user's value changes with its password, and does not reveal it.
@@ -81,6 +84,12 @@ static inline size_t policy_count_changes(const struct policy_plan *plan)
 {
     return plan->counts[POLICY_ADD] + plan->counts[POLICY_CHANGE] +
            plan->counts[POLICY_REMOVE];
+}
+
+/* The number of items that `apply` sends. They come first. */
+static inline size_t policy_count_steps(const struct policy_plan *plan)
+{
+    return policy_count_changes(plan) + plan->counts[POLICY_ADOPT];
 }
 
 #endif

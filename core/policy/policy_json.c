@@ -9,11 +9,9 @@
 #include <inttypes.h>
 
 static const char *const json_actions[POLICY_ACTIONS] = {
-    [POLICY_ADD] = "add",
-    [POLICY_CHANGE] = "change",
-    [POLICY_REMOVE] = "remove",
-    [POLICY_ADOPT] = "adopt",
-    [POLICY_UNMANAGED] = "keep"};
+    [POLICY_ADD] = "add",        [POLICY_CHANGE] = "change",
+    [POLICY_REMOVE] = "remove",  [POLICY_ADOPT] = "adopt",
+    [POLICY_BLOCKED] = "remove", [POLICY_UNMANAGED] = "keep"};
 
 /* The kinds that add and remove an item of each part. */
 static const enum auth_change_kind json_kinds[][2] = {
@@ -92,6 +90,9 @@ static void json_item(const struct policy_item *item, FILE *out)
         json_text(out, "user", change->name);
         json_text(out, "role", change->role);
         json_text(out, "password", item->reference);
+    }
+    if (item->action == POLICY_BLOCKED) {
+        json_text(out, "needs", STR_LIT("--allow-delete"));
     }
     json_text(out, "file", change->origin.by.file);
     json_number(out, "line", change->origin.by.line);
@@ -281,7 +282,7 @@ static enum err json_read_step(const struct jsontree *step, struct arena *arena,
                                struct policy_item *out, struct why *why)
 {
     while (
-        out->action < POLICY_UNMANAGED &&
+        out->action <= POLICY_ADOPT &&
         !str_eq(json_read(step, "action"), str_of(json_actions[out->action]))) {
         out->action++;
     }
@@ -291,7 +292,7 @@ static enum err json_read_step(const struct jsontree *step, struct arena *arena,
             out->change.kind = json_kinds[i][out->action == POLICY_REMOVE];
         }
     }
-    if (out->action == POLICY_UNMANAGED || out->change.kind == 0) {
+    if (out->action > POLICY_ADOPT || out->change.kind == 0) {
         return why_set(why, ERR_INVALID, "its action or part is unknown");
     }
     json_read_change(step, &out->change);

@@ -26,7 +26,7 @@ const char *policy_part(enum auth_change_kind kind)
 
 char policy_mark(const struct policy_item *item)
 {
-    return "+~-~?"[item->action];
+    return "+~-~-?"[item->action];
 }
 
 static bool text_is(const struct policy_item *item, const char *part)
@@ -70,7 +70,7 @@ static struct str text_of_user(const struct policy_item *item,
             item->reference.len > 0 ? " from " : "", STR_ARG(item->reference));
     }
     return item->action == POLICY_ADD ? STR_LIT("without a password")
-           : item->action == POLICY_REMOVE
+           : item->change.kind == AUTH_REMOVE_USER
                ? STR_LIT("with its password and roles")
                : STR_LIT("");
 }

@@ -517,10 +517,11 @@ const struct setting settings_of_user[USER_FIELDS] = {
                            "this key the user keeps its password."},
     [USER_ROLES] = TEXTS("roles", "{ \"eu\" }",
                          "The user also has the rights of Role:NAME."),
-    [USER_STATE] = WORD("state", struct user_given, state, "present",
-                        settings_state_words, NULL, "absent",
-                        "\"absent\" deletes the user. A user that you remove "
-                        "from the file stays."),
+    [USER_STATE] =
+        WORD("state", struct user_given, state, "present", settings_state_words,
+             NULL, "absent",
+             "\"absent\": `tidemark apply --allow-delete` deletes "
+             "the user. A user that you remove from the file stays."),
 };
 
 const struct setting settings_of_acl[ACL_FIELDS] = {

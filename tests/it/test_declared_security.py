@@ -17,6 +17,7 @@ pytestmark = pytest.mark.ours
 
 FIRST, SECOND = "first-secret-word", "second-secret-word"
 SHOP = 'shop = { password = secret("file:shop.pw"), roles = { "eu" } }'
+ABSENT = 'shop = { state = "absent" }'
 WRITE = '{ principal = "User:shop", topic = "orders*", allow = { "write" } }'
 READ = '{ principal = "Role:eu", topic = "prices", allow = { "read" } }'
 ALTER = '{ principal = "User:shop", cluster = true, allow = "alter" }'
@@ -48,13 +49,14 @@ class Site(Secure):
     def plan(self, *flags, code=2):
         return self.run("plan", "--config", self.config, *flags, code=code)
 
-    def items(self, code=2):
-        return objects(self.plan("--json", code=code))
+    def items(self, *flags, code=2):
+        return objects(self.plan("--json", *flags, code=code))
 
-    def apply(self, text=None):
+    def apply(self, text=None, *flags, code=0):
         if text is not None:
             self.config.write_text(text)
-        return self.run("apply", "--yes", "--config", self.config)
+        return self.run("apply", "--yes", "--config", self.config, *flags,
+                        code=code)
 
     def reload(self):
         before = self.broker.log().count(" again: ")
@@ -147,9 +149,37 @@ def test_plan_and_apply(site):
     s.apply("security = {}")
     assert s.acls() == ["User:other read mine"] and s.logs_in(FIRST)
     assert '"audit"' in s.run("export")
-    s.apply(security('shop = { state = "absent" }', []))
-    assert not s.logs_in(FIRST)
     assert FIRST not in s.broker.log()
+
+
+def test_deleting_a_user_needs_the_flag(site):
+    s = site(security(acls=[]))
+    s.config.write_text(security(ABSENT, []))
+    plan = s.plan()
+    assert lines(plan)[1:] == [
+        "- user shop with its password and roles [needs --allow-delete]"]
+    assert "Plan: 1 to delete, 1 blocked." in plan
+    assert [(i["part"], i["action"], i.get("needs")) for i in s.items()] == [
+        ("role", "remove", None), ("user", "remove", "--allow-delete")]
+
+    # The role has left the file, so it goes without the flag.
+    loud = 'user "shop" is declared absent, but it still exists'
+    s.reload()
+    assert loud in s.broker.log() and "eu" not in s.run("export")
+    s.broker.restart()
+    s.await_log(loud)
+    s.apply()
+    assert "skipped the deletion of 1 user" in s.apply(
+        security(ABSENT, []) + "strict = true", code=1)
+    saved = s.folder / "saved"
+    s.plan("--out", saved)
+    assert "skipped the deletion of 1 user" in s.run("apply", saved, code=1)
+    assert "cannot add" in s.run("apply", saved, "--allow-delete", code=2)
+    assert s.logs_in(FIRST)
+
+    s.plan("--out", saved, "--allow-delete")
+    assert "Applied 1 change." in s.run("apply", saved)
+    assert not s.logs_in(FIRST)
 
 
 def test_a_file_of_topics_leaves_the_security_of_another_file(site):
@@ -226,6 +256,35 @@ def test_an_old_file_brings_nothing_back(site):
     assert_nothing_is_back("User:shop read g")
 
 
+def test_a_file_that_was_away_brings_nothing_back(site):
+    old = security(more='mode = "audit"')
+    s = site(old)
+    other = s.folder / "other.lua"
+    other.write_text(security(acls=[READ], more='mode = "enforce"'))
+    s.run("apply", "--yes", "--config", other)
+    s.run("user", "passwd", "shop", "--password-file", s.write(SECOND))
+    s.config.write_text("")
+    s.reload()
+    assert s.acls() == []
+
+    # Only the items that the empty file has revoked return.
+    s.config.write_text(old)
+    s.reload()
+    exported = s.run("export")
+    assert (s.acls(), s.logs_in(FIRST), '"audit"' in exported) == (
+        ["Role:eu read prices"], False, False)
+    assert 'shop = { roles = { "eu" } }' in exported
+
+
+def test_a_new_role_does_not_bring_back_a_deleted_user(site):
+    s = site(security())
+    s.run("user", "delete", "shop", "--yes")
+    s.config.write_text(security(SHOP.replace('"eu"', '"eu", "us"'), [READ]))
+    s.reload()
+    assert s.acls() == ["Role:eu read prices"]
+    assert "shop" not in s.run("export")
+
+
 def test_a_start_and_sighup_carry_out_edits(site):
     s = site(security())
     s.config.write_text(security(acls=[WRITE]))
@@ -255,10 +314,10 @@ def test_a_start_and_sighup_carry_out_edits(site):
 def test_the_plan_names_clients_that_would_lose_a_right(site):
     s = site(security())
     with s.connect("shop", FIRST):
-        def warnings(text):
+        def warnings(text, *flags):
             s.config.write_text(text)
             return [(i["principal"], i["address"], i["why"])
-                    for i in s.items() if i["kind"] == "warning"]
+                    for i in s.items(*flags) if i["kind"] == "warning"]
 
         who = ("User:shop", s.bootstrap.rpartition(":")[0])
         assert warnings(security(acls=[WRITE])) == [
@@ -268,7 +327,7 @@ def test_the_plan_names_clients_that_would_lose_a_right(site):
         assert warnings(security(acls=[WRITE, READ, """{ principal = "Role:eu",
             topic = "orders.us", deny = "all" }"""])) == [
                 (*who, 'would lose write on topic "orders.us"')]
-        assert warnings(security('shop = { state = "absent" }')) == [
+        assert warnings(security(ABSENT), "--allow-delete") == [
             (*who, "would be disconnected: its user is deleted")]
 
 

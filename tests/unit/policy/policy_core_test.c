@@ -54,7 +54,7 @@ static const char *plan_of(const struct auth_change *stored,
     for (; file->kind != 0; file++) {
         items[wanted.count++] = (struct wanted_item){.change = *file};
     }
-    plan = policy_compare(&wanted, auth, POLICY_OF_ANY_FILE, &arena);
+    plan = policy_compare(&wanted, auth, POLICY_OF_ANY_FILE, false, &arena);
     for (size_t i = 0; i < plan.count; i++) {
         const char *line = policy_text(&plan.items[i], &arena).ptr;
 
