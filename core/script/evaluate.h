@@ -46,6 +46,9 @@ struct evaluate_input {
     /* The global whose entries are each given once, in any of the files; NULL:
      * none. */
     const char *joined;
+    /* Whether no later table may replace the table at this path, which has
+     * depth names with dots between them; may be NULL. */
+    bool (*is_final)(const char *path, size_t depth);
     /* Takes the mistakes that do not stop a run: an entry of `joined` that is
      * replaced, an include of a missing folder, a setting from a field that is
      * nil, a name that a JSON file repeats. NULL: they are ignored. */

@@ -185,16 +185,55 @@ static bool lines_is_setting(const struct scanner *s, struct str name)
     return false;
 }
 
+/* The path with dots, in the arena. */
+static const char *lines_name(const struct scanner *s)
+{
+    char *name = arena_raw(s->lines->complaints->arena, s->path.bytes + 1);
+
+    for (size_t i = 0; i < s->path.bytes; i++) {
+        name[i] = s->path.text[i];
+        if (name[i] == LINES_JOIN) {
+            name[i] = '.';
+        }
+    }
+    name[s->path.bytes] = '\0';
+    return name;
+}
+
+/* Whether a written table drops the entries of a final one. A table that names
+ * the global may keep them, as in { x, table.unpack(a.b) }. */
+static bool lines_drops_final(const struct scanner *s, struct str before,
+                              struct str now)
+{
+    const struct evaluate_input *input = s->lines->input;
+    const char *end = memchr(s->path.text, LINES_JOIN, s->path.bytes);
+    struct lexer lexer;
+
+    if (input->is_final == NULL || end == NULL || before.len == 0 ||
+        now.len == 0 || before.ptr[0] != '{' || now.ptr[0] != '{' ||
+        lines_same(before, STR_LIT("{}")) ||
+        !input->is_final(lines_name(s), (size_t)s->path.depth)) {
+        return false;
+    }
+    lexer_init(&lexer, now);
+    do {
+        lexer_next(&lexer);
+    } while (lexer.kind != LEXER_END &&
+             (lexer.kind != LEXER_NAME ||
+              !str_eq(lexer.text,
+                      str_sub(s->path.text, (size_t)(end - s->path.text)))));
+    return lexer.kind == LEXER_END;
+}
+
 /* Complains when the path has had another value that Lua forgets in silence:
  * in the same constructor, or an entry of the joined table, or a whole list. A
  * plain value may be assigned again: the later one counts. */
 static void lines_twice(struct scanner *s, const struct lines_value *before,
                         const struct lines_value *now)
 {
-    struct arena *arena = s->lines->complaints->arena;
     struct str path = str_sub(s->path.text, s->path.bytes);
+    bool is_final;
     bool always;
-    char *name;
 
     if (before == NULL || now == NULL || str_is_null(before->source) ||
         str_is_null(now->source) ||
@@ -202,7 +241,8 @@ static void lines_twice(struct scanner *s, const struct lines_value *before,
         return;
     }
     always = before->is_top && now->is_top;
-    if (!(now->table != NULL && now->table == before->table) &&
+    is_final = always && lines_drops_final(s, before->source, now->source);
+    if (!is_final && !(now->table != NULL && now->table == before->table) &&
         !(always && lines_is_joined(s)) &&
         !(always && lines_is_setting(s, path) &&
           before->place.file == s->file && lines_is_list(before->source) &&
@@ -212,18 +252,12 @@ static void lines_twice(struct scanner *s, const struct lines_value *before,
     if (lines_same(before->source, now->source)) {
         return;
     }
-    name = arena_raw(arena, path.len + 1);
-    for (size_t i = 0; i < path.len; i++) {
-        name[i] = path.ptr[i];
-        if (name[i] == LINES_JOIN) {
-            name[i] = '.';
-        }
-    }
-    name[path.len] = '\0';
-    complaint_add(s->lines->complaints, now->place, name,
+    complaint_add(s->lines->complaints, now->place, lines_name(s),
                   "is given twice with different values, first at %s:%d: "
-                  "remove one of them",
-                  before->place.file, before->place.line);
+                  "%s",
+                  before->place.file, before->place.line,
+                  is_final ? "join them, or add to a list with table.insert()"
+                           : "remove one of them");
 }
 
 /* Of a table that a longer path goes through: only where nothing is known. */

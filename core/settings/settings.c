@@ -90,6 +90,7 @@ static bool settings_read_file(struct settings_work *work)
         .names = settings_roots,
         .name_count = settings_root_count,
         .joined = "topics",
+        .is_final = settings_is_final,
         .doubts = &work->doubts,
         .is_key = settings_is_topic_key,
         .dotted = "node = { config = { ... } }",

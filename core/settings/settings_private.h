@@ -284,6 +284,9 @@ struct str settings_secret_read(struct settings_work *work,
 
 /* settings_security.c: the table `security`; after the listeners. */
 void settings_check_security(struct settings_work *work);
+/* evaluate_input's is_final: replacing these tables would silently drop a
+ * denial, a quota or the deletion of a user. */
+bool settings_is_final(const char *path, size_t depth);
 /* Whether the setting is stored in the metadata, and not kept by a broker. */
 bool settings_is_metadata(const struct setting *setting);
 

@@ -24,6 +24,14 @@ static bool security_starts(const char *text, const char *start)
     return strncasecmp(text, start, strlen(start)) == 0;
 }
 
+bool settings_is_final(const char *path, size_t depth)
+{
+    return strcmp(path, "security.acls") == 0 ||
+           strcmp(path, "security.quotas") == 0 ||
+           strcmp(path, "security.superusers") == 0 ||
+           (depth == 3 && security_starts(path, "security.users."));
+}
+
 /* Without TLS, anybody on the way could send keys of their own. */
 static bool security_is_safe_url(const char *url)
 {

@@ -192,6 +192,28 @@ def test_a_file_of_topics_leaves_the_security_of_another_file(site):
     assert s.acls() == []
 
 
+def test_a_second_list_does_not_drop_the_first(tmp_path):
+    def check(second):
+        (tmp_path / "config.lua").write_text(
+            security('old = { state = "absent" }') + 'include "team.lua"')
+        (tmp_path / "team.lua").write_text(second)
+        return subprocess.run(
+            [clients.PROGRAM, "config", "check"], cwd=tmp_path, text=True,
+            capture_output=True, timeout=60).stderr
+
+    for second in (f"security = {{ acls = {{ {ALTER} }} }}",
+                   f"return {{ security = {{ acls = {{ {ALTER} }} }} }}",
+                   f"security.acls = {{ {ALTER} }}",
+                   "security = { acls = {} }",
+                   "security = { users = { old = {} } }"):
+        assert re.match(r"team.lua:1: security\S+ is given twice .* first at "
+                        r"config.lua:\d: join them", check(second)), second
+    for second in (f"table.insert(security.acls, {ALTER})",
+                   f"security.acls = {{ {ALTER}, table.unpack(security.acls) }}",
+                   "security = { users = { new = {} } }"):
+        assert check(second) == ""
+
+
 def test_a_saved_plan_holds_no_password(site):
     s = site(security())
     saved = s.folder / "saved"
