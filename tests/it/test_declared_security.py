@@ -298,6 +298,21 @@ def test_a_file_that_was_away_brings_nothing_back(site):
     assert 'shop = { roles = { "eu" } }' in exported
 
 
+@pytest.mark.slow
+def test_a_start_without_the_file_revokes_nothing(site):
+    s = site(security(acls=[WRITE]))
+    other = s.folder / "other.lua"
+    other.write_text(security())
+    s.run("apply", "--yes", "--config", other)
+    s.config.write_text(security())
+    s.reload()
+    args = s.data.parent / "args"
+    args.write_text(args.read_text().replace(f"--config\0{s.config}\0", ""))
+    s.broker.restart()
+    assert len(s.acls()) == 2
+    s.await_log("(not applied)")
+
+
 def test_a_new_role_does_not_bring_back_a_deleted_user(site):
     s = site(security())
     s.run("user", "delete", "shop", "--yes")
