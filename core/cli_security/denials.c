@@ -4,8 +4,10 @@
 #include "auth/auth_json.h"
 #include "base/escape.h"
 #include "base/jsonwrite.h"
+#include "base/map.h"
 #include "base/memtext.h"
 #include "base/units.h"
+#include "wire/writer.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -29,12 +31,9 @@ static int64_t denials_read_since(struct security_job *job,
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000 - MAX(ms, 0);
 }
 
-static const struct security_row *denials_ask(struct security_job *job,
-                                              enum audit_kind kind,
-                                              struct str principal,
-                                              int64_t since_ms)
+static void denials_ask(struct security_job *job, enum audit_kind kind,
+                        struct str principal, int64_t since_ms)
 {
-    const struct security_row *rows;
     struct memtext request;
     FILE *out = memtext_open(&request);
 
@@ -44,9 +43,8 @@ static const struct security_row *denials_ask(struct security_job *job,
             audit_kind_name(kind), (long long)since_ms);
     jsonwrite_text(out, principal);
     fputc('}', out);
-    rows = security_job_ask(job, memtext_get(&request));
+    (void)security_job_ask(job, memtext_get(&request));
     memtext_free(&request);
-    return rows;
 }
 
 static struct audit_event denials_read_row(const struct jsontree *row)
@@ -87,23 +85,32 @@ static int denials_compare_times(const void *one, const void *other)
                                  : 1;
 }
 
-static void denials_merge(struct denials *denials)
+/* Merges rows as they arrive: a full log has a million. take_arg: a map. */
+static void denials_take(struct security_job *job, const struct jsontree *row)
 {
-    struct audit_event *items = denials->items;
-    size_t kept = 0;
+    struct audit_event event = denials_read_row(row);
+    struct arena *arena = job->args->arena;
+    struct arena scratch = {0};
+    struct audit_event *kept;
+    struct writer key;
 
-    qsort(items, denials->count, sizeof(*items), denials_compare_texts);
-    for (size_t i = 0; i < denials->count; i++) {
-        if (kept > 0 &&
-            denials_compare_texts(&items[kept - 1], &items[i]) == 0) {
-            items[kept - 1].count += items[i].count;
-            items[kept - 1].at_ms = MAX(items[kept - 1].at_ms, items[i].at_ms);
-        } else {
-            items[kept++] = items[i];
-        }
+    writer_init(&key, &scratch, 256);
+    writer_i32(&key, (int32_t)event.kind);
+    for (int i = 0; i < AUDIT_FIELDS; i++) {
+        writer_bytes(&key, false, false, event.fields[i]);
     }
-    denials->count = kept;
-    qsort(items, kept, sizeof(*items), denials_compare_times);
+    kept = map_find(job->take_arg, writer_output(&key));
+    if (kept == NULL) {
+        kept = ARENA_NEW(arena, struct audit_event);
+        kept->kind = event.kind;
+        for (int i = 0; i < AUDIT_FIELDS; i++) {
+            kept->fields[i] = arena_str(arena, event.fields[i]);
+        }
+        map_put(job->take_arg, writer_output(&key), kept);
+    }
+    kept->count += event.count;
+    kept->at_ms = MAX(kept->at_ms, event.at_ms);
+    arena_reset(&scratch);
 }
 
 /* user.list names a role that is a superuser as "Role:NAME". */
@@ -176,28 +183,30 @@ struct denials denials_read(struct security_job *job, const char *since,
                                ? security_job_principal(job, args->operands[0])
                                : STR_NULL;
     int64_t since_ms = denials_read_since(job, since);
-    const struct security_row *lists[AUDIT_KINDS] = {0};
     struct denials denials = {0};
-    size_t count = 0;
+    struct map merged = {0};
+    struct str key;
+    void *event;
 
+    job->take = denials_take;
+    job->take_arg = &merged;
     for (enum audit_kind kind = has_logins ? AUDIT_LOGIN_FAILED : AUDIT_DENIED;
          kind <= AUDIT_WOULD_DENY; kind++) {
-        lists[kind] = denials_ask(job, kind, principal, since_ms);
-        for (const struct security_row *row = lists[kind]; row != NULL;
-             row = row->next) {
-            count++;
-        }
+        denials_ask(job, kind, principal, since_ms);
     }
+    job->take = NULL;
+    job->take_arg = NULL;
     denials.auth = denials_read_rights(job);
     denials_warn_absent(job);
-    denials.items = arena_array(args->arena, count, sizeof(*denials.items));
-    for (int kind = 0; kind < AUDIT_KINDS && job->code == ARGS_DONE; kind++) {
-        for (const struct security_row *row = lists[kind]; row != NULL;
-             row = row->next) {
-            denials.items[denials.count++] = denials_read_row(row->tree);
-        }
+    denials.items =
+        arena_array(args->arena, map_count(&merged), sizeof(*denials.items));
+    for (size_t at = 0;
+         job->code == ARGS_DONE && map_next(&merged, &at, &key, &event);) {
+        denials.items[denials.count++] = *(struct audit_event *)event;
     }
-    denials_merge(&denials);
+    map_fini(&merged);
+    qsort(denials.items, denials.count, sizeof(*denials.items),
+          denials_compare_times);
     return denials;
 }
 

@@ -64,6 +64,10 @@ static void job_take_row(void *arg, const struct jsontree *row, struct str text)
         }
         return;
     }
+    if (answer->job->take != NULL) {
+        answer->job->take(answer->job, row);
+        return;
+    }
     copy = ARENA_NEW(arena, struct security_row);
     copy->text = arena_str(arena, text);
     must(jsontree_parse(copy->text, arena, &tree, NULL) == ERR_NONE);

@@ -24,6 +24,9 @@ struct security_job {
     size_t changes_capacity;
     int64_t keep_old_ms; /* for changes with an old_end_ms */
     bool is_optional;    /* from now on, a request that fails gives no rows */
+    /* Not NULL: gets the rows of security_job_ask(), which then keeps none. */
+    void (*take)(struct security_job *job, const struct jsontree *row);
+    void *take_arg;
 };
 
 /* A row of an answer, in the arena of args. */

@@ -9,6 +9,7 @@
 
 #include "base/jsonwrite.h"
 #include "base/must.h"
+#include "sql/audit_scope.h"
 #include "sql/filter.h"
 #include "sql/tokens.h"
 
@@ -263,6 +264,19 @@ static bool live_is_opened(const struct live_opened *list, const char *table)
     return list != NULL;
 }
 
+/* Whether the query can match no row that this line of live_tables gives. */
+static bool live_is_needless(sqlite3_stmt *query, size_t table,
+                             struct arena *arena)
+{
+    struct str event = strcmp(live_tables[table].name, "audit") == 0
+                           ? audit_scope_event(str_of(sqlite3_sql(query)))
+                           : STR_NULL;
+
+    return !str_is_null(event) &&
+           strstr(live_tables[table].request,
+                  arena_printf(arena, "\"%.*s\"", STR_ARG(event)).ptr) == NULL;
+}
+
 enum err live_fill(sqlite3_stmt *query, const struct sql_source *source,
                    struct filter *filter, struct why *why)
 {
@@ -283,7 +297,8 @@ enum err live_fill(sqlite3_stmt *query, const struct sql_source *source,
         err = filter_admit(filter, at->name, at->is_stored, why);
     }
     for (size_t i = 0; i < ARRAY_COUNT(live_tables) && err == ERR_NONE; i++) {
-        if (live_is_opened(opened, live_tables[i].name)) {
+        if (live_is_opened(opened, live_tables[i].name) &&
+            !live_is_needless(query, i, &arena)) {
             err = live_fill_table(sqlite3_db_handle(query), i, source, why);
         }
     }
