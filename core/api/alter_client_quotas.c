@@ -11,7 +11,7 @@
 #include "security/security_change.h"
 #include "wire/alter_client_quotas.h"
 
-/* 2^63: the first value that does not fit a rate. */
+/* 2^63: Java's Long.MAX_VALUE as a double, which tools send for "no limit". */
 #define RATE_LIMIT 9223372036854775808.0
 
 struct alter_quotas {
@@ -50,6 +50,18 @@ static enum err alter_quotas_read_entity(
     return ERR_NONE;
 }
 
+/* -1: the value is not a rate. */
+static int64_t alter_quotas_rate(double value)
+{
+    if (!(value >= 1 && value <= RATE_LIMIT)) { /* also NaN */
+        return -1;
+    }
+    if (value >= RATE_LIMIT) {
+        return INT64_MAX;
+    }
+    return (double)(int64_t)value < value ? -1 : (int64_t)value;
+}
+
 static enum err
 alter_quotas_read_op(const struct alter_client_quotas_request_op_data *in,
                      struct auth_quota *quota, struct why *why)
@@ -59,6 +71,9 @@ alter_quotas_read_op(const struct alter_client_quotas_request_op_data *in,
         : str_eq(in->key, STR_LIT(QUOTA_KEY_CONSUME)) ? &quota->consume
                                                       : NULL;
 
+    if (rate == NULL && in->remove) { /* it is absent already */
+        return ERR_NONE;
+    }
     if (rate == NULL) {
         return why_set(
             why, ERR_INVALID_REQUEST,
@@ -70,14 +85,13 @@ alter_quotas_read_op(const struct alter_client_quotas_request_op_data *in,
         return why_set(why, ERR_INVALID_REQUEST, "%.*s is named twice",
                        STR_ARG(in->key));
     }
-    if (!in->remove && !(in->value >= 1 && in->value < RATE_LIMIT &&
-                         (double)(int64_t)in->value >= in->value)) {
+    *rate = in->remove ? 0 : alter_quotas_rate(in->value);
+    if (*rate < 0) {
         return why_set(why, ERR_INVALID_REQUEST,
                        "%.*s must be a whole number of bytes a second, at "
                        "least 1",
                        STR_ARG(in->key));
     }
-    *rate = in->remove ? 0 : (int64_t)in->value;
     return ERR_NONE;
 }
 

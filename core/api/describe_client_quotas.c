@@ -31,7 +31,9 @@ static enum err describe_quotas_add_component(
                                                           : NULL;
 
     if (place == NULL) {
-        return why_set(why, ERR_UNSUPPORTED_VERSION,
+        return why_set(why,
+                       in->entity_type.len == 0 ? ERR_INVALID_REQUEST
+                                                : ERR_UNSUPPORTED_VERSION,
                        "unknown entity type \"%.*s\": use user or client-id",
                        STR_ARG(in->entity_type));
     }

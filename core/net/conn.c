@@ -217,6 +217,7 @@ static void conn_unmute(struct env_timer *timer)
     struct conn *conn = container_of(timer, struct conn, unmute);
 
     conn->is_muted = false;
+    list_remove(&conn->half_node); /* its frame gets a new deadline */
     conn_retry(conn);
 }
 

@@ -25,7 +25,7 @@
  *    requests that have started.
  * 2. net_loop->halves are the connections inside a frame that is not whole:
  *    each piece of it has a deadline. A whole frame that may not start yet is
- * in no hurry.
+ * in no hurry. Muted connections with a block are there too: see net.c.
  * 3. A frame lies in its request or in a block that the request refers to.
  * 4. While a whole frame waits to start, nothing is read: what a client sends
  *    ahead stays in the kernel, but for the rest of one block. */
@@ -304,7 +304,7 @@ void conn_in_parse(struct conn *conn)
         conn->block = NULL;
         conn->parsed = 0;
     }
-    if (conn->block != NULL && !conn->is_muted && !conn_in_has_frame(conn)) {
+    if (conn->block != NULL && (conn->is_muted || !conn_in_has_frame(conn))) {
         conn_in_enter_half(conn);
     } else {
         conn_in_leave_half(conn);

@@ -128,6 +128,26 @@ void net_loop_set_reaper(struct net_loop *net_loop)
     }
 }
 
+/* A quota can mute a connection for minutes. It keeps the block with its next
+ * requests only while other clients have enough memory. */
+static void net_loop_reap_muted(struct net_loop *net_loop, struct conn *conn,
+                                int64_t now)
+{
+    struct budget *budget = net_loop->net->options.budget;
+
+    if (atomic_load(&budget->used_bytes) <= budget->limit_bytes / 2) {
+        conn->half_heard_ms = now;
+        list_remove(&conn->half_node);
+        list_push(&net_loop->halves, &conn->half_node);
+        return;
+    }
+    trace_gated(&net_loop->closings, now, CLOSINGS_A_SECOND,
+                "closed %s: it waits for its quota while memory is short; "
+                "raise the quota or limits.memory",
+                conn->peer);
+    conn_close(conn);
+}
+
 /* Closes whose time is over, lets the starved try, and sets the timer anew. */
 static void net_loop_reap(struct env_timer *timer)
 {
@@ -142,6 +162,10 @@ static void net_loop_reap(struct env_timer *timer)
 
         if (now - conn->half_heard_ms < limits->half_frame_ms) {
             break;
+        }
+        if (conn->is_muted) {
+            net_loop_reap_muted(net_loop, conn, now);
+            continue;
         }
         trace_gated(&net_loop->closings, now, CLOSINGS_A_SECOND,
                     "closed %s: it stopped inside a request for %lld ms "

@@ -1,14 +1,16 @@
 """Quotas: throttle times, muting, and Kafka's two requests about them.
 
 The rates are so low that the time which a test takes changes little."""
+import contextlib
+
 import pytest
 
 import calls
 from records import batch
-from secure import BOSS, running
+from secure import BOSS, running, wait_for
 from test_console import CONFIGS, tool
 from test_http import LISTENER, Pages, value
-from wire import Connection
+from wire import Closed, Connection
 
 pytestmark = pytest.mark.ours
 
@@ -152,6 +154,7 @@ def test_quotas_are_described_by_kafkas_filters(raw, request):
     assert describe(raw, ("ip", 2, None)) == {}
     assert describe(raw, ada, ada) == describe(raw, ("user", 0, None)) == 42
     assert describe(raw, ("team", 2, None)) == 35
+    assert describe(raw, ("", 2, None)) == 42
 
 
 def test_a_quota_that_is_not_enforced_is_refused_by_name(raw):
@@ -165,6 +168,16 @@ def test_a_quota_that_is_not_enforced_is_refused_by_name(raw):
         entry = alter(raw, names, **rates)
         assert entry["ErrorCode"] == 42 and words in entry["ErrorMessage"]
     assert describe(raw, ("user", 0, "a")) == {}
+
+
+def test_removing_a_quota_that_is_not_enforced_succeeds(raw):
+    """Tools that declare quotas remove each key that they do not set."""
+    assert alter(raw, {"user": "op"}, request_percentage=None, **{
+        PRODUCE: 2.0 ** 63, CONSUME: 7})["ErrorCode"] == 0
+    assert describe(raw, ("user", 0, "op")) == {
+        ("op",): {PRODUCE: 2.0 ** 63, CONSUME: 7}}
+    assert alter(raw, {"user": "op"}, **{PRODUCE: None, CONSUME: None})[
+        "ErrorCode"] == 0
 
 
 def test_kafka_configs_sets_a_quota(broker, raw):
@@ -217,3 +230,31 @@ def test_a_mute_does_not_count_as_a_slow_frame(start_broker, topic):
         eager.socket.settimeout(20)
         eager.socket.sendall(second[500:])
         assert eager.receive("Produce", 9)["ThrottleTimeMs"] > 0
+
+
+@pytest.mark.slow
+def test_muted_connections_leave_memory_for_others(start_broker, topic):
+    """Each has begun a second request, so it keeps the block of its first."""
+    broker = start_broker(**{"limits.frame_wait": "2s",
+                             "limits.memory": "16MiB"})
+
+    def connect(client_id):
+        return stack.enter_context(
+            Connection(broker.bootstrap, client_id=client_id))
+
+    def is_served(connection, more=b""):
+        frame = connection.frame("Produce", 9, **calls.to_produce(
+            topic, batch([b"x" * 600000])))
+        try:
+            connection.socket.sendall(frame + more)
+            return connection.receive("Produce", 9)
+        except (Closed, ConnectionError):
+            return None
+
+    with contextlib.ExitStack() as stack:
+        free = connect("free")
+        calls.create(free, topic)
+        limit(free, "eager", **{PRODUCE: 1})
+        for _ in range(12):
+            is_served(connect("eager"), b"\0\0")
+        wait_for(lambda: is_served(connect("free")), 20)
