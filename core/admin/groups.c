@@ -160,6 +160,13 @@ static void change_read(struct change *change, struct members *members)
     }
     qsort(out->groups, (size_t)out->groups_count, sizeof(*out->groups),
           change_compare_groups);
+    /* The state refuses this too, but only after change_add_hidden() has copied
+     * the group's offsets for each entry. */
+    for (int32_t i = 1; i < out->groups_count; i++) {
+        if (change_compare_groups(&out->groups[i - 1], &out->groups[i]) == 0) {
+            members_refuse(members, "groups", "each group only once");
+        }
+    }
 }
 
 /* Whether a topic of the request removes an offset. */

@@ -114,6 +114,10 @@ static void security_write_listener(struct admin_call *call,
               tls != NULL && tls->cert == NULL
                   ? disk_full_path(ca, &call->arena)
                   : STR_NULL);
+    live_text(call, ",\"cert\":",
+              tls != NULL && tls->cert != NULL
+                  ? disk_full_path(tls->cert, &call->arena)
+                  : STR_NULL);
     fprintf(call->out, ",\"needs_certificate\":%s,\"mechanisms\":[",
             tls != NULL && tls->client_ca != NULL ? "true" : "false");
     for (int i = 0; i < MECHANISM_COUNT; i++) {

@@ -168,21 +168,24 @@ static void verb_start(struct api_request *r, struct str line)
     call_start(&start->call, controller_loop(r->api->options.controller));
 }
 
-void handle_admin_verb(struct api_request *r)
+bool admin_verb_take(struct api_request *r)
 {
+    bool has_logged_in = api_principal(r)->has_logged_in;
     struct str line;
 
-    if (!api_principal(r)->has_logged_in) {
+    if (r->version != 0 || verb_request_decode(&r->body, &line) != ERR_NONE ||
+        (line.len == 0 && !has_logged_in)) {
+        return false;
+    }
+    if (!has_logged_in) {
         verb_respond(
             r, VERB_ERROR("this command needs a login, and this listener has "
                           "none: use a listener with `sasl` or `client_ca`, "
                           "or run the command on a broker's machine"));
-    } else if (r->version != 0 ||
-               verb_request_decode(&r->body, &line) != ERR_NONE) {
-        api_malformed(r);
     } else if (line.len > 0) {
         verb_start(r, line);
     } else {
         verb_wait(r);
     }
+    return true;
 }

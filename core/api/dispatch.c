@@ -168,8 +168,7 @@ void dispatch_request(void *arg, struct request *request)
     if (api->options.slow_request_ms > 0) {
         flow_measure(&r->flow, ARENA_NEW(r->arena, struct flow_times));
     }
-    if (r->key == VERB_REQUEST_KEY) {
-        handle_admin_verb(r);
+    if (r->key == VERB_REQUEST_KEY && err == ERR_NONE && admin_verb_take(r)) {
         return;
     }
     info = api_find(r->key);

@@ -30,7 +30,7 @@ void cli_catch_signals(void)
 /* The default port would ask for a login, and admin.sock does not. */
 static bool cli_connect_secured(struct client **out)
 {
-    char *folder = folder_of_secured();
+    char *folder = folder_of_secured(NULL);
     struct why why;
     bool is_open =
         folder != NULL && folder_connect(folder, out, &why) == ERR_NONE;

@@ -157,11 +157,12 @@ bool folder_is_secured(const char *folder)
                NULL, NULL, NULL) == ERR_NONE;
 }
 
-char *folder_of_secured(void)
+char *folder_of_secured(const char *config)
 {
-    struct settings_input input = {.config_path = settings_default_path(),
-                                   .machine_bytes = machine_memory_bytes(""),
-                                   .only_finds_broker = true};
+    struct settings_input input = {
+        .config_path = config != NULL ? config : settings_default_path(),
+        .machine_bytes = machine_memory_bytes(""),
+        .only_finds_broker = true};
     struct settings *settings;
     char *folder = NULL;
     char *report;

@@ -15,9 +15,9 @@ char *folder_find(const struct args *args);
 char *folder_of_profile(const struct profile *profile);
 /* Whether a broker with a login runs there, and this user may ask it. */
 bool folder_is_secured(const char *folder);
-/* The default config's folder if it is secured, else NULL; from mem_. Prints
- * nothing. */
-char *folder_of_secured(void);
+/* The config's folder if it is secured, else NULL; from mem_. Prints nothing.
+ * config: NULL is the default one. */
+char *folder_of_secured(const char *config);
 /* The folder of --data or of the config. Errors: as for folder_find(). */
 char *folder_of_config(const struct args *args);
 /* The folder of the first broker of the list that runs on this machine; from

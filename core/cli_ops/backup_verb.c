@@ -1,5 +1,6 @@
 /* backup_verb.c - `tidemark backup` and `restore`: options and output.
  * core/backup does the work. */
+#include "admin/ask.h"
 #include "backup/backup.h"
 #include "backup/restore.h"
 #include "base/mem.h"
@@ -142,6 +143,15 @@ static bool backup_read_limits(const struct args *args,
     return true;
 }
 
+/* Finds a missing right before anything is written. The broker checks the right
+ * before it refuses this incomplete request. */
+static bool backup_is_denied(const char *place, struct why *why)
+{
+    return ask_is_remote(place) &&
+           ask(place, STR_LIT("{\"verb\":\"backup.read\"}"), NULL, NULL, why) ==
+               ERR_DENIED;
+}
+
 int backup_verb(const struct args *args)
 {
     struct backup_options options = {.folder = args->operands[0],
@@ -160,6 +170,10 @@ int backup_verb(const struct args *args)
     data_folder = folder_find(args);
     if (data_folder == NULL) {
         return ARGS_FAILED;
+    }
+    if (backup_is_denied(data_folder, &why)) {
+        mem_free(data_folder);
+        return cli_failed(&why);
     }
     options.data_folder = data_folder;
     options.report = output_open(args, &out);

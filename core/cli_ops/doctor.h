@@ -37,6 +37,21 @@ struct doctor {
  * cluster: gets the id of its cluster, in the arena; null: unknown. */
 void doctor_check_server(struct doctor *doctor, struct str host, uint16_t port,
                          struct str *cluster);
+
+/* A listener with TLS or a login, of the broker on this machine. */
+struct doctor_listener {
+    struct str name;
+    struct str host; /* as advertised */
+    uint16_t port;
+    const char *trusted; /* its CA or its own certificate; NULL: no TLS */
+    bool needs_certificate;
+};
+
+/* Whether clients get as far as the login. */
+void doctor_check_listener(struct doctor *doctor,
+                           const struct doctor_listener *listener);
+/* Checks each Kafka listener of the broker of that data folder. */
+void doctor_check_listeners(struct doctor *doctor, const char *folder);
 /* Whether groups have left records out because they began at the end. folder:
  * the data folder of a broker on this machine; it is asked only if it is of the
  * cluster. False: it could not be asked. */

@@ -222,6 +222,65 @@ void doctor_check_partitioners(struct doctor *doctor, const char *folder)
     }
 }
 
+/* A listener on all addresses advertises whichever one a client has used. Null:
+ * the host is not such an address. */
+static struct str listeners_loopback(struct str host)
+{
+    if (str_eq(host, STR_LIT("0.0.0.0"))) {
+        return STR_LIT("127.0.0.1");
+    }
+    return str_eq(host, STR_LIT("::")) ? STR_LIT("::1") : STR_NULL;
+}
+
+/* A row of security.listeners */
+static void listeners_row(void *arg, const struct jsontree *row,
+                          struct str text)
+{
+    struct doctor *doctor = arg;
+    struct str ca = jsontree_member(row, "ca")->text;
+    struct str trusted = ca.len > 0 ? ca : jsontree_member(row, "cert")->text;
+    struct doctor_listener listener = {
+        .name = jsontree_member(row, "listener")->text,
+        .host = jsontree_member(row, "host")->text,
+        .port = (uint16_t)jsontree_number(row, "port"),
+        .trusted =
+            trusted.len > 0 ? arena_str(&doctor->arena, trusted).ptr : NULL,
+        .needs_certificate =
+            jsontree_member(row, "needs_certificate")->whole != 0};
+    struct str loopback = listeners_loopback(listener.host);
+    struct str cluster;
+
+    (void)text;
+    listener.host = str_is_null(loopback) ? listener.host : loopback;
+    if (!str_is_null(loopback) && ca.len == 0 && trusted.len > 0) {
+        doctor_tell(
+            doctor, "server", DOCTOR_SKIPPED,
+            arena_printf(&doctor->arena,
+                         "listener %.*s was not checked, because the "
+                         "name that its clients use is unknown",
+                         STR_ARG(listener.name)),
+            STR_LIT("set its `advertise` to a name of its certificate"));
+    } else if (str_eq(jsontree_member(row, "protocol")->text,
+                      STR_LIT("PLAINTEXT"))) {
+        doctor_check_server(doctor, listener.host, listener.port, &cluster);
+    } else {
+        doctor_check_listener(doctor, &listener);
+    }
+}
+
+void doctor_check_listeners(struct doctor *doctor, const char *folder)
+{
+    struct why why;
+
+    if (ask(folder, STR_LIT("{\"verb\":\"security.listeners\"}"), listeners_row,
+            doctor, &why)) {
+        doctor_tell(doctor, "server", DOCTOR_SKIPPED,
+                    arena_printf(&doctor->arena,
+                                 "listeners were not checked: %s", why.text),
+                    STR_NULL);
+    }
+}
+
 /* A row of live.certificates */
 static void certificates_row(void *arg, const struct jsontree *row,
                              struct str text)

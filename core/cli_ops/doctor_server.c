@@ -156,14 +156,15 @@ static bool place_ask(struct place *place, struct metadata_response *response)
 
 /* Prepares the connection for TLS and a login. The certificate must match the
  * host's name, so the connection cannot use the address that was found. */
-static void place_secure(struct place *place)
+static void place_secure(struct place *place,
+                         const struct credentials *credentials)
 {
     struct connection *connection = &place->reach.connection;
 
     connection_fini(connection);
     connection_init(connection, place->host, place->port);
     connection->stop = place->doctor->stop;
-    connection->credentials = place->doctor->credentials;
+    connection->credentials = credentials;
 }
 
 /* Looks at the place; true: a Kafka broker answers there. */
@@ -175,7 +176,7 @@ static bool place_look(struct place *place, struct metadata_response *response)
     bool is_good = place_connect(place);
 
     if (is_good && is_secure) {
-        place_secure(place);
+        place_secure(place, credentials);
     }
     is_good = is_good && (is_secure || place_is_kafka(place)) &&
               place_ask(place, response);
@@ -256,4 +257,67 @@ void doctor_check_server(struct doctor *doctor, struct str host, uint16_t port,
          i++) {
         server_check_broker(doctor, &response, &response.brokers[i]);
     }
+}
+
+/* Without a client certificate, only the handshake can be tried. */
+static enum err listener_greet(struct connection *connection,
+                               const struct doctor_listener *listener,
+                               struct why *why)
+{
+    enum err err;
+
+    if (!listener->needs_certificate) {
+        return exchange_connect(connection, why);
+    }
+    err = connection_dial(connection, why);
+    return err ? err : connection_start_tls(connection, why);
+}
+
+static void listener_look(struct place *place,
+                          const struct doctor_listener *listener)
+{
+    struct arena *arena = &place->doctor->arena;
+    struct why why = {""};
+
+    if (listener_greet(&place->reach.connection, listener, &why)) {
+        place_problem(place, arena_str(arena, str_of(why.text)),
+                      STR_LIT("check `advertise` and `tls` of this listener; "
+                              "the output of the broker may say more"));
+    } else if (place->reach.open == 0) {
+        doctor_tell(place->doctor, place->check, DOCTOR_OK,
+                    arena_printf(
+                        arena, "%.*s: %s", STR_ARG(place->subject),
+                        listener->needs_certificate
+                            ? "its certificate is valid for this address"
+                        : listener->trusted != NULL
+                            ? "a Kafka broker answers, with a valid certificate"
+                            : "a Kafka broker answers"),
+                    STR_NULL);
+    }
+}
+
+void doctor_check_listener(struct doctor *doctor,
+                           const struct doctor_listener *listener)
+{
+    const struct credentials credentials = {
+        .uses_tls = listener->trusted != NULL, .ca_file = listener->trusted};
+    struct place place = {
+        .doctor = doctor,
+        .check = "server",
+        .host = listener->host,
+        .port = listener->port,
+        .subject = arena_printf(&doctor->arena, "listener %.*s at %.*s:%u",
+                                STR_ARG(listener->name),
+                                STR_ARG(listener->host), listener->port),
+        .remedy = STR_LIT("set `advertise` of this listener to an address that "
+                          "works for clients, and restart the broker")};
+
+    place.unknown = place.remedy;
+    if (place_connect(&place)) {
+        place_secure(&place, &credentials);
+        place.reach.connection.may_probe =
+            false; /* its advice needs a profile */
+        listener_look(&place, listener);
+    }
+    doctor_reach_end(&place.reach);
 }

@@ -127,21 +127,17 @@ static bool doctor_run_secured(struct doctor *doctor, const struct args *args)
     char *folder;
     bool is_secured;
 
-    if (args_has(args, "server") ||
-        (args_has(args, "config") && !args_has(args, "data"))) {
+    if (args_has(args, "server")) {
         return false;
     }
-    folder =
-        args_has(args, "data") ? folder_of_config(args) : folder_of_secured();
+    folder = args_has(args, "data")
+                 ? folder_of_config(args)
+                 : folder_of_secured(args_value(args, "config"));
     is_secured = folder != NULL && folder_is_secured(folder) &&
                  ask(folder, STR_LIT("{\"verb\":\"cluster.quorum\"}"),
                      doctor_take_cluster, cluster, NULL) == ERR_NONE;
     if (is_secured) {
-        doctor_tell(doctor, "server", DOCTOR_SKIPPED,
-                    STR_LIT("the listeners were not checked, because they "
-                            "need TLS or a login"),
-                    STR_LIT("run `tidemark doctor --profile NAME` on a "
-                            "client's machine"));
+        doctor_check_listeners(doctor, folder);
         doctor_check_place(doctor, folder, str_of(cluster));
     }
     mem_free(folder);

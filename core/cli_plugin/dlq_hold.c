@@ -38,6 +38,13 @@ static enum err dlq_hold_ask_configs(const struct dlq_queue *queue,
     if (err) {
         return err;
     }
+    if (configs.error_code == ERR_TOPIC_AUTHORIZATION_FAILED) {
+        return why_set(why, ERR_DENIED,
+                       "checking whether \"%.*s\" is compacted needs "
+                       "describe_configs on that topic: ask for this right, or "
+                       "skip the check with --force",
+                       STR_ARG(queue->topic));
+    }
     policy = configs_value(&configs, STR_LIT("cleanup.policy"));
     retention = configs_value(&configs, STR_LIT("delete.retention.ms"));
     if (str_is_null(policy) || str_is_null(retention) ||

@@ -58,9 +58,11 @@ enum err configs_ask(struct client *client, struct str topic,
     enum err err = configs_ask_all(client, &topic, 1, arena, &response, why);
 
     describe_configs_response_result_init(out);
-    if (!err && response.results_count == 1 &&
-        response.results[0].error_code == 0) {
-        *out = response.results[0];
+    if (!err && response.results_count == 1) {
+        out->error_code = response.results[0].error_code;
+        if (out->error_code == 0) {
+            *out = response.results[0];
+        }
     }
     return err == ERR_UNSUPPORTED ? ERR_NONE : err;
 }

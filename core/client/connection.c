@@ -220,12 +220,14 @@ static enum err connection_tls_failed(struct connection *connection,
     struct why reason = {{0}};
 
     tls_explain(connection->tls, &reason);
-    return connection_lost(connection,
-                           why_set(why, ERR_DENIED,
-                                   "TLS with %s failed (profile \"%s\"): %s",
-                                   connection->address,
-                                   profile == NULL ? "" : profile, reason.text),
-                           why);
+    if (profile == NULL) {
+        (void)why_set(why, ERR_DENIED, "TLS failed: %s", reason.text);
+    } else {
+        (void)why_set(why, ERR_DENIED,
+                      "TLS with %s failed (profile \"%s\"): %s",
+                      connection->address, profile, reason.text);
+    }
+    return connection_lost(connection, ERR_DENIED, why);
 }
 
 /* Does what a call of TLS asks for. ERR_NONE: it is done, or can go on. */

@@ -4,11 +4,20 @@
 const struct api_info verb_request_info = {
     .key = VERB_REQUEST_KEY, .flexible_min = INT16_MAX, .name = "AdminVerb"};
 
+static bool verb_request_is_line(struct str line)
+{
+    const struct str verb = STR_LIT("\"verb\":");
+
+    return line.ptr[0] == '{' &&
+           memmem(line.ptr, line.len, verb.ptr, verb.len) != NULL &&
+           memchr(line.ptr, '\n', line.len) == line.ptr + line.len - 1;
+}
+
 enum err verb_request_decode(struct reader *r, struct str *line)
 {
     *line = reader_bytes(r, false);
-    if (r->failed || (line->len > 0 && memchr(line->ptr, '\n', line->len) !=
-                                           line->ptr + line->len - 1)) {
+    if (reader_finish(r) != ERR_NONE ||
+        (line->len > 0 && !verb_request_is_line(*line))) {
         return ERR_MALFORMED;
     }
     return ERR_NONE;

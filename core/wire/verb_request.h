@@ -21,7 +21,8 @@ enum { VERB_REQUEST_KEY = 10000 };
 extern const struct api_info verb_request_info;
 
 /* Reads the body of a request. line: a slice of the input.
- * Errors: ERR_MALFORMED (also for bytes that are not exactly one line). */
+ * Errors: ERR_MALFORMED (also for bytes that are not exactly one line
+ * with a "verb"). */
 MUST_USE enum err verb_request_decode(struct reader *r, struct str *line);
 
 #endif

@@ -102,6 +102,25 @@ def test_a_brokers_machine_reaches_all_leaders_without_a_login(secure):
     assert "big" in cli(secure[1], "group", "describe", "g")
 
 
+@pytest.mark.slow
+@pytest.mark.skipif(os.environ.get("OWN_NETWORK") != "1",
+                    reason="it binds all addresses")
+def test_doctor_checks_a_listener_on_all_addresses(secure, tmp_path):
+    def doctor():
+        return subprocess.run(
+            [secure[1].program, "doctor", "--data", tmp_path / "data"],
+            capture_output=True, text=True, timeout=60).stdout
+
+    with subprocess.Popen([secure[1].program, "serve", "--secure"],
+                          cwd=tmp_path) as broker:
+        try:
+            until("it has a CA", (tmp_path / "data" / "ca.crt").exists)
+            until("doctor reaches it", lambda: (
+                "127.0.0.1:9092: a Kafka broker answers, with a" in doctor()))
+        finally:
+            broker.terminate()
+
+
 def test_a_principal_travels_to_the_controller(secure):
     ada = Laptop(secure, "ada")
     secure[1].cli("topic", "create", "mine", "--data", secure[1].data)

@@ -13,7 +13,8 @@ import calls
 import clients
 from calls import verb, verb_piece
 from records import batch
-from secure import BOSS, PASSWORD, running, wait_for
+from secure import BOSS, PASSWORD, Secure, running, wait_for
+from test_tls import issue
 from wire import Closed, Connection
 
 pytestmark = pytest.mark.ours
@@ -95,6 +96,18 @@ def test_no_verb_is_served_without_a_login(secure, raw):
             verb(early, name, **ABOUT)
 
 
+LINE = b'{"verb":"help"}\n'
+
+
+@pytest.mark.parametrize("version, body", [
+    (0, b""), (0, bytes(4)), (0, bytes(20)), (0, b"\0\0\0\2x\n"),
+    (1, b"\0\0\0\x10" + LINE), (0, b"\0\0\0\x10" + LINE + b"x")])
+def test_another_request_with_our_key_closes_the_connection(raw, version, body):
+    frame = struct.pack(">hhih", 10000, version, 7, -1) + body
+    raw.socket.sendall(struct.pack(">i", len(frame)) + frame)
+    assert raw.ended()
+
+
 def assert_all_denied(secure):
     with secure.connect("nobody") as nobody:
         for name, right in declared(secure).items():
@@ -127,8 +140,10 @@ def test_alter_on_the_cluster_shows_no_stored_bytes_or_key(secure, tmp_path):
     with secure.connect("admin") as admin:
         for name in SUPERUSER:
             assert is_denied(verb(admin, name, **ABOUT)), name
-    assert "not a superuser" in remote(
-        secure, "admin", "backup", tmp_path / "b", code=1)
+    for user in ("admin", "nobody"):
+        assert "not a superuser" in remote(
+            secure, user, "backup", tmp_path / "b", code=1)
+    assert not (tmp_path / "b").exists()
     assert "controller" in remote(secure, "admin", "cluster", "status")
     assert "needs alter on the cluster" in remote(
         secure, "nobody", "cluster", "status", code=1)
@@ -167,6 +182,10 @@ def test_group_commands_need_the_rights_of_kafkas_requests(secure, topic):
                     {"topic": topic, "offsets": [[0, 1, None]]}]}]))
         assert 'delete on group "g"' in group("delete", "g", code=1)
         secure.run("acl", "allow", "User:ada", "delete", "--group", "g")
+        with secure.connect("ada") as ada:
+            # Each entry would get a copy of the group's hidden offsets.
+            assert "each group only once" in verb(ada, "group.delete", groups=[
+                {"group": "g", "topics": []}] * 2)[0]["error"]
         assert "hidden" not in group("delete", "g")
         assert calls.committed(boss, "g") == {}
 
@@ -199,6 +218,28 @@ def test_the_preview_of_a_rollback_reads_records_remotely(secure, tmp_path):
         secure, BOSS, "plugin", "rollback", "v", "--dry-run")
     assert "100 %" not in remote(
         secure, "admin", "plugin", "rollback", "v", "--dry-run")
+
+
+@pytest.mark.slow
+def test_dlq_replay_names_its_missing_right(secure, tmp_path):
+    (tmp_path / "plugins").mkdir()
+    (tmp_path / "plugins" / "no.lua").write_text(
+        'return { api = 1, on_produce = function() '
+        'return tm.reject("no") end }')
+    (tmp_path / "config.lua").write_text(
+        'topics = { d = { serializers = { '
+        '{ "no", on_error = "dead_letter" } } } }')
+    secure.run("apply", "--yes", "--config", tmp_path / "config.lua")
+    secure.run("produce", "d", data="x\n")
+    secure.add_user("support", "--write", "d", "--read", "d.dlq",
+                    "--group", "tidemark.dlq.d")
+    wait_for(lambda: "reason" in remote(secure, "support", "dlq", "show", "d"))
+    assert "needs describe_configs" in remote(
+        secure, "support", "dlq", "replay", "d", code=1)
+    secure.run("acl", "allow", "User:support", "describe_configs",
+               "--topic", "d")
+    assert "1 failed again" in remote(
+        secure, "support", "dlq", "replay", "d", code=1)
 
 
 @pytest.mark.parametrize("command", [
@@ -282,10 +323,25 @@ def test_connect_makes_a_kafka_connection_of_a_superuser(secure):
 
 def test_commands_need_no_login_on_the_brokers_machine(secure, topic):
     """tests/cluster has the same without --data, in a network of its own."""
-    assert "listeners were not checked" in secure.run("doctor")
+    assert (f"{secure.bootstrap}: a Kafka broker answers, with a valid "
+            "certificate") in secure.run("doctor")
     secure.run("topic", "create", topic)
     secure.run("produce", topic, data="hello\n")
     assert secure.run("consume", topic, "--to", "end") == "hello\n"
+
+
+@pytest.mark.slow
+def test_doctor_checks_own_certificates_without_a_login(start_broker, tmp_path):
+    issue(tmp_path, "ca", is_ca=True)
+    issue(tmp_path, "good", "ca", names="IP:127.0.0.1")
+    issue(tmp_path, "bad", "ca", names="DNS:elsewhere")
+    for name, code, says in (("good", 0, "its certificate is valid for"),
+                             ("bad", 1, 'is not for "127.0.0.1"')):
+        secure = Secure(start_broker(**{
+            "listeners.1.tls.cert": tmp_path / f"{name}.crt",
+            "listeners.1.tls.key": f"file:{tmp_path}/{name}.key",
+            "listeners.1.tls.client_ca": tmp_path / "ca.crt"}))
+        assert says in secure.run("doctor", code=code)
 
 
 def test_a_broker_without_a_login_is_not_chosen_by_its_folder(data_dir):
