@@ -131,10 +131,9 @@ static void declared_add(struct declared_builder *builder, struct str topic,
 
     if (old != NULL && (fingerprint == 0 || fingerprint == old->fingerprint)) {
         entry = *old;
-    } else if (old != NULL && old->fingerprint == DECLARED_AWAY) {
-        entry.since = old->since;
     } else if (old == NULL ? builder->before->is_known
-                           : old->fingerprint != 0 || is_source) {
+                           : old->fingerprint != DECLARED_AWAY &&
+                                 (old->fingerprint != 0 || is_source)) {
         entry.since = builder->index;
     } else if (old != NULL) {
         entry.since = old->since;

@@ -209,7 +209,7 @@ def test_a_second_list_does_not_drop_the_first(tmp_path):
         assert re.match(r"team.lua:1: security\S+ is given twice .* first at "
                         r"config.lua:\d: join them", check(second)), second
     for second in (f"table.insert(security.acls, {ALTER})",
-                   f"security.acls = {{ {ALTER}, table.unpack(security.acls) }}",
+                   f"security.acls = {{ {READ}, table.unpack(security.acls) }}",
                    "security = { users = { new = {} } }"):
         assert check(second) == ""
 
