@@ -145,21 +145,26 @@ static bool server_stamp(struct tls_server *server)
     return has_changed;
 }
 
+/* After a failure it also reads unchanged files, because the cause may have
+ * passed: no descriptor was free, for example. */
 static void server_reload(struct tls_server *server, int64_t now_ms)
 {
     struct server_files files;
+    bool has_changed;
 
     if (now_ms > server->looked_ms - LOOK_MS &&
         now_ms < server->looked_ms + LOOK_MS) {
         return;
     }
     server->looked_ms = now_ms;
-    if (!server_stamp(server)) {
+    has_changed = server_stamp(server);
+    if (!has_changed && server->broken.text[0] == '\0') {
         return;
     }
     if (server_read(server->config, &files, &server->broken)) {
-        trace(TRACE_WARN, "listener %s keeps its old TLS files: %s",
-              server->name, server->broken.text);
+        trace(has_changed ? TRACE_WARN : TRACE_DEBUG,
+              "listener %s keeps its old TLS files: %s", server->name,
+              server->broken.text);
         return;
     }
     server_forget(server);

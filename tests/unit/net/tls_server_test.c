@@ -7,6 +7,7 @@
 
 #include <arpa/inet.h>
 #include <openssl/x509v3.h>
+#include <sys/resource.h>
 
 enum { DAY_MS = 86400 * 1000 };
 
@@ -192,6 +193,29 @@ static void files_are_taken_only_as_a_whole_pair(void **state)
     tls_world_close(&t);
 }
 
+static void files_are_read_again_after_a_passing_error(void **state)
+{
+    struct tls_world t;
+    struct tls_pair pair;
+    struct rlimit limit;
+    struct why broken;
+
+    tls_world_open(&t);
+    pair = issue(&t, "old");
+    assert_false(use_files(&t, pair.certificate, pair.key, NULL));
+    pair = issue(&t, "next");
+    tls_world_write(&t, "a.crt", pair.certificate);
+    tls_world_write(&t, "a.key", pair.key);
+    getrlimit(RLIMIT_NOFILE, &limit);
+    setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, limit.rlim_max});
+    broken = tls_server_state(t.server, t.now_ms).broken;
+    setrlimit(RLIMIT_NOFILE, &limit);
+    assert_string_not_equal(broken.text, "");
+    t.now_ms += 1000;
+    assert_true(accepts(&t, "next", "127.0.0.1"));
+    tls_world_close(&t);
+}
+
 static void a_certificate_is_due_before_it_ends(void **state)
 {
     struct tls_world t;
@@ -349,6 +373,7 @@ int main(void)
         cmocka_unit_test(a_handshake_renews_the_certificate),
         cmocka_unit_test(without_its_ca_a_server_accepts_nobody),
         cmocka_unit_test(files_are_taken_only_as_a_whole_pair),
+        cmocka_unit_test(files_are_read_again_after_a_passing_error),
         cmocka_unit_test(a_certificate_is_due_before_it_ends),
         cmocka_unit_test(files_may_have_unusual_forms),
         cmocka_unit_test(bad_files_are_named),
