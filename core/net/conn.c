@@ -413,6 +413,9 @@ static void conn_name(struct conn *conn)
     getsockname(conn->fd, (struct sockaddr *)&conn->local, &local_bytes);
     getpeername(conn->fd, (struct sockaddr *)&peer, &peer_bytes);
     conn->is_local = peers_is_loopback(&peer);
+    if (!conn->is_counted) {
+        (void)!peers_key_of(&peer, &conn->peer_key);
+    }
     peers_print(&peer, conn->peer);
 }
 

@@ -4,9 +4,13 @@
  * Invariant: net_loop->newcomers is sorted by opened_ms. */
 #include "net/net_private.h"
 
+#include "base/must.h"
+
 enum {
     NEWCOMERS_MAX = 1024, /* of all loops */
     LOOP_NEWCOMERS_MIN = 32,
+    /* A handshake or a login is slow after this part of its time limit. */
+    SLOW_PART = 6,
 };
 
 /* Each may hold one block. Together they leave most of the budget to others. */
@@ -19,29 +23,49 @@ static uint32_t newcomer_limit(const struct net *net)
     return MAX((uint32_t)all / net->loops_count, (uint32_t)LOOP_NEWCOMERS_MIN);
 }
 
-/* The oldest one of the same address, so that a flood from one machine pushes
- * out only its own connections. Otherwise the oldest of all. */
-static struct conn *newcomer_choose_victim(const struct conn *conn)
+/* It has sent nothing, or is slow. One that waits for the broker is neither. */
+static bool newcomer_is_stalled(const struct conn *conn)
 {
-    struct list *newcomers = &conn->net_loop->newcomers;
+    if (conn->running > 0 || !list_is_empty(&conn->handshake_node)) {
+        return false;
+    }
+    return (conn->tls == NULL && conn->request_count == 0) ||
+           conn_now(conn) - conn->stage_begun_ms >=
+               conn_options(conn)->limits.half_frame_ms / SLOW_PART;
+}
 
-    list_each(node, newcomers)
+/* The oldest newcomer that is stalled, or whose address has far more of them
+ * than conn's. An address never displaces one that has fewer. Otherwise conn
+ * itself: if each arrival of a rush ended a running login, none would finish.
+ */
+static struct conn *newcomer_choose_victim(struct conn *conn)
+{
+    uint32_t own = *conn->peer_newcomers - 1;
+
+    list_each(node, &conn->net_loop->newcomers)
     {
         struct conn *other = container_of(node, struct conn, newcomer_node);
+        uint32_t count = *other->peer_newcomers;
 
-        if (memcmp(&other->peer_key, &conn->peer_key, sizeof(conn->peer_key)) ==
-            0) {
+        if (count > 2 * (own + 1) ||
+            (count >= own && newcomer_is_stalled(other))) {
             return other;
         }
     }
-    return container_of(newcomers->next, struct conn, newcomer_node);
+    return conn;
 }
 
 void conn_newcomer_add(struct conn *conn)
 {
     struct net_loop *net_loop = conn->net_loop;
+    struct peers *peers = &net_loop->newcomer_peers;
 
-    if (net_loop->newcomers_count >= newcomer_limit(net_loop->net)) {
+    must(peers_add(peers, &conn->peer_key, UINT32_MAX));
+    conn->peer_newcomers = peers_count(peers, &conn->peer_key);
+    conn->stage_begun_ms = conn->opened_ms;
+    conn->is_newcomer = true;
+    list_push(&net_loop->newcomers, &conn->newcomer_node);
+    if (++net_loop->newcomers_count > newcomer_limit(net_loop->net)) {
         struct conn *victim = newcomer_choose_victim(conn);
 
         trace_gated(&net_loop->refusals, conn_now(conn), REFUSALS_A_SECOND,
@@ -50,9 +74,6 @@ void conn_newcomer_add(struct conn *conn)
                     victim->peer);
         conn_close(victim);
     }
-    conn->is_newcomer = true;
-    net_loop->newcomers_count++;
-    list_push(&net_loop->newcomers, &conn->newcomer_node);
 }
 
 void conn_admit(struct conn *conn)
@@ -61,6 +82,7 @@ void conn_admit(struct conn *conn)
         conn->is_newcomer = false;
         conn->net_loop->newcomers_count--;
         list_remove(&conn->newcomer_node);
+        peers_remove(&conn->net_loop->newcomer_peers, &conn->peer_key);
     }
 }
 

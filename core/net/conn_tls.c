@@ -58,6 +58,7 @@ static void conn_tls_finish_handshake(struct conn *conn)
         return;
     }
     conn->is_in_handshake = false;
+    conn->stage_begun_ms = conn_now(conn);
     if (!conn->guard->has_sasl) {
         conn_admit(conn);
     }
@@ -70,12 +71,15 @@ void conn_tls_step(struct list *node)
     enum tls_status status;
     struct why why;
 
-    if (conn->tls == NULL &&
-        tls_server_accept(conn->guard->tls, conn->fd, &conn->local,
-                          env_wall_ms(conn->net_loop->env), &conn->tls, &why)) {
-        conn_log_closing(conn, &why);
-        conn_close(conn);
-        return;
+    if (conn->tls == NULL) {
+        conn->stage_begun_ms = conn_now(conn);
+        if (tls_server_accept(conn->guard->tls, conn->fd, &conn->local,
+                              env_wall_ms(conn->net_loop->env), &conn->tls,
+                              &why)) {
+            conn_log_closing(conn, &why);
+            conn_close(conn);
+            return;
+        }
     }
     must(conn->tls != NULL);
     status = tls_handshake(conn->tls);

@@ -385,6 +385,7 @@ static void net_loop_maybe_drained(struct net_loop *net_loop)
     env_timer_stop(net_loop->env, &net_loop->reaper);
     env_timer_stop(net_loop->env, &net_loop->grace);
     tls_queue_fini(&net_loop->handshakes);
+    peers_fini(&net_loop->newcomer_peers);
     block_pool_fini(&net_loop->pool);
     roster_fini(&net_loop->roster);
     net_loop->drained_mail.deliver = net_drained;

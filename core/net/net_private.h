@@ -28,6 +28,7 @@ struct net_loop {
     struct list dirty;     /* those with something to send or to start */
     struct list newcomers; /* the oldest first */
     uint32_t newcomers_count;
+    struct peers newcomer_peers;
     struct tls_queue handshakes;
     struct env_task flush;      /* of dirty, at the end of the turn */
     struct env_timer reaper;    /* at the first moment when one may be due */
@@ -116,6 +117,8 @@ struct conn {
     struct env_timer unmute;
     bool is_muted;
     struct list newcomer_node;
+    const uint32_t *peer_newcomers; /* of its address, while it is one */
+    int64_t stage_begun_ms;        /* of its handshake, and then of its login */
     struct list handshake_node;    /* in net_loop->handshakes */
     const struct net_guard *guard; /* of its listener */
     uint32_t
@@ -199,7 +202,7 @@ ssize_t conn_tls_send(struct conn *conn);
 /* Before the socket is closed. */
 void conn_tls_free(struct conn *conn);
 
-/* conn_newcomer.c. May close another newcomer to make room. */
+/* conn_newcomer.c. If there are too many, it closes one, perhaps this one. */
 void conn_newcomer_add(struct conn *conn);
 /* When the time of the oldest newcomer ends; INT64_MAX: there is none. */
 int64_t conn_newcomer_due_ms(const struct net_loop *net_loop);

@@ -104,6 +104,15 @@ bool peers_add(struct peers *peers, const struct peer_key *key, uint32_t limit)
     return true;
 }
 
+const uint32_t *peers_count(const struct peers *peers,
+                            const struct peer_key *key)
+{
+    const struct peer *peer = map_find(&peers->by_key, peers_bytes(key));
+
+    must(peer != NULL);
+    return &peer->count;
+}
+
 void peers_remove(struct peers *peers, const struct peer_key *key)
 {
     struct peer *peer = map_find(&peers->by_key, peers_bytes(key));

@@ -1,8 +1,8 @@
 /* peers.h - how many connections each address has, for
- * limits.connections_per_ip.
+ * limits.connections_per_ip and the limit of newcomers.
  *
- * Loopback is not counted: everybody on a machine shares it. Belongs to loop 0,
- * which accepts. Zero is valid. */
+ * That limit does not count loopback: everybody on a machine shares it. A table
+ * belongs to one loop. Zero is valid. */
 #ifndef NET_PEERS_H
 #define NET_PEERS_H
 
@@ -37,6 +37,10 @@ void peers_print_host(const struct sockaddr_storage *address,
 /* One more of key; false, and nothing counted, when limit are there. */
 MUST_USE bool peers_add(struct peers *peers, const struct peer_key *key,
                         uint32_t limit);
+/* The count of a key that was added. It stays current, and is valid until its
+ * last connection is removed. */
+const uint32_t *peers_count(const struct peers *peers,
+                            const struct peer_key *key);
 /* One less; it was added. */
 void peers_remove(struct peers *peers, const struct peer_key *key);
 /* All must have been removed. */

@@ -12,8 +12,9 @@
 #include <stdatomic.h>
 
 enum {
-    CHECKS_MAX = 1024,
-    CHECKS_OF_ADDRESS_MAX = 256,
+    CHECKS_MAX = 4096,
+    /* Enough for all clients that net/ lets log in at a time. */
+    CHECKS_OF_ADDRESS_MAX = 1024,
     CHECKS_BUCKETS = 256, /* addresses with one hash share their limit */
 };
 

@@ -89,6 +89,13 @@ uint16_t fixture_port(void)
 
 int fixture_dial(uint16_t port)
 {
+    return fixture_dial_from(1, port);
+}
+
+int fixture_dial_from(uint8_t host, uint16_t port)
+{
+    struct sockaddr_in own = {.sin_family = AF_INET,
+                              .sin_addr = {htonl(INADDR_LOOPBACK - 1 + host)}};
     struct sockaddr_in address = {.sin_family = AF_INET,
                                   .sin_port = htons(port),
                                   .sin_addr = {htonl(INADDR_LOOPBACK)}};
@@ -97,6 +104,7 @@ int fixture_dial(uint16_t port)
     int one = 1;
 
     must(fd >= 0);
+    must(host == 1 || bind(fd, (struct sockaddr *)&own, sizeof(own)) == 0);
     must(connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0);
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));

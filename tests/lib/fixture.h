@@ -33,6 +33,8 @@ uint16_t fixture_port(void);
 /* A client's socket, connected to a port of 127.0.0.1; a read that waits for
  * long fails. */
 int fixture_dial(uint16_t port);
+/* The same, from the address 127.0.0.host. */
+int fixture_dial_from(uint8_t host, uint16_t port);
 /* Sends all of it; false when the other side is gone. */
 bool fixture_send(int fd, const void *bytes, size_t count);
 /* Reads so much; false at the end of the stream, aborts when nothing comes. */

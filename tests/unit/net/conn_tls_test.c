@@ -189,6 +189,94 @@ static void silent_newcomers_make_room_for_others(void **state)
     tls_world_close(&t);
 }
 
+enum { PLACES = 16 * MIB / 4 / BLOCK_BYTES_MIN };
+
+/* Takes all places for newcomers with clients that have sent one frame. */
+static void crowd_open(struct net_world *w, int fds[PLACES], char kind,
+                       uint32_t seconds)
+{
+    uint8_t frame[9];
+
+    *w = world_init();
+    w->guard.has_sasl = true;
+    w->options.limits.half_frame_ms = seconds * 1000;
+    world_open(w, 1, 16 * MIB);
+    for (int i = 0; i < PLACES; i++) {
+        fds[i] = client_open(w);
+        client_send(fds[i], frame, client_frame(frame, kind, 1, 5));
+    }
+    assert_true(world_reaches(&w->started, PLACES));
+}
+
+static void crowd_close(struct net_world *w, const int fds[PLACES])
+{
+    world_release(w);
+    for (int i = 0; i < PLACES; i++) {
+        close(fds[i]);
+    }
+    world_close(w);
+}
+
+static bool is_answered(int fd)
+{
+    uint8_t frame[9];
+
+    return fixture_send(fd, frame, client_frame(frame, 'e', 2, 5)) &&
+           client_number(fd) == 2;
+}
+
+static void a_rush_does_not_end_running_logins(void **state)
+{
+    struct net_world w;
+    int crowd[PLACES];
+    int late;
+
+    crowd_open(&w, crowd, 'l', 600);
+    late = client_open(&w);
+    assert_false(is_answered(late));
+    close(late);
+    world_release(&w);
+    for (int i = 0; i < PLACES; i++) {
+        assert_int_equal(client_number(crowd[i]), 1);
+    }
+    crowd_close(&w, crowd);
+}
+
+static void a_crowd_makes_room_for_another_address(void **state)
+{
+    struct net_world w;
+    int crowd[PLACES];
+    int others[10];
+
+    crowd_open(&w, crowd, 'l', 600);
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
+        others[i] = fixture_dial_from(2, w.port);
+    }
+    for (size_t i = ARRAY_COUNT(others); i-- > 0;) {
+        assert_true(is_answered(others[i]));
+        close(others[i]);
+    }
+    crowd_close(&w, crowd);
+}
+
+static void stalled_logins_make_room(void **state)
+{
+    struct net_world w;
+    int crowd[PLACES];
+    bool is_in = false;
+
+    crowd_open(&w, crowd, 'e', 6);
+    for (int i = 0; !is_in; i++) {
+        int late = client_open(&w);
+
+        assert_true(i < 40);
+        is_in = is_answered(late);
+        close(late);
+        world_sleep_ms(100);
+    }
+    crowd_close(&w, crowd);
+}
+
 static void a_newcomer_has_little_time_however_busy(void **state)
 {
     struct net_world w = world_init();
@@ -245,6 +333,9 @@ int main(void)
         cmocka_unit_test(frames_behind_a_held_one_are_not_forgotten),
         cmocka_unit_test(ranges_of_files_reach_a_late_reader),
         cmocka_unit_test(silent_newcomers_make_room_for_others),
+        cmocka_unit_test(a_rush_does_not_end_running_logins),
+        cmocka_unit_test(a_crowd_makes_room_for_another_address),
+        cmocka_unit_test(stalled_logins_make_room),
         cmocka_unit_test(a_newcomer_has_little_time_however_busy),
         cmocka_unit_test(only_a_login_allows_large_frames),
     };

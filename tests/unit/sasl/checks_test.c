@@ -64,6 +64,7 @@ static void flood(void *arg)
 
 static void a_flood_is_bounded_and_delays_nobody_else(void **state)
 {
+    assert_true(FLOOD >= 1000); /* the default of limits.connections_per_ip */
     sem_init(&world.released, 0, 0);
     assert_int_equal(loops_open(1, 1, &world.loops, NULL), ERR_NONE);
     loops_run(world.loops, flood, NULL);
