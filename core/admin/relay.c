@@ -194,11 +194,10 @@ void relay_start(struct admin_call *call, struct str line)
         .barrier = {.controller = controller, .done = relay_caught_up}};
     call->own = relay;
     call->names_broker = controller_is_clustered(controller);
-    if (relay->scope == ADMIN_UNRELAYED) {
-        call->verb->run(call);
-    } else if (broker != NULL) {
+    if (broker != NULL && relay->scope != ADMIN_UNRELAYED) {
         relay_to_named(relay, broker);
-    } else if (relay->scope == ADMIN_HERE || !call->names_broker) {
+    } else if (relay->scope == ADMIN_UNRELAYED || relay->scope == ADMIN_HERE ||
+               !call->names_broker) {
         call->verb->run(call);
     } else if (relay->scope == ADMIN_CONTROLLER) {
         controller_catch_up(&relay->barrier);
