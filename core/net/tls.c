@@ -20,7 +20,7 @@ enum {
     RECORD_BYTES = 17 * 1024, /* a full one, with its header and tag */
     BUFFER_BYTES = TLS_WRITE_BYTES_MAX + 1024,
     /* Key updates and alerts cost time and carry no data. A peer may cause so
-     * many steps, and one more for each MiB of data. */
+     * many steps, and one more for each KiB of data. */
     CHATTER_MAX = 64,
 };
 
@@ -81,7 +81,7 @@ static int tls_bio_read(BIO *bio, char *into, size_t capacity, size_t *count)
 
     BIO_clear_retry_flags(bio);
     *count = 0;
-    if (tls->chatter > CHATTER_MAX + (tls->data_bytes >> 20)) {
+    if (tls->chatter > CHATTER_MAX + (tls->data_bytes >> 10)) {
         return 0;
     }
     *count = MIN(capacity, records_count(&tls->in));

@@ -291,8 +291,11 @@ static void bad_files_are_named(void **state)
     tls_world_close(&t);
 }
 
-static void endless_key_updates_end_the_connection(void **state)
+/* Gives the number of key updates, each with so many bytes of data, until the
+ * server ends the connection; at most 1000. */
+static int count_key_updates(size_t bytes)
 {
+    static char data[8192];
     enum tls_status status = TLS_DONE;
     struct tls_world t;
     struct ends ends;
@@ -302,18 +305,22 @@ static void endless_key_updates_end_the_connection(void **state)
     ends = shake(&t, "localhost", "127.0.0.1");
     for (; status == TLS_DONE && updates < 1000; updates++) {
         size_t count;
-        char byte;
 
         assert_true(
             SSL_key_update(ends.client->ssl, SSL_KEY_UPDATE_NOT_REQUESTED));
-        assert_int_equal(tls_write(ends.client, "a", 1), TLS_DONE);
+        assert_int_equal(tls_write(ends.client, data, bytes), TLS_DONE);
         carry(ends.client, ends.server);
-        status = tls_read(ends.server, &byte, 1, &count);
+        status = tls_read(ends.server, data, bytes, &count);
     }
-    assert_int_equal(status, TLS_FAILED);
-    assert_in_range(updates, 10, 100);
     part(ends);
     tls_world_close(&t);
+    return updates;
+}
+
+static void endless_key_updates_end_the_connection(void **state)
+{
+    assert_in_range(count_key_updates(1), 10, 100);
+    assert_int_equal(count_key_updates(8192), 1000);
 }
 
 /* subject: names and values in turn, up to a NULL. expected: NULL: refused. */
