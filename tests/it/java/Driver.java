@@ -1,6 +1,11 @@
 import java.io.BufferedReader;
+import java.io.IOException;
 import java.io.InputStreamReader;
+import java.io.Reader;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -85,8 +90,22 @@ public final class Driver {
         return field.equals("-") ? null : Base64.getDecoder().decode(field);
     }
 
+    /** The properties in the file that IT_LOGIN names, if it is set. */
+    private static Properties login() {
+        Properties login = new Properties();
+        String path = System.getenv("IT_LOGIN");
+        if (path != null) {
+            try (Reader file = Files.newBufferedReader(Path.of(path))) {
+                login.load(file);
+            } catch (IOException error) {
+                throw new UncheckedIOException(error);
+            }
+        }
+        return login;
+    }
+
     private Properties settings() {
-        Properties settings = new Properties();
+        Properties settings = login();
         settings.put("bootstrap.servers", args.get(1));
         options.forEach((name, value) -> {
             if (NAMES.containsKey(name)) {

@@ -26,6 +26,7 @@ var codecs = map[string]kgo.CompressionCodec{
 }
 
 func connect(bootstrap string, options ...kgo.Opt) (*kgo.Client, error) {
+	options = append(options, loginOptions()...)
 	return kgo.NewClient(append(options, kgo.SeedBrokers(bootstrap))...)
 }
 

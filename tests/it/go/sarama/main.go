@@ -14,7 +14,7 @@ import (
 )
 
 func produce(bootstrap, topic string, records []lines.Record, options lines.Options) error {
-	config := sarama.NewConfig()
+	config := newConfig()
 	config.Producer.Return.Successes = true // or a SyncProducer is refused
 	if codec, found := options["codec"]; found {
 		if err := config.Producer.Compression.UnmarshalText([]byte(codec)); err != nil {
@@ -87,7 +87,7 @@ func read(client sarama.Client, topic string, partitions []int32, offset int64, 
 }
 
 func consume(bootstrap, topic string, count int) error {
-	client, err := sarama.NewClient([]string{bootstrap}, sarama.NewConfig())
+	client, err := sarama.NewClient([]string{bootstrap}, newConfig())
 	if err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func (m *member) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.
 }
 
 func group(bootstrap, topic, name string, options lines.Options) error {
-	config := sarama.NewConfig()
+	config := newConfig()
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	config.Consumer.Offsets.AutoCommit.Enable = false
 	if ms := options.Number("session_ms", 0); ms > 0 {
@@ -172,7 +172,7 @@ func group(bootstrap, topic, name string, options lines.Options) error {
 }
 
 func offsets(bootstrap, topic string, partition int32, timestamp int64) error {
-	client, err := sarama.NewClient([]string{bootstrap}, sarama.NewConfig())
+	client, err := sarama.NewClient([]string{bootstrap}, newConfig())
 	if err != nil {
 		return err
 	}
@@ -192,7 +192,7 @@ func offsets(bootstrap, topic string, partition int32, timestamp int64) error {
 }
 
 func admin(bootstrap, what, topic string, rest []string) error {
-	admin, err := sarama.NewClusterAdmin([]string{bootstrap}, sarama.NewConfig())
+	admin, err := sarama.NewClusterAdmin([]string{bootstrap}, newConfig())
 	if err != nil {
 		return err
 	}
@@ -225,7 +225,7 @@ func admin(bootstrap, what, topic string, rest []string) error {
 }
 
 func cluster(bootstrap, topic string, offset int64) error {
-	admin, err := sarama.NewClusterAdmin([]string{bootstrap}, sarama.NewConfig())
+	admin, err := sarama.NewClusterAdmin([]string{bootstrap}, newConfig())
 	if err != nil {
 		return err
 	}
