@@ -6,6 +6,7 @@
 #include "broker/serve.h"
 #include "base/mem.h"
 #include "broker/broker.h"
+#include "cli/cli_options.h"
 #include "meta/db.h"
 #include "run/installed.h"
 #include "settings/settings.h"
@@ -109,6 +110,12 @@ static int serve_run(const struct args *args)
     struct settings *settings;
     int code;
 
+    /* A profile chooses no config, but somebody may expect that. */
+    if (args_has(args, "profile")) {
+        fputs("warning: --profile is ignored: a broker takes its settings from "
+              "--config\n",
+              stderr);
+    }
     if (serve_settings(args, "nothing was started", &input, &settings)) {
         return ARGS_FAILED;
     }
@@ -168,10 +175,12 @@ static const struct args_option serve_options[] = {
     {"secure", NULL,
      "gives tls = \"auto\" and sasl = true to each Kafka listener\n"
      "without these keys; by default listens on 0.0.0.0:9092"},
+    CLI_IGNORED_PROFILE,
 };
 
 static const struct args_option serve_list_options[] = {
     {"markdown", NULL, "as the page core/docs/settings.md"},
+    CLI_IGNORED_PROFILE,
 };
 
 static const struct args_command serve_table[] = {

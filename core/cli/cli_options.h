@@ -49,6 +49,13 @@
             "refused: this command works only on local files"                  \
     }
 
+/* Of commands that only check, print or write local files, so that a wrapper
+ * can pass --profile to every command. */
+#define CLI_IGNORED_PROFILE                                                    \
+    {                                                                          \
+        "profile", "PROFILE", "ignored: this command asks no broker"           \
+    }
+
 /* Of commands that show what they would change, and ask. */
 #define CLI_CHANGE                                                             \
     {"dry-run", NULL, "only show what would change"},                          \

@@ -157,7 +157,14 @@ bool folder_is_secured(const char *folder)
                NULL, NULL, NULL) == ERR_NONE;
 }
 
-char *folder_of_secured(const char *config)
+static bool folder_is_running(const char *folder)
+{
+    return ask(folder, STR_LIT("{\"verb\":\"cluster.quorum\"}"), NULL, NULL,
+               NULL) == ERR_NONE;
+}
+
+static char *folder_of_config_if(const char *config,
+                                 bool (*fits)(const char *folder))
 {
     struct settings_input input = {
         .config_path = config != NULL ? config : settings_default_path(),
@@ -168,13 +175,23 @@ char *folder_of_secured(const char *config)
     char *report;
 
     if (settings_load(&input, &settings, &report) == ERR_NONE) {
-        if (folder_is_secured(settings->node.data_dir)) {
+        if (fits(settings->node.data_dir)) {
             folder = mem_dupz(settings->node.data_dir);
         }
         settings_free(settings);
     }
     mem_free(report);
     return folder;
+}
+
+char *folder_of_secured(const char *config)
+{
+    return folder_of_config_if(config, folder_is_secured);
+}
+
+char *folder_of_running(const char *config)
+{
+    return folder_of_config_if(config, folder_is_running);
 }
 
 char *folder_of_profile(const struct profile *profile)

@@ -18,6 +18,8 @@ bool folder_is_secured(const char *folder);
 /* The config's folder if it is secured, else NULL; from mem_. Prints nothing.
  * config: NULL is the default one. */
 char *folder_of_secured(const char *config);
+/* The same if any broker runs there. */
+char *folder_of_running(const char *config);
 /* The folder of --data or of the config. Errors: as for folder_find(). */
 char *folder_of_config(const struct args *args);
 /* The folder of the first broker of the list that runs on this machine; from

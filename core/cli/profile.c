@@ -1,7 +1,9 @@
 /* profile.c - see profile.h. */
 #include "cli/profile.h"
 
+#include "base/mem.h"
 #include "cli/cli_private.h"
+#include "cli/folder.h"
 #include "cli/profile_file.h"
 #include "client/client_topic.h"
 
@@ -69,19 +71,69 @@ static enum err profile_load(const char *name, struct arena *arena,
         return err;
     }
     *out = profile_file_find(&file, name == NULL ? file.current : name, why);
-    return *out == NULL ? ERR_NOT_FOUND : ERR_NONE;
+    if (*out == NULL && name == NULL) {
+        return why_set(why, ERR_NOT_FOUND,
+                       "the default profile \"%s\" does not exist: choose "
+                       "another with `tidemark profile use`, or none with "
+                       "`tidemark profile use --none`",
+                       file.current);
+    }
+    if (*out == NULL) {
+        return ERR_NOT_FOUND;
+    }
+    profile_file_warn_exposed(&file, arena);
+    return ERR_NONE;
 }
 
-/* A default is easy to forget, and may be the production cluster. */
-static void profile_announce(const struct profile *profile)
+/* Like args_value(), for an option that only some commands have. */
+static const struct args_given *profile_find_given(const struct args *args,
+                                                   const char *option)
+{
+    for (size_t i = args->given_count; i > 0; i--) {
+        if (strcmp(args->given[i - 1].option->name, option) == 0) {
+            return &args->given[i - 1];
+        }
+    }
+    return NULL;
+}
+
+/* A default is easy to forget, and may be the production cluster.
+ * is_saved: it is that of `profile use`, which no script shows. */
+static int profile_announce(const struct args *args,
+                            const struct profile *profile, bool is_saved)
 {
     static bool is_announced;
+    const struct args_given *config = profile_find_given(args, "config");
+    char *folder = NULL;
+    int code = ARGS_DONE;
 
-    if (!is_announced && isatty(STDERR_FILENO)) {
+    if (is_announced) {
+        return ARGS_DONE;
+    }
+    if (is_saved && !args_has(args, "server")) {
+        folder = folder_of_running(config == NULL ? NULL : config->value);
+    }
+    if (folder != NULL && profile_find_given(args, "yes") != NULL) {
+        struct why why;
+
+        (void)why_set(&why, ERR_INVALID,
+                      "nothing was changed: this could mean the default "
+                      "profile \"%s\" (%s) or the broker on this machine: pass "
+                      "--profile %s or --data %s",
+                      profile->name, profile->servers, profile->name, folder);
+        code = cli_failed(&why);
+    } else if (folder != NULL) {
+        fprintf(stderr,
+                "using profile \"%s\" (%s); for the broker on this machine, "
+                "pass --data %s\n",
+                profile->name, profile->servers, folder);
+    } else if (isatty(STDERR_FILENO)) {
         fprintf(stderr, "using profile \"%s\" (%s)\n", profile->name,
                 profile->servers);
     }
-    is_announced = true;
+    is_announced = code == ARGS_DONE;
+    mem_free(folder);
+    return code;
 }
 
 int profile_choose(const struct args *args, const struct profile **out)
@@ -98,6 +150,10 @@ int profile_choose(const struct args *args, const struct profile **out)
                             "--profile and --data each name a cluster: give "
                             "only one of them");
     }
+    /* As in --profile "$UNSET", which must not mean another cluster. */
+    if (named != NULL && named[0] == '\0') {
+        return args_misused(args->command, "--profile is empty");
+    }
     if (args_has(args, "data") || (name != NULL && name[0] == '\0')) {
         return ARGS_DONE;
     }
@@ -113,8 +169,9 @@ int profile_choose(const struct args *args, const struct profile **out)
         }
         profile->servers = servers;
     }
-    if (profile != NULL && named == NULL) {
-        profile_announce(profile);
+    if (profile != NULL && named == NULL &&
+        profile_announce(args, profile, name == NULL) != ARGS_DONE) {
+        return ARGS_FAILED;
     }
     *out = profile;
     return ARGS_DONE;

@@ -6,7 +6,11 @@
  * 2. --data: no profile.
  * 3. The default profile: TIDEMARK_PROFILE, else that of `profile use`. With
  *    --server it counts only if it lists all of these servers, so its login
- *    never goes to another cluster by accident. */
+ *    never goes to another cluster by accident.
+ *
+ * If the broker of the config runs, a script may mean that broker rather than
+ * the profile of `profile use`. The command then names the profile even without
+ * a terminal, and refuses --yes. */
 #ifndef CLI_PROFILE_H
 #define CLI_PROFILE_H
 

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/memtext.h"
 #include "base/text.h"
+#include "cli/print.h"
 #include "run/file.h"
 
 #include <fcntl.h>
@@ -137,6 +138,7 @@ enum err profile_file_read(struct arena *arena, struct profile_file *out,
                    : why_set(why, ERR_DENIED, "cannot read \"%s\": %s",
                              out->path, strerror(errno));
     }
+    out->is_exposed = (info.st_mode & (S_IRGRP | S_IROTH)) != 0;
     err = disk_read_all(disk_real(), out->path, PROFILE_FILE_BYTES_MAX, &bytes,
                         &count, why);
     if (err) {
@@ -226,6 +228,24 @@ enum err profile_file_write(const struct profile_file *file, struct why *why)
     err = disk_replace(disk_real(), file->path, all.ptr, all.len, why);
     memtext_free(&text);
     return err;
+}
+
+void profile_file_warn_exposed(const struct profile_file *file,
+                               struct arena *arena)
+{
+    static bool has_warned;
+
+    for (size_t i = 0; i < file->count && file->is_exposed && !has_warned;
+         i++) {
+        if (file->profiles[i].credentials.password != NULL) {
+            print_warning(arena_printf(arena,
+                                       "other users may read the passwords in "
+                                       "\"%s\": run `chmod 600` on it",
+                                       file->path)
+                              .ptr);
+            has_warned = true;
+        }
+    }
 }
 
 struct profile *profile_file_find(const struct profile_file *file,

@@ -11,6 +11,7 @@ struct profile_file {
     const char *current; /* the name that `profile use` chose; may be NULL */
     struct profile *profiles; /* with room for one more */
     size_t count;
+    bool is_exposed; /* other users may read it */
 };
 
 /* A missing file has no profiles. out: in the arena.
@@ -25,6 +26,10 @@ MUST_USE enum err profile_file_edit(struct arena *arena,
 /* Replaces the file atomically; only its owner can read it. */
 MUST_USE enum err profile_file_write(const struct profile_file *file,
                                      struct why *why);
+
+/* Warns once if other users can read a password in it. */
+void profile_file_warn_exposed(const struct profile_file *file,
+                               struct arena *arena);
 
 /* NULL: there is none; why (which may be NULL) then says what to do. */
 struct profile *profile_file_find(const struct profile_file *file,

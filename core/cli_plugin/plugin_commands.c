@@ -55,20 +55,24 @@
 
 static const struct args_option plugin_new_options[] = {
     {"kind", "KIND", "partitioner (default), serializer or assignor"},
+    CLI_IGNORED_PROFILE,
 };
 
 static const struct args_option plugin_check_options[] = {
     PLUGIN_OPTION,
     PLUGIN_JSON,
+    CLI_IGNORED_PROFILE,
 };
 
 static const struct args_option plugin_test_options[] = {
     PLUGIN_JSON,
+    CLI_IGNORED_PROFILE,
 };
 
 static const struct args_option plugin_run_options[] = {
-    PLUGIN_TOPIC, PLUGIN_CONFIG, PLUGIN_PARTITIONS, PLUGIN_OPTION,
-    PLUGIN_INPUT, PLUGIN_CLIENT, PLUGIN_GROUP,      PLUGIN_JSON,
+    PLUGIN_TOPIC,  PLUGIN_CONFIG, PLUGIN_PARTITIONS,
+    PLUGIN_OPTION, PLUGIN_INPUT,  PLUGIN_CLIENT,
+    PLUGIN_GROUP,  PLUGIN_JSON,   CLI_IGNORED_PROFILE,
 };
 
 static const struct args_option plugin_bench_options[] = {
@@ -81,6 +85,11 @@ static const struct args_option plugin_bench_options[] = {
     PLUGIN_CLIENT,
     PLUGIN_GROUP,
     PLUGIN_JSON,
+    CLI_IGNORED_PROFILE,
+};
+
+static const struct args_option plugin_types_options[] = {
+    CLI_IGNORED_PROFILE,
 };
 
 static const struct args_option plugin_replay_options[] = {
@@ -199,6 +208,7 @@ static const struct args_command plugin_table[] = {
          "Prints what plugins can use, for editors. With this file the Lua "
          "language\nserver completes names and shows what they mean.",
      .example = "tidemark plugin types > plugins/types/tidemark.d.lua",
+     OPTIONS(plugin_types_options),
      .run = plugin_verb_types},
     {.name = "plugin list",
      .about =

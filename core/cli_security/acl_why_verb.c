@@ -82,6 +82,10 @@ static const char *why_hint(const struct audit_event *event)
     if (access.operation == ACL_IDEMPOTENT_WRITE) {
         return "  # or write on any topic";
     }
+    if (access.operation == ACL_ALTER && access.resource == ACL_CLUSTER) {
+        return "  # only for administrators: it can then grant itself any "
+               "right";
+    }
     if (access.operation != ACL_DESCRIBE) {
         return "";
     }

@@ -241,7 +241,9 @@ static void settings_print_line(enum client_kind kind, struct setting setting)
 static void settings_print_profile(const struct client_settings *settings)
 {
     printf("\n# tidemark (it asks for the password)\ntidemark profile add ");
-    help_print_word(str_of(settings->user));
+    /* The profile's name must not look like an option. */
+    help_print_word(
+        str_of(settings->user[0] == '-' ? "default" : settings->user));
     printf(" --server ");
     help_print_word(str_of(settings->server));
     printf(" --user ");

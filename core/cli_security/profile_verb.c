@@ -8,6 +8,7 @@
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "cli/profile_file.h"
+#include "cli_security/security_job.h"
 #include "net/tls_client.h"
 #include "run/file.h"
 
@@ -59,6 +60,9 @@ static const char *profile_find_misuse(const struct args *args)
     }
     if (!args_has(args, "server")) {
         return "--server is missing";
+    }
+    if (args_has(args, "user") && args_value(args, "user")[0] == '\0') {
+        return "--user is empty";
     }
     if (args_has(args, "user") && args_has(args, "token-file")) {
         return "give --user or --token-file, not both";
@@ -144,7 +148,7 @@ static struct profile profile_of_args(const struct args *args, bool is_local)
                         .cert_file = profile_path(args, "cert"),
                         .key_file = profile_path(
                             args, args_has(args, "key") ? "key" : "cert"),
-                        .user = args_value(args, "user"),
+                        .user = security_user_name(args_value(args, "user")),
                         .mechanism = args_value(args, "mechanism"),
                         .token_file = profile_path(args, "token-file")}};
     const struct credentials *c = &profile.credentials;
@@ -196,10 +200,13 @@ int profile_verb_add(const struct args *args)
         return cli_failed(&why);
     }
     if (!profile_print_json(args, profile.name, "saved")) {
+        struct str word =
+            print_shell_word(args->arena, str_of(profile.name), "NAME");
+
         printf("%s profile \"%s\": pass --profile %s, or make it the default "
                "with `tidemark profile use %s`\n",
-               old != NULL ? "replaced" : "added", profile.name, profile.name,
-               profile.name);
+               old != NULL ? "replaced" : "added", profile.name, word.ptr,
+               word.ptr);
     }
     return ARGS_DONE;
 }
@@ -288,6 +295,7 @@ int profile_verb_list(const struct args *args)
     if (profile_file_read(args->arena, &file, &why)) {
         return cli_failed(&why);
     }
+    profile_file_warn_exposed(&file, args->arena);
     chosen = chosen != NULL ? chosen : file.current;
     for (size_t i = 0; i < file.count; i++) {
         const struct profile *profile = &file.profiles[i];

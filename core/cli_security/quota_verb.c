@@ -8,25 +8,47 @@ static struct auth_change quota_read_entity(struct security_job *job)
 {
     struct auth_change change = {
         .kind = AUTH_SET_QUOTA,
-        .quota = {.user = str_of(args_value(job->args, "user")),
+        .quota = {.user =
+                      str_of(security_user_name(args_value(job->args, "user"))),
                   .client_id = str_of(args_value(job->args, "client-id"))}};
-    struct str *user = &change.quota.user;
 
-    if (user->len > 5 && memcmp(user->ptr, "User:", 5) == 0) {
-        *user = str_of(user->ptr + 5);
-    }
-    if (str_is_null(*user) && str_is_null(change.quota.client_id)) {
+    if (str_is_null(change.quota.user) && str_is_null(change.quota.client_id)) {
         security_job_misused(job, "give --user, --client-id or both");
     }
     return change;
 }
 
+/* ACLs take roles and prefixes, so people try them here too. */
+static void quota_check_names(struct security_job *job,
+                              const struct auth_quota *quota)
+{
+    const struct str names[] = {quota->user, quota->client_id};
+
+    if (quota->user.len > 0 && strncmp(quota->user.ptr, "Role:", 5) == 0) {
+        security_job_misused(job, "a role cannot have a quota: set one for "
+                                  "each user, or for --user '*'");
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        if (names[i].len > 1 && names[i].ptr[names[i].len - 1] == '*') {
+            security_job_misused(job,
+                                 "\"%s\": a quota takes no prefix: give a "
+                                 "whole name, or '*' for all",
+                                 names[i].ptr);
+        }
+    }
+}
+
 static int64_t quota_read_rate(struct security_job *job, const char *option)
 {
     const char *text = args_value(job->args, option);
+    struct str size = str_of(text);
     int64_t bytes = AUTH_RATE_KEEP;
 
-    if (text != NULL && (!units_size(str_of(text), &bytes) || bytes < 1)) {
+    /* As `quota list` prints it. */
+    if (size.len > 2 && strcmp(text + size.len - 2, "/s") == 0) {
+        size.len -= 2;
+    }
+    if (text != NULL && (!units_size(size, &bytes) || bytes < 1)) {
         security_job_misused(job,
                              "--%s: expected bytes a second above 0, such as "
                              "10MiB, got \"%s\"",
@@ -103,6 +125,7 @@ int quota_verb_set(const struct args *args)
     struct security_job job = {.args = args};
     struct auth_change change = quota_read_entity(&job);
 
+    quota_check_names(&job, &change.quota);
     change.quota.produce = quota_read_rate(&job, "produce");
     change.quota.consume = quota_read_rate(&job, "consume");
     if (!args_has(args, "produce") && !args_has(args, "consume")) {

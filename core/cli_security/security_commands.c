@@ -169,15 +169,18 @@ static const struct args_option profile_add_options[] = {
      "imply it"},
     {"no-tls", NULL, "do not use TLS, not even for a login"},
     CLI_JSON,
+    CLI_IGNORED_PROFILE,
 };
 
 static const struct args_option profile_use_options[] = {
     {"none", NULL, "use no profile by default"},
     CLI_JSON,
+    CLI_IGNORED_PROFILE,
 };
 
 static const struct args_option profile_list_options[] = {
     CLI_JSON,
+    CLI_IGNORED_PROFILE,
 };
 
 static const struct args_command security_table[] = {
@@ -326,7 +329,9 @@ static const struct args_command security_table[] = {
      .operands_max = 1,
      .about = "Makes a profile the default. TIDEMARK_PROFILE, --profile and "
               "--data come\nbefore it. Its login is not sent to a --server "
-              "that it does not list.",
+              "that it does not list.\n\nWhile the broker of ./config.lua "
+              "runs, a command with --yes refuses this\ndefault, because it "
+              "could mean either cluster.",
      .example = "tidemark profile use prod",
      OPTIONS(profile_use_options),
      .run = profile_verb_use},

@@ -139,6 +139,11 @@ const struct security_row *security_job_list(struct security_job *job,
     return rows;
 }
 
+const char *security_user_name(const char *text)
+{
+    return text != NULL && strncmp(text, "User:", 5) == 0 ? text + 5 : text;
+}
+
 struct str security_job_principal(struct security_job *job, const char *text)
 {
     struct str principal =

@@ -90,4 +90,7 @@ struct str security_row_source(const struct jsontree *row, struct arena *arena);
 void security_row_warn_declared(const struct jsontree *row, const char *what,
                                 struct arena *arena);
 
+/* The name without "User:", which `acl` writes in front of it. NULL stays. */
+const char *security_user_name(const char *text);
+
 #endif

@@ -28,13 +28,12 @@ struct user_job {
     bool is_random;
 };
 
-/* Accepts "User:shop" too, as `acl` writes it. */
 static void user_select(struct user_job *user, const char *operand)
 {
     const struct security_row *row;
 
     user->arena = user->job.args->arena;
-    user->name = str_of(operand + (strncmp(operand, "User:", 5) == 0 ? 5 : 0));
+    user->name = str_of(security_user_name(operand));
     user->principal = arena_printf(user->arena, "User:%s", user->name.ptr);
     if (user->name.len == 0) {
         security_job_misused(&user->job, "the name of the user is empty");
@@ -148,6 +147,13 @@ static void user_change_roles(struct user_job *user, const char *option,
     for (size_t i = 0; i < count; i++) {
         size_t skipped = strncmp(roles[i], "Role:", 5) == 0 ? 5 : 0;
 
+        /* A directory's group, such as "cn=eu,ou=teams", is one role. */
+        if (kind == AUTH_ADD_ROLE && strchr(roles[i], ',') != NULL &&
+            strchr(roles[i], '=') == NULL) {
+            security_job_misused(&user->job,
+                                 "\"%s\": repeat the option for each role",
+                                 roles[i]);
+        }
         security_job_add(&user->job, &(struct auth_change){
                                          .kind = kind,
                                          .name = user->name,
@@ -223,6 +229,9 @@ static void user_print_login(const struct user_job *user, const char *result,
                user->password);
     }
     if (security_job_prints_text(&user->job) && settings->server != NULL) {
+        if (!user->is_random) {
+            puts("\nIn these settings, replace PASSWORD with your password.");
+        }
         client_settings_print(settings, user->arena);
     }
     fflush(stdout); /* before any warning */
@@ -250,7 +259,8 @@ static void user_print_hints(const struct user_job *user)
     }
     if (user->job.code == ARGS_DONE && problem != NULL && !has_other) {
         fprintf(stderr, "hint: %s: tidemark acl allow %s %s\n", problem,
-                user->principal.ptr, remedy);
+                print_shell_word(user->arena, user->principal, "PRINCIPAL").ptr,
+                remedy);
     }
 }
 

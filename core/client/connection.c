@@ -113,6 +113,13 @@ static enum err connection_refused(struct connection *connection, int error,
                                    struct why *why)
 {
     connection->error = error;
+    if (error == ECONNREFUSED && connection->credentials != NULL) {
+        return why_set(
+            why, ERR_CLOSED,
+            "nothing answers at %s (profile \"%s\"): start that broker, or "
+            "check the address with `tidemark profile list`",
+            connection->address, connection->credentials->profile);
+    }
     if (error == ECONNREFUSED) {
         return why_set(why, ERR_CLOSED,
                        "nothing answers at %s; start a broker with `tidemark "

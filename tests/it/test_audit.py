@@ -83,7 +83,7 @@ def test_queries_from_another_machine_are_recorded(secure):
     assert ("query", "sql", "select 42") in rows(secure, """
         select event, request, reason from audit
         where principal = 'User:analyst'""")
-    assert "acl allow User:analyst alter --cluster\n" in secure.run(
+    assert "acl allow User:analyst alter --cluster  # only for" in secure.run(
         "acl", "why", "analyst")
 
 

@@ -144,8 +144,8 @@ def test_the_life_of_a_user(secure, name):
 
 
 def test_a_reader_without_a_group_gets_a_hint(secure, name):
-    assert f"acl allow User:{name} read --group GROUP" in secure.add_user(
-        name, "--read", "a")
+    assert f"acl allow 'User:{name} b' read --group GROUP" in secure.add_user(
+        f"{name} b", "--read", "a")
 
 
 @pytest.mark.parametrize("form", ("utf-8-sig", "utf-16"))
@@ -180,6 +180,11 @@ def test_mistakes_are_named_and_change_nothing(secure):
             (1, "no ACL matches", "acl", "remove", "x"),
             (2, "give --user", "quota", "set", "--produce", "1MiB"),
             (2, "above 0", "quota", "set", "--user", "x", "--produce", "0"),
+            (2, "role cannot", "quota", "set", "--user", "Role:eu", "--produce",
+             "1"),
+            (2, "no prefix", "quota", "set", "--client-id", "etl*", "--produce",
+             "1"),
+            (2, "for each role", "user", "add", "x", "--role", "eu,us"),
             (1, "no such quota", "quota", "remove", "--user", "x")):
         assert says in secure.run(*command, code=code)
     assert secure.run("user", "list") + secure.run("acl", "list") == before
@@ -233,13 +238,13 @@ def test_the_rates_of_a_quota_change_separately(secure, name):
             secure.run("quota", "list", "--json")) if r["client_id"] == name]
 
     assert rates("set", "--produce", "1KiB") == [(1024, None)]
-    assert rates("set", "--consume", "2KiB") == [(1024, 2048)]
+    assert rates("set", "--consume", "2KiB/s") == [(1024, 2048)]
     assert rates("remove", "--produce") == [(None, 2048)]
     assert rates("remove") == []
 
 
 def test_an_administrator_works_from_another_machine(secure, laptop, name):
-    laptop.add("boss", secure.bootstrap, "--ca", secure.ca)
+    laptop.add("boss", secure.bootstrap, "--ca", secure.ca, user=f"User:{BOSS}")
     laptop.run("profile", "use", "boss")
     added, = rows(laptop.run("user", "add", name, "--write", name, "--json"))
     laptop.run("topic", "create", name)
@@ -323,6 +328,31 @@ def test_a_default_login_stays_with_its_servers(secure, laptop, start_plain):
         "topic", "list", "--data", other.dir(), "--profile", "p", code=2)
 
 
+def test_a_saved_default_leaves_local_scripts_alone(secure, laptop, name):
+    laptop.add("prod", secure.bootstrap, "--ca", secure.ca)
+    laptop.run("profile", "use", "prod")
+    assert "using profile" not in laptop.run("topic", "create", name)
+    local = f'node = {{ data_dir = "{secure.data}" }}'
+    (laptop.path / "other.lua").write_text(local)
+    assert "could mean" in laptop.run("apply", "--yes", "--config", "other.lua",
+                                      code=1)
+    (laptop.path / "config.lua").write_text(local)
+    delete = "topic", "delete", name, "--yes"
+    assert "pass --profile prod or --data" in laptop.run(*delete, code=1)
+    assert "is empty" in laptop.run(*delete, "--profile", "", code=2)
+    listed = laptop.run("topic", "list")
+    assert 'using profile "prod"' in listed and name in listed
+    laptop.run(*delete, TIDEMARK_PROFILE="prod")
+
+
+def test_every_command_takes_a_profile(laptop):
+    for command in re.findall(r"^  tidemark (\S+(?: [a-z-]+)?) ",
+                              laptop.run("--help"), re.M):
+        assert "  --profile " in laptop.run(*command.split(), "--help"), command
+    for command in ("config", "check"), ("plugin", "types"):
+        laptop.run(*command, "--profile", "gone", TIDEMARK_PROFILE="gone")
+
+
 def test_a_broker_must_prove_itself_and_gets_no_clear_password(laptop,
                                                                start_plain):
     def forge(answer):
@@ -380,6 +410,11 @@ def test_profiles_are_private_and_survive_each_other(laptop):
     assert len(rows(listed)) == 9
     assert [(r["profile"], r["default"]) for r in rows(listed) if r["tls"]] == [
         ("prod", True)]
+    assert "warning" not in listed
+    laptop.file.chmod(0o644)
+    assert "chmod 600" in laptop.run("profile", "list")
+    told = laptop.run("topic", "list", "--profile", "p0", code=1)
+    assert "chmod 600" in told and 'localhost:1 (profile "p0")' in told
     assert 'did you mean "prod"' in laptop.run("profile", "use", "prd", code=1)
     laptop.run("profile", "remove", "prod")
     assert json.loads(laptop.file.read_text())["current"] is None

@@ -171,7 +171,7 @@ def test_a_plan_needs_a_config_and_a_broker(tmp_path):
     assert done.stderr == (
         'tidemark: no broker runs with the data folder "./data": start it, or '
         "name another folder with --data, or a running broker with "
-        "--server HOST:PORT\n")
+        "--server HOST:PORT or --profile NAME\n")
     assert [p.name for p in tmp_path.iterdir()] == ["config.lua"]
 
 
