@@ -120,7 +120,8 @@ static enum err profile_read_password(const struct args *args,
                                       struct why *why)
 {
     const char *path = args_value(args, "password-file");
-    const char *typed;
+    const char *line;
+    struct str typed;
 
     if (credentials->user == NULL) {
         return ERR_NONE;
@@ -131,11 +132,12 @@ static enum err profile_read_password(const struct args *args,
 
         return err ? why_wrap(why, err, "--password-file") : ERR_NONE;
     }
-    typed = getpass("Password: ");
-    if (typed == NULL || typed[0] == '\0' || !text_is_utf8(str_of(typed))) {
+    line = getpass("Password: ");
+    typed = credentials_clean(str_of(line == NULL ? "" : line), args->arena);
+    if (typed.len == 0 || !text_is_utf8(typed)) {
         return why_set(why, ERR_INVALID, "the password is empty, or not UTF-8");
     }
-    credentials->password = arena_str(args->arena, str_of(typed)).ptr;
+    credentials->password = arena_str(args->arena, typed).ptr;
     return ERR_NONE;
 }
 

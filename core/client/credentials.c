@@ -49,7 +49,7 @@ static enum err credentials_read_file(const char *path, struct arena *arena,
     return ERR_NONE;
 }
 
-static struct str credentials_clean(struct str raw, struct arena *arena)
+struct str credentials_clean(struct str raw, struct arena *arena)
 {
     char *bytes = arena_raw(arena, TEXT_ROOM(raw.len) + TEXT_ROOM(0));
     struct text text = {.cr_ends_line = true};

@@ -26,9 +26,11 @@ struct credentials {
 bool credentials_use_tls(const struct credentials *credentials);
 bool credentials_use_sasl(const struct credentials *credentials);
 
+/* The secret without byte-order marks, UTF-16 and the blanks around it.
+ * Returns it in the arena, without a NUL. */
+struct str credentials_clean(struct str raw, struct arena *arena);
 /* Reads a password or a token from a file or a pipe; "-" is standard input.
- * Byte-order marks, UTF-16 and the blanks around it are removed.
- * out: in the arena, with a NUL.
+ * out: cleaned, in the arena, with a NUL.
  * Errors: ERR_INVALID (unreadable, empty, too long or not one line of text).
  *         why never contains the secret. */
 MUST_USE enum err credentials_read_secret(const char *path, struct arena *arena,

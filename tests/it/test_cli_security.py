@@ -3,6 +3,7 @@ with TLS and a login."""
 import ast
 import json
 import os
+import pty
 import re
 import subprocess
 import uuid
@@ -343,6 +344,21 @@ def test_a_saved_default_leaves_local_scripts_alone(secure, laptop, name):
     listed = laptop.run("topic", "list")
     assert 'using profile "prod"' in listed and name in listed
     laptop.run(*delete, TIDEMARK_PROFILE="prod")
+
+
+@pytest.mark.slow
+def test_a_pasted_password_may_have_blanks_around_it(laptop):
+    keyboard, terminal = pty.openpty()
+    with subprocess.Popen(
+            [clients.PROGRAM, "profile", "add", "p", "--server", "localhost:1",
+             "--user", "u"], env=laptop.env, stdin=terminal,
+            stderr=subprocess.PIPE, start_new_session=True) as adder:
+        os.close(terminal)
+        assert adder.stderr.read(len("Password: ")) == b"Password: "
+        os.write(keyboard, b" a b \n")
+        adder.communicate(timeout=50)
+    os.close(keyboard)
+    assert '"password":"a b"' in laptop.file.read_text()
 
 
 def test_every_command_takes_a_profile(laptop):
