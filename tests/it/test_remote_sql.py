@@ -304,6 +304,8 @@ def test_the_limits_of_waiting_time_and_memory(shop):
         assert "the broker is busy" in ann.run("sql", "select 5", code=1)[2]
         assert "longer than 10s, the limit for other machines" in (
             callers[0].communicate(timeout=60)[1])
+    if os.environ.get("SAN"):
+        return  # a sanitizer's own memory reaches the limit first, and it hangs
     assert "256 MiB" in ann.run(
         "sql", "--memory", "8GiB", "with recursive a(n) as (select 1 union all "
         "select n + 1 from a) select zeroblob(1000000) || n from a order by 1",
