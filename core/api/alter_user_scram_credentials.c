@@ -4,14 +4,13 @@
  * Users fail one by one; the changes of all others are one command. Unlike
  * Kafka, a request may set, or delete, both mechanisms of one user.
  *
- * As in Kafka, the request works while the mode is "off", but here only for a
- * user with its right, or without a login from this machine. Otherwise anybody
- * could set a superuser's password, which opens the admin verbs in every mode.
+ * Unlike Kafka, the request is refused while the mode is "off". Otherwise
+ * anybody could set a password now, and use it once the cluster is secured.
  *
  * Source: KIP-554. */
 #include "api/authorize.h"
 #include "api/dispatch.h"
-#include "api/session.h"
+#include "auth/names_core.h"
 #include "base/map.h"
 #include "base/scram.h"
 #include "security/security_change.h"
@@ -65,10 +64,11 @@ static struct auth_change *alter_credentials_add(struct alter_credentials *a,
                                                  int8_t mechanism)
 {
     const struct auth_change *first = &user->changes[0];
+    struct why why;
 
-    if (user->name.len == 0) {
+    if (names_check_user(user->name, &why) != ERR_NONE) {
         alter_credentials_refuse(user, ERR_UNACCEPTABLE_CREDENTIAL,
-                                 STR_LIT("the user name is empty"));
+                                 arena_str(a->r->arena, str_of(why.text)));
     } else if (mechanism != SCRAM_SHA_256 && mechanism != SCRAM_SHA_512) {
         alter_credentials_refuse(
             user, ERR_UNSUPPORTED_SASL_MECHANISM,
@@ -204,26 +204,13 @@ static void alter_credentials_done(struct security_change *change)
     api_answer_end(r);
 }
 
-static enum err alter_credentials_authorize(struct api_request *r,
-                                            struct str *text)
-{
-    const struct principal *principal = api_principal(r);
-    struct access access = access_to_cluster(ACL_ALTER);
-    bool works_while_off =
-        authorizer_decide(authorize_auth(r), principal, &access).is_allowed ||
-        (!principal->has_logged_in && conn_is_local(r->request->conn));
-
-    return works_while_off ? authorize_cluster(r, text)
-                           : authorize_security(r, text);
-}
-
 /* True: at least one user has no error. */
 static bool
 alter_credentials_read(struct alter_credentials *a,
                        const struct alter_user_scram_credentials_request *body)
 {
     struct str text = STR_NULL;
-    enum err denial = alter_credentials_authorize(a->r, &text);
+    enum err denial = authorize_security(a->r, &text);
     bool has_change = false;
 
     for (int32_t i = 0; i < body->deletions_count; i++) {

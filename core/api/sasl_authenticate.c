@@ -144,7 +144,8 @@ static void sasl_authenticate_succeed(struct login *login, struct str name)
     if (session->password.number != 0) {
         sessions_watch(sessions_loop_of(r), session);
     }
-    sasl_authenticate_reply(login, lifetime_ms);
+    /* Longer times overflow the timers of clients in Node.js and Java. */
+    sasl_authenticate_reply(login, MIN(lifetime_ms, (int64_t)INT32_MAX));
 }
 
 static void sasl_authenticate_stepped(struct attempt *attempt)

@@ -2,6 +2,7 @@
 #include "api/session_private.h"
 
 #include "api/admin_verb.h"
+#include "auth/names_core.h"
 #include "base/mem.h"
 
 enum { LAST_ANSWER_MS = 100 };
@@ -81,11 +82,11 @@ static void session_use_certificate(const struct api_request *r,
                                     struct session *session)
 {
     struct str user = conn_certificate_principal(session->conn);
+    struct why why;
 
-    if (user.len == 0) {
+    if (names_check_user(user, &why) != ERR_NONE) {
         session->state = SESSION_ENDED;
-        login_report_failure(r, MECHANISM_COUNT, STR_NULL,
-                             "its certificate names no user");
+        login_report_failure(r, MECHANISM_COUNT, STR_NULL, why.text);
         return;
     }
     session_set_principal(
@@ -194,6 +195,24 @@ static void session_tell_refusal(struct api_request *r,
     }
 }
 
+/* As in Kafka, a client whose login has expired can only log in again. */
+static bool session_admits_without_login(const struct session *session, int key)
+{
+    switch (session->state) {
+    case SESSION_NEW:
+    case SESSION_EXCHANGING:
+        return key == API_API_VERSIONS || key == API_SASL_HANDSHAKE ||
+               key == API_SASL_AUTHENTICATE;
+    case SESSION_OPEN:
+        return key == API_SASL_HANDSHAKE;
+    case SESSION_RENEWING:
+        return key == API_SASL_AUTHENTICATE;
+    case SESSION_ENDED:
+        break;
+    }
+    return false;
+}
+
 bool session_admit(struct api_request *r)
 {
     const struct session *session = session_of(r);
@@ -203,9 +222,7 @@ bool session_admit(struct api_request *r)
         r->request->begun_ms < session->expires_ms) {
         return true;
     }
-    if (session->state != SESSION_ENDED &&
-        (r->key == API_API_VERSIONS || r->key == API_SASL_HANDSHAKE ||
-         r->key == API_SASL_AUTHENTICATE)) {
+    if (session_admits_without_login(session, r->key)) {
         return true;
     }
     session_tell_refusal(r, session);

@@ -21,8 +21,8 @@ struct verb_answer **session_verb_answer(const struct api_request *r);
 /* After SaslHandshake 0, frames are bare SASL messages without a header. True:
  * this frame was one, and the request is void. */
 MUST_USE bool session_take_bare_message(struct api_request *r);
-/* The gate, once the header is read. Without a valid login only ApiVersions and
- * the two SASL requests pass. False: the connection was closed, and the request
+/* The gate, once the header is read. Without a valid login only the requests of
+ * a login pass. False: the connection was closed, and the request
  * is void. */
 MUST_USE bool session_admit(struct api_request *r);
 

@@ -2,6 +2,8 @@
  */
 #include "auth/auth_change_core.h"
 
+#include "auth/names_core.h"
+
 static const struct {
     const char *name;
     int32_t max;
@@ -85,15 +87,15 @@ enum err auth_change_check(const struct auth_change *change, struct why *why)
         return acl_check_principal(change->name, why);
     case AUTH_ADD_USER:
     case AUTH_REMOVE_USER:
-        return acl_check_text("the user's name", change->name, why);
+        return names_check_user(change->name, why);
     case AUTH_SET_PASSWORD:
     case AUTH_REMOVE_PASSWORD:
-        err = acl_check_text("the user's name", change->name, why);
+        err = names_check_user(change->name, why);
         return err ? err : auth_check_password(change, why);
     case AUTH_ADD_ROLE:
     case AUTH_REMOVE_ROLE:
-        err = acl_check_text("the user's name", change->name, why);
-        return err ? err : acl_check_text("the role", change->role, why);
+        err = names_check_user(change->name, why);
+        return err ? err : names_check_role(change->role, why);
     case AUTH_ADD_ACL:
     case AUTH_REMOVE_ACL:
         return acl_check(&change->acl, why);

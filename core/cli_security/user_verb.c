@@ -5,6 +5,7 @@
 
 #include "admin/security_verbs.h"
 #include "auth/auth_json.h"
+#include "auth/names_core.h"
 #include "base/base64.h"
 #include "base/escape.h"
 #include "base/must.h"
@@ -266,12 +267,10 @@ static void user_print_hints(const struct user_job *user)
 
 static void user_check_new(struct user_job *user)
 {
-    if (str_eq(user->name, STR_LIT("*")) ||
-        str_eq(user->principal, STR_LIT(PRINCIPAL_ANONYMOUS))) {
-        security_job_misused(&user->job,
-                             "%s stands for other clients too: choose another "
-                             "name, or use `tidemark acl allow`",
-                             user->principal.ptr);
+    struct why why;
+
+    if (names_check_user(user->name, &why) != ERR_NONE) {
+        security_job_misused(&user->job, "%s", why.text);
     }
     /* `user list` could not tell such a name from a role. */
     if (strncmp(user->name.ptr, "Role:", 5) == 0) {

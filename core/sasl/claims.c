@@ -1,6 +1,7 @@
 /* claims.c - see claims.h. Source: RFC 7519, 4.1. */
 #include "sasl/claims.h"
 
+#include "auth/names_core.h"
 #include "base/jsonscan.h"
 #include "base/jsontree.h"
 
@@ -133,6 +134,16 @@ static bool claims_read_roles(const struct jsontree *claim, struct arena *arena,
            claim->kind == JSONTREE_TEXT;
 }
 
+static bool claims_has_free_names(const struct claims *claims, struct why *why)
+{
+    enum err err = names_check_user(claims->user, why);
+
+    for (int32_t i = 0; err == ERR_NONE && i < claims->roles_count; i++) {
+        err = names_check_role(claims->roles[i], why);
+    }
+    return err == ERR_NONE;
+}
+
 enum err claims_check(struct str json, const struct claims_rules *rules,
                       int64_t now_ms, struct arena *arena, struct claims *out,
                       struct why *why)
@@ -169,6 +180,9 @@ enum err claims_check(struct str json, const struct claims_rules *rules,
                        "the token's claim \"%s\" is not a list of at most %d "
                        "names (security.oauth.roles_claim)",
                        rules->roles_claim, CLAIMS_ROLES_MAX);
+    }
+    if (!claims_has_free_names(out, why)) {
+        return why_wrap(why, ERR_DENIED, "the token is refused");
     }
     return claims_check_times(
         json, jsontree_member(root, "nbf")->kind != JSONTREE_NULL, now_ms,

@@ -1,8 +1,9 @@
 /* passwords.h - the keys that a login is checked against.
  *
  * An unknown user gets keys too, which match no password. Their salt is the
- * same at each try and on each broker, so a client cannot tell such a user from
- * a wrong password. Any thread. */
+ * same at each try and on each broker, and its form and the iterations are
+ * those of a stored user. So a client cannot tell such a user from a wrong
+ * password. Any thread. */
 #ifndef SASL_PASSWORDS_H
 #define SASL_PASSWORDS_H
 

@@ -161,7 +161,9 @@ def test_mistakes_are_named_and_change_nothing(secure):
     for code, says, *command in (
             (2, "only works at the end", "user", "add", "x", "--write", "a*b"),
             (2, "repeat the option", "user", "add", "x", "--read", "a,b"),
-            (2, "stands for other clients", "user", "add", "*"),
+            (2, "is reserved", "user", "add", "*"),
+            (2, "is reserved", "user", "add", "admin.sock", "--no-password"),
+            (2, "is reserved", "user", "add", "starred", "--role", "*"),
             (2, "control character", "user", "add", "x\nsasl.password=y"),
             (1, "is empty", "user", "add", "x", "--password-file", "/dev/null"),
             (1, "too long", "user", "add", "x", "--password-file", "/dev/zero"),

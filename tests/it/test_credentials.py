@@ -1,5 +1,5 @@
-"""DescribeUserScramCredentials and AlterUserScramCredentials. The tests with
-`raw` run without security, where Kafka gives the same answers."""
+"""DescribeUserScramCredentials and AlterUserScramCredentials. Kafka without
+security gives the same answers to the tests with `raw`."""
 import uuid
 
 import pytest
@@ -12,13 +12,13 @@ from wire import Connection
 
 # ruff: noqa: F811
 UNSUPPORTED_MECHANISM, NOT_FOUND, DUPLICATE, UNACCEPTABLE = 33, 91, 92, 93
-CLUSTER_AUTHORIZATION_FAILED = 31
+CLUSTER_AUTHORIZATION_FAILED, SECURITY_DISABLED = 31, 54
 
 
 @pytest.fixture
-def raw(bootstrap, start_broker):
-    """Other tests expect no users on the broker that all share."""
-    with Connection(start_broker().bootstrap if OURS else bootstrap) as own:
+def raw(request):
+    with (request.getfixturevalue("secure").connect(BOSS) if OURS else
+          Connection(request.getfixturevalue("bootstrap"))) as own:
         yield own
 
 
@@ -77,6 +77,21 @@ def test_a_password_that_could_never_match_is_refused(raw):
         raw, upsertion("short", SaltedPassword=b"x"),
         upsertion("saltless", Salt=b""),
         upsertion("salty", Salt=bytes(129))).values()) == {UNACCEPTABLE}
+
+
+@pytest.mark.ours
+def test_no_password_is_set_for_a_reserved_name(raw):
+    names = ("admin.sock", "ANONYMOUS", "*", "")
+    assert alter(raw, *map(upsertion, names)) == dict.fromkeys(
+        names, UNACCEPTABLE)
+
+
+@pytest.mark.ours
+def test_nobody_plants_a_password_before_the_cluster_is_secured(bootstrap, name):
+    with Connection(bootstrap) as stranger:
+        assert alter(stranger, upsertion(name), deletions=[(BOSS, 1)]) == {
+            name: SECURITY_DISABLED, BOSS: SECURITY_DISABLED}
+        assert describe(stranger, name) == {name: NOT_FOUND}
 
 
 @pytest.mark.ours

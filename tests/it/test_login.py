@@ -1,4 +1,5 @@
 """Logins with SCRAM, PLAIN and certificates, seen by the raw client."""
+import base64
 import concurrent.futures
 import re
 import struct
@@ -141,6 +142,15 @@ def test_an_unknown_user_has_a_salt_that_lasts(start_secure):
     secure.broker.restart()
     assert challenges() == before
 
+    # Kafka's tools choose fewer iterations, and salts of letters and digits.
+    salt = b"1r5xq0c7hz2m9kd4wv8nbt3fya"
+    with secure.connect(BOSS) as boss:
+        boss.call("AlterUserScramCredentials", 0, Upsertions=[
+            upsertion(BOSS, Salt=salt, mechanism=m) for m in SCRAMS])
+    wait_for(lambda: {count for _, count in challenges()} == {b"i=4096"})
+    for told, _ in challenges():
+        assert re.fullmatch(rb"1[0-9a-z]{25}", base64.b64decode(told[2:]))
+
 
 def send_final(secure, final):
     with secure.connect() as connection:
@@ -214,11 +224,14 @@ def test_after_reauth_only_another_login_is_served(start_secure):
         # A slow machine may let this login expire too.
         return is_served(connection) or time.monotonic() - begun > 1
 
-    with secure.connect(BOSS) as renewing, secure.connect(BOSS) as lazy:
+    with (secure.connect(BOSS) as renewing, secure.connect(BOSS) as pinging,
+          secure.connect(BOSS) as lazy):
         wait_for(lambda: not is_served(lazy))
         secure.await_log("came after the login had expired")
         begun = time.monotonic()
         assert is_renewed(renewing)
+        with pytest.raises((Closed, OSError)):
+            pinging.call("ApiVersions", 0)
 
 
 def test_deleting_a_user_closes_its_connections(secure, user, topic):
@@ -297,15 +310,24 @@ def test_a_client_certificate_is_a_login(start_secure, tmp_path):
     own = keys.certificate(tmp_path, "broker", "127.0.0.1")
     own.chmod(0o600)
     client = keys.certificate(tmp_path, "till-7")
+    reserved = [keys.certificate(tmp_path, name)
+                for name in ("admin.sock", "ANONYMOUS", "*")]
+    trusted = tmp_path / "trusted.pem"
+    trusted.write_text("".join(path.read_text().partition("-----BEGIN PRIV")[0]
+                               for path in (client, *reserved)))
     settings = {"listeners.1.tls.cert": own,
                 "listeners.1.tls.key": f"file:{own}",
-                "listeners.1.tls.client_ca": client}
+                "listeners.1.tls.client_ca": trusted}
     query = ("select principal, mechanism from connections "
              "where client_id = 'raw'")
     secure = start_secure(**settings, **{"listeners.1.sasl": "false"}, ca=own)
     with secure.connect(cert=client) as connection:
         assert is_served(connection)
         assert rows(secure, query) == ["User:till-7,certificate"]
+    for path in reserved:
+        with secure.connect(cert=path) as connection:
+            assert not is_served(connection)
+        secure.await_log(f'"{path.stem}" is reserved')
     secure = start_secure(**settings, **{"listeners.1.sasl": "true"}, ca=own)
     with secure.connect(cert=client) as connection:
         assert not is_served(connection)

@@ -59,7 +59,9 @@ def test_each_allowed_algorithm_passes(secure, signers):
 def test_a_token_that_the_issuer_did_not_sign_fails(secure, signers):
     rsa = signers["RS"]
     head, _, signature = EC.token("app").split(".")
+    twice = keys.b64url(b'{"alg":"ES256","kid":"ec","\\u0061lg":"HS256"}')
     for token, words in [
+            (f"{twice}.e30.{signature}", "is not a JWT"),
             (rsa.token("boss", "none"), "is not signed with RS256"),
             (rsa.token("boss", "HS256"), "is not signed with RS256"),
             (f"{head}.{EC.token('boss').split('.')[1]}.{signature}",
@@ -84,6 +86,11 @@ def test_a_token_with_wrong_claims_fails(secure):
             ({"exp": None}, "lacks exp"),
             ({"nbf": time.time() + 3000}, "becomes valid only in"),
             ({"sub": "boss\0x"}, "no user name"),
+            ({"sub": ""}, "no user name"),
+            ({"sub": "admin.sock"}, "is reserved"),
+            ({"sub": "ANONYMOUS"}, "is reserved"),
+            ({"sub": "*"}, "is reserved"),
+            ({"realm": {"roles": ["eu", "*"]}}, "is reserved"),
             ({"realm": {"roles": [7]}}, "roles_claim")]):
         assert words in refusal(
             secure, "", EC.token(f"app-{number}", **claims), BEARER)
@@ -108,6 +115,12 @@ def test_a_new_token_replaces_the_roles(secure, topic):
         assert error() == TOPIC_DENIED
         with pytest.raises(LoginFailed, match="cannot change its user"):
             log_in(connection, "", EC.token("boss"), BEARER)
+
+
+def test_the_lifetime_of_a_lasting_token_fits_the_timers_of_clients(secure):
+    with secure.connect() as connection:
+        assert log_in(connection, "", EC.token("app", exp=253402300799),
+                      BEARER) == 2**31 - 1
 
 
 def test_a_login_ends_with_its_token(secure):

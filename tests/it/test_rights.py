@@ -376,8 +376,7 @@ def test_with_the_mode_off_a_user_cannot_take_over_a_superuser(start_secure):
 
     site = start_secure(**{"security.mode": "off"})
     site.add_user("shop")
-    assert set_password("shop") == [54]
-    assert set_password(BOSS) == [0]
+    assert set_password("shop") == set_password(BOSS) == [54]
 
 
 def test_a_repeated_denial_is_logged_once(secure, me, user, pair):
