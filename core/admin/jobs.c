@@ -11,6 +11,8 @@
 #include "base/units.h"
 #include "run/child.h"
 
+#include <signal.h>
+
 enum {
     /* Users without alter on the cluster leave a place for plans and for
      * administrators, and each of them leaves one for the other users. */
@@ -19,7 +21,8 @@ enum {
     JOBS_QUEUED_MAX = 32,
     JOB_TICK_MS = 250,
     JOB_QUEUE_MS = 5000,
-    JOB_READER_MS = 60000, /* all waits for the caller together */
+    JOB_READER_MS = 60000,      /* all waits for the caller together */
+    JOB_READER_YIELD_MS = 3000, /* the same, if another job needs the place */
 };
 
 enum job_phase { JOB_QUEUED, JOB_RUNS, JOB_AWAITS_READER, JOB_PHASES };
@@ -60,7 +63,8 @@ static void job_set_tick(struct job *job)
                                          : JOB_TICK_MS);
 }
 
-static bool job_may_run(const struct job *job)
+/* gone: a running job that does not count; may be NULL. */
+static bool job_may_run(const struct job *job, const struct job *gone)
 {
     const struct list *running = &job->call->admin->jobs_running;
     int all = 0;
@@ -70,12 +74,28 @@ static bool job_may_run(const struct job *job)
     for (const struct list *at = running->next; at != running; at = at->next) {
         const struct job *other = container_of(at, struct job, node);
 
+        if (other == gone) {
+            continue;
+        }
         all++;
         plain += other->is_plain;
         own += str_eq(other->call->principal->name, job->call->principal->name);
     }
     return all < JOBS_MAX && (!job->is_plain || (plain < JOBS_PLAIN_MAX &&
                                                  own < JOBS_OF_PLAIN_USER_MAX));
+}
+
+/* Whether a queued job could run in place of this one. */
+static bool job_is_in_the_way(const struct job *job)
+{
+    const struct list *queue = &job->call->admin->jobs_queue;
+
+    for (const struct list *at = queue->next; at != queue; at = at->next) {
+        if (job_may_run(container_of(at, struct job, node), job)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Starts the queued jobs that may run, the oldest first. */
@@ -87,7 +107,7 @@ static void jobs_run_queued(struct admin *admin)
         struct job *job = container_of(at, struct job, node);
 
         at = at->next;
-        if (job_may_run(job)) {
+        if (job_may_run(job, NULL)) {
             list_remove(&job->node);
             admin->jobs_queued--;
             job_run(job);
@@ -112,6 +132,21 @@ static void job_leave(struct job *job)
     }
 }
 
+static const char *job_timeout_text(const struct job *job)
+{
+    struct arena *arena = &job->call->arena;
+    const char *verb = job->call->verb->name;
+
+    return arena_printf(arena, "the %s took longer than %s%s",
+                        strcmp(verb, "sql") == 0 ? "query" : verb,
+                        units_duration_text(arena, job->timeout_ms),
+                        job->timeout_ms < JOB_TIMEOUT_MS
+                            ? "; --timeout allows more"
+                            : ", the limit for other machines: ask for less, "
+                              "or run it on the machine of a broker")
+        .ptr;
+}
+
 static void job_ended(void *arg, const char *failure)
 {
     struct job *job = arg;
@@ -123,6 +158,9 @@ static void job_ended(void *arg, const char *failure)
     }
     if (job->failure != NULL) {
         admin_fail(call, "%s", job->failure);
+    } else if (str_eq(str_of(failure),
+                      arena_printf(&call->arena, "signal %d", SIGXCPU))) {
+        admin_fail(call, "%s", job_timeout_text(job));
     } else if (failure != NULL) {
         admin_fail(call,
                    "the broker's process for this command failed (%s). It has "
@@ -143,21 +181,6 @@ static void job_stop(struct job *job, const char *failure)
         child_kill(job->child);
         job_leave(job);
     }
-}
-
-static const char *job_timeout_text(const struct job *job)
-{
-    struct arena *arena = &job->call->arena;
-    const char *verb = job->call->verb->name;
-
-    return arena_printf(arena, "the %s took longer than %s%s",
-                        strcmp(verb, "sql") == 0 ? "query" : verb,
-                        units_duration_text(arena, job->timeout_ms),
-                        job->timeout_ms < JOB_TIMEOUT_MS
-                            ? "; --timeout allows more"
-                            : ", the limit for other machines: ask for less, "
-                              "or run it on the machine of a broker")
-        .ptr;
 }
 
 static const char job_busy[] =
@@ -184,6 +207,12 @@ static void job_tick(struct env_timer *timer)
     } else if (job->spent_ms[JOB_AWAITS_READER] >= JOB_READER_MS) {
         job_stop(job, "the query waited too long for the reader of its "
                       "output; write the output to a file");
+    } else if (job->phase == JOB_AWAITS_READER &&
+               job->spent_ms[JOB_AWAITS_READER] >= JOB_READER_YIELD_MS &&
+               job_is_in_the_way(job)) {
+        job_stop(job, "the query waited for the reader of its output, and "
+                      "another command needed its place; write the output to "
+                      "a file");
     } else {
         job_set_tick(job);
     }
@@ -260,7 +289,7 @@ static void job_start(struct admin_call *call)
             .address = call->peer,
             .request = str_of(call->verb->name),
             .reason = jsontree_bytes(call->request, "query", &call->arena)});
-    if (job_may_run(job)) {
+    if (job_may_run(job, NULL)) {
         job_run(job);
     } else if (admin->jobs_queued < JOBS_QUEUED_MAX) {
         list_push(&admin->jobs_queue, &job->node);

@@ -9,8 +9,6 @@
 #include "job/job_private.h"
 #include "run/child.h"
 
-#include <poll.h>
-#include <pthread.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -142,31 +140,21 @@ static void job_read_input(struct job *job)
 
 /* --- limits --- */
 
-/* Ends the process when the broker is gone, even after a kill -9. */
-static void *job_watch_broker(void *arg)
-{
-    struct pollfd broker = {.fd = CHILD_SOCKET_FD}; /* only POLLHUP */
-
-    (void)arg;
-    while (poll(&broker, 1, -1) <= 0) {
-    }
-    _exit(EXIT_FAILURE);
-}
-
 static void job_limit(void)
 {
     FILE *score = fopen("/proc/self/oom_score_adj", "we");
-    pthread_t watcher;
+    const rlim_t seconds = JOB_TIMEOUT_MS / 1000;
 
     /* Without memory, the kernel shall kill the job and not the broker. */
     if (score != NULL) {
         fputs("1000", score);
         (void)fclose(score);
     }
+    /* The broker's clock stands still while it waits for the caller, but the
+     * job may go on computing. */
+    (void)setrlimit(RLIMIT_CPU, &(struct rlimit){seconds, seconds + 1});
     (void)prctl(PR_SET_NAME, "tidemark-job");
     (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
-    must(pthread_create(&watcher, NULL, job_watch_broker, NULL) == 0);
-    must(pthread_detach(watcher) == 0);
     sql_bounds_limit_memory(JOB_MEMORY_BYTES);
 }
 
@@ -175,6 +163,7 @@ int job_main(void)
     struct job job = {0};
     struct str verb;
 
+    child_follow_parent();
     job_limit();
     job_read_input(&job);
     ask_use_socket(CHILD_SOCKET_FD);

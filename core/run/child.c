@@ -7,26 +7,29 @@
 #include "run/loop.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <uv.h>
 
-enum { CHILD_PART_BYTES = 64 << 10 };
+enum { CHILD_PART_BYTES = 64 << 10, CHILD_LIFELINE_FD = CHILD_SOCKET_FD + 1 };
 
 /* Places in the arrays of socketpair(). */
 enum { CHILD_OURS, CHILD_THEIRS };
 
 struct child {
     struct child_options options;
-    struct work work; /* owns the next four fields while it runs */
+    struct work work; /* owns the next five fields while it runs */
     pid_t pid;
     int output[2];
     int socket[2];
+    int lifeline; /* the writing end of a pipe; nobody writes to it */
     char failure[80];
     bool is_running; /* its pid is ours, so a signal reaches no other process */
     bool is_killed;
@@ -72,8 +75,29 @@ static void child_select_environment(char **out)
     out[count] = NULL;
 }
 
-/* Returns 0 or an errno. */
-static int child_spawn(struct child *child, int input)
+/* The kernel sends SIGKILL when the writing end closes, so it also ends a
+ * stopped child. PR_SET_PDEATHSIG would leave that to the child's own code, and
+ * would tie the child to this disk thread. */
+static void child_tie(pid_t pid, int lifeline)
+{
+    if (fcntl(lifeline, F_SETSIG, SIGKILL) == 0 &&
+        fcntl(lifeline, F_SETOWN, pid) == 0) {
+        (void)fcntl(lifeline, F_SETFL, O_ASYNC);
+    }
+}
+
+void child_follow_parent(void)
+{
+    struct pollfd lifeline = {.fd = CHILD_LIFELINE_FD}; /* only POLLHUP */
+
+    child_tie(getpid(), CHILD_LIFELINE_FD);
+    if (poll(&lifeline, 1, 0) > 0 && (lifeline.revents & POLLHUP) != 0) {
+        _exit(EXIT_FAILURE);
+    }
+}
+
+/* lifeline: the reading end. Returns 0 or an errno. */
+static int child_spawn(struct child *child, int input, int lifeline)
 {
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attributes;
@@ -95,12 +119,17 @@ static int child_spawn(struct child *child, int input)
                                           STDOUT_FILENO) == 0);
     must(posix_spawn_file_actions_adddup2(&files, child->socket[CHILD_THEIRS],
                                           CHILD_SOCKET_FD) == 0);
+    must(posix_spawn_file_actions_adddup2(&files, lifeline,
+                                          CHILD_LIFELINE_FD) == 0);
     must(posix_spawn_file_actions_addclosefrom_np(&files,
-                                                  CHILD_SOCKET_FD + 1) == 0);
+                                                  CHILD_LIFELINE_FD + 1) == 0);
     must(posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null",
                                           O_WRONLY, 0) == 0);
     error = posix_spawn(&child->pid, "/proc/self/exe", &files, &attributes,
                         (char *const *)child->options.argv, environment);
+    if (error == 0) {
+        child_tie(child->pid, lifeline);
+    }
     posix_spawn_file_actions_destroy(&files);
     posix_spawnattr_destroy(&attributes);
     return error;
@@ -111,11 +140,15 @@ static void child_start_run(struct work *work)
     struct child *child = container_of(work, struct child, work);
     const int type = SOCK_STREAM | SOCK_CLOEXEC;
     int input = child_open_input(child->options.input);
+    int ends[2] = {-1, -1};
     int error = input < 0 || socketpair(AF_UNIX, type, 0, child->output) != 0 ||
-                        socketpair(AF_UNIX, type, 0, child->socket) != 0
+                        socketpair(AF_UNIX, type, 0, child->socket) != 0 ||
+                        pipe2(ends, O_CLOEXEC) != 0
                     ? errno
-                    : child_spawn(child, input);
+                    : child_spawn(child, input, ends[0]);
 
+    child->lifeline = ends[1];
+    child_close(&ends[0]);
     child_close(&input);
     child_close(&child->output[CHILD_THEIRS]);
     child_close(&child->socket[CHILD_THEIRS]);
@@ -131,6 +164,7 @@ static void child_end(struct work *work)
 {
     struct child *child = container_of(work, struct child, work);
 
+    child_close(&child->lifeline);
     child->options.ended(child->options.arg,
                          child->failure[0] == '\0' ? NULL : child->failure);
     mem_free(child);

@@ -1,9 +1,10 @@
 /* child.h - this program as a child process, without blocking the loop.
  *
  * The child runs the same code as this process, also after an upgrade has
- * replaced the file. It has four descriptors: its input, its output, /dev/null
- * for errors, and a socket. Of the environment it gets only TZ and
- * LD_LIBRARY_PATH. All calls and callbacks happen on one loop. */
+ * replaced the file. It has five descriptors: its input, its output, /dev/null
+ * for errors, a socket, and a pipe by which it dies with this process. Of the
+ * environment it gets only TZ and LD_LIBRARY_PATH. All calls and callbacks
+ * happen on one loop. */
 #ifndef RUN_CHILD_H
 #define RUN_CHILD_H
 
@@ -38,5 +39,9 @@ void child_read(struct child *child);
 /* Sends SIGKILL, also to a child that is still being started. The caller goes
  * on reading until the child has ended. */
 void child_kill(struct child *child);
+
+/* The child calls this first. The parent may have died during the spawn, before
+ * it could arrange that the child dies with it. */
+void child_follow_parent(void);
 
 #endif

@@ -2,6 +2,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -92,6 +93,12 @@ def is_job(pid):
         state = pathlib.Path(f"/proc/{pid}/stat").read_text()
         return "(tidemark-job) " in state and ") Z " not in state
     return False
+
+
+def kill_job(pid):
+    if is_job(pid):
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
 
 
 @pytest.mark.parametrize("args", [
@@ -237,6 +244,7 @@ def endless(secure, user, count=1, others=0):
             stack.callback(caller.kill)
         wait_for(lambda: sum(map(is_job, jobs(broker))) == others + count)
         for job in (pids := jobs(broker)):
+            stack.callback(kill_job, job)
             os.kill(job, signal.SIGSTOP)
         yield callers, pids
 
@@ -250,6 +258,7 @@ def test_a_job_inherits_nothing_and_ends_with_its_caller(shop):
         assert (process / "cmdline").read_text() == "tidemark\0--job\0"
         ours = {os.readlink(fd) for fd in (process / "fd").iterdir()}
         assert not [f for f in ours if "quorum" in f or "anon_inode" in f]
+        assert re.search(r"Max cpu time +10 ", (process / "limits").read_text())
         caller.kill()
         wait_for(lambda: not process.exists())
 
@@ -282,6 +291,22 @@ def test_a_job_that_ends_within_a_row_reports_its_cause(shop):
         wait_for(lambda: ") S " in state.read_text())
         os.kill(job, signal.SIGKILL)
         assert "failed (signal 9)" in caller.communicate(timeout=60)[1]
+
+
+@pytest.mark.slow
+def test_a_caller_that_does_not_read_loses_its_place_to_another(shop):
+    ann, broker = shop.users["ann"], shop.broker.pid()
+    wait_for(lambda: not jobs(broker))
+    with contextlib.ExitStack() as stack:
+        callers = [stack.enter_context(ann.start(
+            "sql", "--csv", ENDLESS.replace("count(*)", "zeroblob(300000)")))
+            for _ in range(2)]
+        for caller in callers:
+            stack.callback(caller.kill)
+            caller.stdout.read(100)
+        assert ann.rows("select 5 as n") == [{"n": 5}]
+        assert any("another command needed its place" in
+                   caller.communicate(timeout=60)[1] for caller in callers)
 
 
 @pytest.mark.slow
@@ -327,6 +352,5 @@ def test_jobs_survive_an_upgrade_and_end_with_the_broker(tmp_path):
         secure.broker.run("restart", secure.broker.handle,
                           env={"TIDEMARK": str(clients.PROGRAM)})
         with endless(secure, boss) as (_, [job]):
-            os.kill(job, signal.SIGCONT)
             secure.broker.kill()
             wait_for(lambda: not is_job(job))
