@@ -26,6 +26,8 @@ struct auth_wanted {
     size_t count;
     bool has_table;  /* the file has a table `security`, perhaps an empty one */
     struct str file; /* the full path of the main file; null: there is none */
+    /* The file includes a missing folder, which may declare further items. */
+    bool is_incomplete;
 };
 
 /* Identifies the item that a change is about, whether it adds, changes or

@@ -32,6 +32,8 @@ static bool remote_write_config(const struct args *args, struct planned *out,
         is_read = false;
     }
     if (is_read) {
+        remote_write_flag(request, "is_incomplete",
+                          out->settings->security.wanted->is_incomplete);
         fputs(",\"passwords\":", request);
         policy_json_write_passwords(out->settings->security.wanted, request);
         fputs(",\"config_base64\":\"", request);

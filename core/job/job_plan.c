@@ -64,6 +64,7 @@ static int plan_compare(struct job *job, struct settings *settings)
     struct why why = {""};
     size_t errors;
 
+    settings->security.wanted->is_incomplete = plan_flag(job, "is_incomplete");
     policy_json_read_passwords(jsontree_member(job->request, "passwords"),
                                settings->security.wanted);
     if (planned_compare(&planned, &why) != ERR_NONE) {

@@ -301,8 +301,9 @@ static void declared_keep_missing(struct declared_builder *builder,
         if (declared_find(&present, entry.key) != NULL) {
             continue;
         }
-        if (settings->config_path != NULL &&
-            entry.fingerprint == DECLARED_IN_FILE) {
+        if (entry.fingerprint == DECLARED_IN_FILE &&
+            settings->config_path != NULL &&
+            !settings->security.wanted->is_incomplete) {
             entry.fingerprint = DECLARED_AWAY;
             has_lost_security = true;
         }

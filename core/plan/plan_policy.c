@@ -3,6 +3,7 @@
 #include "plan/plan_look_private.h"
 
 #include "policy/policy_loss_core.h"
+#include "policy/policy_text.h"
 #include "security/authorizer_core.h"
 
 /* Each client costs a pass over all ACLs. */
@@ -156,6 +157,18 @@ static bool policy_adds_idle_acl(const struct policy_plan *policy,
     return adds && mode == AUTH_MODE_OFF;
 }
 
+/* Rights that have outlived their users count as one user. */
+static size_t policy_count_blocked_users(const struct policy_plan *policy)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < policy->count; i++) {
+        count += policy->items[i].action == POLICY_BLOCKED &&
+                 policy->items[i].change.kind == AUTH_REMOVE_USER;
+    }
+    return count > 0 ? count : policy->counts[POLICY_BLOCKED] > 0;
+}
+
 void plan_look_at_policy(const struct plan_look *look, bool allow_delete,
                          struct plan *plan)
 {
@@ -170,7 +183,8 @@ void plan_look_at_policy(const struct plan_look *look, bool allow_delete,
                                  : POLICY_OF_THIS_FILE,
                              allow_delete, &plan->arena);
     plan->blocked += policy->counts[POLICY_BLOCKED];
-    plan->blocked_users = settings->strict ? policy->counts[POLICY_BLOCKED] : 0;
+    plan->blocked_users =
+        settings->strict ? policy_count_blocked_users(policy) : 0;
     plan->strays += settings->strict ? policy->declarable : 0;
     if (policy->count > 0 &&
         look->state.schema_version < STATE_SCHEMA_OF_FEATURES) {
@@ -179,6 +193,11 @@ void plan_look_at_policy(const struct plan_look *look, bool allow_delete,
             "needs feature level %d, and the cluster is at %d: upgrade all "
             "brokers, and remove cluster.max_feature_level",
             STATE_SCHEMA_OF_FEATURES, (int)look->state.schema_version);
+        plan->kinds[PLAN_ERROR]++;
+        return;
+    }
+    if (policy->withheld > 0) {
+        policy->error = policy_withheld_text(policy, &plan->arena);
         plan->kinds[PLAN_ERROR]++;
         return;
     }

@@ -104,7 +104,7 @@ static void policy_warn(struct reconcile_policy *own,
     if (own->conflicts > 0) {
         return;
     }
-    if (item->action == POLICY_BLOCKED) {
+    if (item->change.kind == AUTH_REMOVE_USER) {
         trace(TRACE_WARN,
               "user \"%s\" is declared absent, but it still exists and can "
               "log in: run `tidemark apply --allow-delete`",
@@ -150,6 +150,10 @@ static void policy_select(struct work *work)
             }
             plan.items[count++] = *item;
         }
+    }
+    if (plan.withheld > 0 && own->conflicts == 0) {
+        trace(TRACE_ERROR, "%s: %s", reconcile_log_path(own->options.settings),
+              policy_withheld_text(&plan, &own->arena).ptr);
     }
     if (warnings > 0) {
         trace(TRACE_WARN,

@@ -190,6 +190,10 @@ static enum policy_action policy_judge(struct policy_work *work,
 
     switch (change->kind) {
     case AUTH_SET_MODE:
+        if (change->mode < work->auth->mode && work->wanted->is_incomplete) {
+            work->plan.withheld += change->origin.is_declared;
+            return POLICY_ACTIONS;
+        }
         return change->mode > work->auth->mode ||
                        (change->mode < work->auth->mode &&
                         change->origin.is_declared)
@@ -256,6 +260,29 @@ static bool policy_is_declarable(const struct auth_change *change)
            wanted_check_acl(&change->acl, NULL) == ERR_NONE;
 }
 
+/* Whether the item is a right of an absent user. Denials stay, as they do after
+ * `user delete`. */
+static bool policy_is_of_absent_user(struct policy_work *work,
+                                     const struct auth_change *change)
+{
+    const struct str prefix = STR_LIT("User:");
+    bool is_allowance =
+        change->kind == AUTH_ADD_ACL && change->acl.permission == ACL_ALLOW;
+    struct str name = is_allowance ? change->acl.principal : change->name;
+    const struct wanted_item *user;
+
+    if ((!is_allowance && change->kind != AUTH_ADD_SUPERUSER) ||
+        name.len <= prefix.len ||
+        memcmp(name.ptr, prefix.ptr, prefix.len) != 0) {
+        return false;
+    }
+    user = policy_find_wanted(
+        work, (struct auth_change){.kind = AUTH_ADD_USER,
+                                   .name = str_sub(name.ptr + prefix.len,
+                                                   name.len - prefix.len)});
+    return user != NULL && user->change.kind == AUTH_REMOVE_USER;
+}
+
 /* change: adds the stored item. removal: the kind that removes it; 0: it stays
  * also if it has left the file. */
 static void policy_compare_stored(struct policy_work *work,
@@ -263,14 +290,21 @@ static void policy_compare_stored(struct policy_work *work,
                                   enum auth_change_kind removal)
 {
     struct policy_item item = {.action = POLICY_UNMANAGED, .change = change};
+    bool has_left;
 
     if (policy_find_wanted(work, change) != NULL) {
         return;
     }
     item.seen = policy_value(work->auth, &change, work->arena, &item.stored);
     must(item.stored != NULL);
-    if (removal != 0 && policy_has_left(work, item.stored)) {
-        item.action = POLICY_REMOVE;
+    has_left = removal != 0 && policy_has_left(work, item.stored);
+    if (has_left && work->wanted->is_incomplete) {
+        work->plan.withheld++;
+        return;
+    }
+    if (has_left || policy_is_of_absent_user(work, &change)) {
+        item.action =
+            has_left || work->allow_delete ? POLICY_REMOVE : POLICY_BLOCKED;
         item.change.kind = removal;
         item.change.quota.produce = 0;
         item.change.quota.consume = 0;

@@ -13,7 +13,7 @@ enum policy_action {
     /* The item is stored as declared, and only gets its place in the file. That
      * changes no right, so a plan does not show it. */
     POLICY_ADOPT,
-    POLICY_BLOCKED,   /* the deletion of a user, without --allow-delete */
+    POLICY_BLOCKED,   /* deletes a user or its right, but lacks the flag */
     POLICY_UNMANAGED, /* the file does not mention it, and it stays */
     POLICY_ACTIONS,
 };
@@ -49,6 +49,8 @@ struct policy_plan {
     size_t count;
     size_t counts[POLICY_ACTIONS];
     size_t declarable; /* unmanaged items that a file could declare */
+    /* Removals and a lower mode that are left out: the config is incomplete. */
+    size_t withheld;
     struct policy_warning *warnings;
     struct str error; /* why no item can be carried out; null: all can */
 };
@@ -62,7 +64,7 @@ enum policy_scope {
 };
 
 /* The items are in the arena, and borrow texts from wanted and auth.
- * allow_delete: absent users are deleted. */
+ * allow_delete: absent users are deleted, with their rights. */
 struct policy_plan policy_compare(const struct auth_wanted *wanted,
                                   const struct auth *auth,
                                   enum policy_scope scope, bool allow_delete,

@@ -114,6 +114,10 @@ static struct str text_of_origin(const struct policy_item *item,
     if (stored == NULL || item->change.kind == AUTH_REMOVE_USER) {
         return STR_LIT("");
     }
+    if (item->action == POLICY_BLOCKED ||
+        (item->action == POLICY_REMOVE && !stored->is_declared)) {
+        return STR_LIT(" (its user is absent)");
+    }
     if (item->action == POLICY_REMOVE && !str_is_null(stored->by.file)) {
         return arena_printf(arena, " (was in %.*s:%d)",
                             STR_ARG(stored->by.file), (int)stored->by.line);
@@ -137,4 +141,15 @@ struct str policy_text(const struct policy_item *item, struct arena *arena)
     }
     return value_escape(arena,
                         arena_printf(arena, "%.*s%s", STR_ARG(value), end.ptr));
+}
+
+struct str policy_withheld_text(const struct policy_plan *plan,
+                                struct arena *arena)
+{
+    return arena_printf(
+        arena,
+        "a folder of `include` is missing, so the config may be incomplete, "
+        "and the cluster keeps %zu item%s of security that the config lacks: "
+        "restore the folder, or remove the `include`",
+        plan->withheld, plan->withheld == 1 ? "" : "s");
 }

@@ -14,5 +14,8 @@ struct str policy_subject(const struct policy_item *item, struct arena *arena);
 struct str policy_text(const struct policy_item *item, struct arena *arena);
 /* '+', '~', '-' or '?' */
 char policy_mark(const struct policy_item *item);
+/* For a plan with withheld items: the cause and the remedy. */
+struct str policy_withheld_text(const struct policy_plan *plan,
+                                struct arena *arena);
 
 #endif

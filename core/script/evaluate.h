@@ -53,6 +53,8 @@ struct evaluate_input {
      * replaced, an include of a missing folder, a setting from a field that is
      * nil, a name that a JSON file repeats. NULL: they are ignored. */
     struct complaints *doubts;
+    /* Becomes true at an include of a missing folder; may be NULL. */
+    bool *is_incomplete;
     /* Whether a key names a setting in any table; may be NULL. */
     bool (*is_key)(struct str key);
     /* The table for settings with dots in their names: for suggestions. */

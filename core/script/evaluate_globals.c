@@ -190,6 +190,9 @@ static int evaluate_include_all(lua_State *lua, struct str folder,
     if (err && err != ERR_NOT_FOUND) {
         return luaL_error(lua, "%s", why.text);
     }
+    if (err && e->input->is_incomplete != NULL) {
+        *e->input->is_incomplete = true;
+    }
     if (err && e->input->doubts != NULL) {
         complaint_add(e->input->doubts, evaluate_place(lua, 1), NULL,
                       "include \"%s\": the folder %s does not exist: correct "

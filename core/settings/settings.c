@@ -92,6 +92,7 @@ static bool settings_read_file(struct settings_work *work)
         .joined = "topics",
         .is_final = settings_is_final,
         .doubts = &work->doubts,
+        .is_incomplete = &work->is_incomplete,
         .is_key = settings_is_topic_key,
         .dotted = "node = { config = { ... } }",
     };

@@ -366,8 +366,10 @@ void settings_check_policy(struct settings_work *work)
     settings_users_take(&p);
     settings_acls_take(&p);
     policy_take_quotas(&p);
-    kept->wanted = (struct auth_wanted){
-        .items = p.items, .count = p.count, .has_table = work->has_security};
+    kept->wanted = (struct auth_wanted){.items = p.items,
+                                        .count = p.count,
+                                        .has_table = work->has_security,
+                                        .is_incomplete = work->is_incomplete};
     if (work->input->config_path != NULL) {
         kept->wanted.file = policy_full_path(&p, work->input->config_path);
     }

@@ -193,6 +193,7 @@ struct settings_work {
     struct topic_given *topics;
     size_t topic_count;
     bool has_security;               /* the file has that table */
+    bool is_incomplete;              /* it includes a missing folder */
     const struct value *groups;      /* NULL: not given */
     struct settings_source *sources; /* of the plugins that were read */
 };

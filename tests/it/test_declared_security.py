@@ -182,6 +182,55 @@ def test_deleting_a_user_needs_the_flag(site):
     assert not s.logs_in(FIRST)
 
 
+@pytest.mark.slow
+def test_an_absent_user_loses_the_rights_that_commands_gave(site):
+    s = site(security(acls=[]))
+    s.run("user", "alter", "shop", "--superuser")
+    s.run("acl", "allow", "User:shop", "read", "--topic", "a")
+    s.run("acl", "deny", "User:shop", "read", "--topic", "b")
+    s.run("acl", "allow", "User:shopper", "read", "--topic", "c")
+    s.config.write_text(security(ABSENT, []) + "strict = true")
+    gone = ['- acl allow User:shop read on topic "a" (its user is absent)',
+            "- superuser User:shop (its user is absent)"]
+    assert {f"{line} [needs --allow-delete]" for line in gone} < set(
+        lines(s.plan()))
+    assert "skipped the deletion of 1 user" in s.apply(code=1)
+    s.reload()
+    assert len(s.acls()) == 3
+    s.config.write_text(security(ABSENT, []))
+    assert set(gone) < set(lines(s.plan("--allow-delete")))
+    s.apply(None, "--allow-delete")
+    assert s.acls() == ["User:shop read b", "User:shopper read c"]
+    assert "superusers" not in s.run("export")
+
+
+@pytest.mark.slow
+def test_a_missing_folder_lifts_no_denial(site, tmp_path):
+    teams, away = tmp_path / "teams", tmp_path / "away"
+    teams.mkdir()
+    (teams / "eu.lua").write_text("""security.mode = "enforce"
+        table.insert(security.acls,
+          { principal = "User:shop", topic = "orders.us", deny = "all" })""")
+    text = security(acls=[ALTER], more='mode = "audit"')
+    text += 'include "teams/*.lua"'
+    s = site(text)
+    before = s.acls(), s.run("export")
+    teams.rename(away)
+    said = "a folder of `include` is missing"
+    s.reload()
+    assert (s.acls(), s.run("export")) == before and said in s.broker.log()
+    s.broker.restart()
+    assert said in s.apply(code=1)
+    (s.add_runner() / "config.lua").write_text(text)
+    assert said in s.remote("plan", code=1)
+    assert (s.acls(), s.run("export")) == before
+
+    # An empty folder is an edit.
+    teams.mkdir()
+    s.reload()
+    assert s.acls() == ["User:shop alter kafka-cluster"]
+
+
 def test_a_file_of_topics_leaves_the_security_of_another_file(site):
     s = site(security())
     other = s.folder / "topics.lua"
