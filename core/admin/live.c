@@ -116,7 +116,7 @@ const struct admin_verb admin_live_verbs[] = {
      live_certificates, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"live.audit",
      "Lists the audit log's rows of one \"event\"; \"principal\" and \"since\" "
-     "(a time) narrow them.",
+     "(a time) narrow them, and \"merge\" joins many of the repeated ones.",
      live_audit, ADMIN_ALL, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},
     {"live.settings",
      "Lists the settings of the broker, and where each was given.",

@@ -65,6 +65,7 @@ void live_audit(struct admin_call *call)
     own->read.page = (struct audit_page){
         .kind = audit_kind_of(admin_text(call, "event")),
         .principal = admin_text(call, "principal"),
+        .merges = jsontree_member(call->request, "merge")->whole != 0,
         .since_ms =
             since != NULL && since->kind == JSONTREE_WHOLE ? since->whole : 0};
     call->own = own;

@@ -6,7 +6,11 @@
 #include "run/file.h"
 #include <sqlite3.h>
 
-enum { AUDIT_PAGE_ROWS = 256, AUDIT_KEY_BYTES = 16 };
+enum {
+    AUDIT_PAGE_ROWS = 256,
+    AUDIT_MERGED_ROWS = 4096, /* that one page merges */
+    AUDIT_KEY_BYTES = 16,
+};
 
 #define AUDIT_IS_SECURITY "(request is '" AUDIT_SECURITY_REQUEST "')"
 
@@ -289,6 +293,16 @@ enum err audit_db_write(struct audit_db *db, const struct audit_batch *batch,
     return rc == SQLITE_OK ? ERR_NONE : audit_db_fail(db, rc, why);
 }
 
+#define AUDIT_PAGE                                                             \
+    "select * from audit where event = ?1 and id > ?2 and at >= ?3 "           \
+    "and (?4 is null or principal = ?4) order by id limit ?5"
+
+static const char AUDIT_MERGED_PAGE[] =
+    "select max(id), null, null, max(at), sum(count), null, principal,"
+    " address, null, request, operation, resource_type, resource, reason"
+    " from (" AUDIT_PAGE ") group by principal, address, request, operation,"
+    " resource_type, resource, reason order by 1";
+
 static void audit_read_row(struct audit_page *page, sqlite3_stmt *row)
 {
     struct audit_event *event = &page->events[page->count++];
@@ -306,6 +320,7 @@ static void audit_read_row(struct audit_page *page, sqlite3_stmt *row)
 enum err audit_db_read(struct audit_db *db, struct audit_page *page,
                        int64_t now_ms, struct why *why)
 {
+    int limit = page->merges ? AUDIT_MERGED_ROWS : AUDIT_PAGE_ROWS;
     sqlite3_stmt *row = NULL;
     enum err err;
     int rc;
@@ -320,18 +335,14 @@ enum err audit_db_read(struct audit_db *db, struct audit_page *page,
         return err;
     }
     page->events =
-        arena_array(&page->arena, AUDIT_PAGE_ROWS, sizeof(*page->events));
-    rc = audit_prepare(
-        db,
-        "select * from audit where event = ?1 and id > ?2 and at >= ?3 "
-        "and (?4 is null or principal = ?4) order by id",
-        &row);
+        arena_array(&page->arena, (size_t)limit, sizeof(*page->events));
+    rc = audit_prepare(db, page->merges ? AUDIT_MERGED_PAGE : AUDIT_PAGE, &row);
     audit_bind_text(row, 1, str_of(audit_kind_name(page->kind)));
     sqlite3_bind_int64(row, 2, page->after);
     sqlite3_bind_int64(row, 3, MAX(page->since_ms, now_ms - db->retention_ms));
     audit_bind_text(row, 4, page->principal);
-    while (rc == SQLITE_OK && page->count < AUDIT_PAGE_ROWS &&
-           sqlite3_step(row) == SQLITE_ROW) {
+    sqlite3_bind_int(row, 5, limit);
+    while (rc == SQLITE_OK && sqlite3_step(row) == SQLITE_ROW) {
         audit_read_row(page, row);
     }
     rc = audit_finish(row, rc);

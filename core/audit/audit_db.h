@@ -24,6 +24,9 @@ struct audit_page {
     enum audit_kind kind;
     struct str principal; /* null: of all principals */
     int64_t since_ms;
+    /* Rows of a page that differ only in time and client id become one, with
+     * the latest time and without a client id. */
+    bool merges;
     int64_t after;              /* in and out: 0 for the first page */
     struct audit_event *events; /* out; in the arena */
     int32_t count;              /* out; 0: there are no more rows */

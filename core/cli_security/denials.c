@@ -39,7 +39,7 @@ static void denials_ask(struct security_job *job, enum audit_kind kind,
 
     fprintf(out,
             "{\"verb\":\"live.audit\",\"event\":\"%s\",\"since\":%lld,"
-            "\"principal\":",
+            "\"merge\":true,\"principal\":",
             audit_kind_name(kind), (long long)since_ms);
     jsonwrite_text(out, principal);
     fputc('}', out);
@@ -85,7 +85,7 @@ static int denials_compare_times(const void *one, const void *other)
                                  : 1;
 }
 
-/* Merges rows as they arrive: a full log has a million. take_arg: a map. */
+/* Brokers merge only the rows of one page. take_arg: a map. */
 static void denials_take(struct security_job *job, const struct jsontree *row)
 {
     struct audit_event event = denials_read_row(row);

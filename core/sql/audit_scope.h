@@ -5,11 +5,17 @@
 #ifndef SQL_AUDIT_SCOPE_H
 #define SQL_AUDIT_SCOPE_H
 
-#include "base/str.h"
+#include "base/arena.h"
 
-/* The one event that the query can match; a slice of it. Null: it may match
- * any. Only "from audit where event = '...'" is recognized, in a query that has
- * no OR and names the table once. */
-struct str audit_scope_event(struct str query);
+/* What all matching rows have in common. A null text says nothing. */
+struct audit_scope {
+    struct str event;
+    struct str principal;
+    struct str since; /* a constant in SQL, such as ago('1h') */
+};
+
+/* Looks at the conditions that AND joins behind "from audit where", in a query
+ * that names the table once. The texts are in the query or in the arena. */
+struct audit_scope audit_scope_of(struct str query, struct arena *arena);
 
 #endif

@@ -7,7 +7,9 @@
  * it is not called for the columns of USING, for example. */
 #include "sql/live.h"
 
+#include "audit/audit_event.h"
 #include "base/jsonwrite.h"
+#include "base/memtext.h"
 #include "base/must.h"
 #include "sql/audit_scope.h"
 #include "sql/filter.h"
@@ -16,7 +18,7 @@
 #include <sqlite3.h>
 #include <stdlib.h>
 
-static const struct {
+static const struct live_table {
     const char *name;
     const char *request;
     const char *merge; /* the end of the INSERT */
@@ -26,13 +28,6 @@ static const struct {
     {"producers", "{\"verb\":\"live.producers\"}", ""},
     {"settings", "{\"verb\":\"live.settings\"}", ""},
     {"rebalances", "{\"verb\":\"live.rebalances\"}", ""},
-    /* A request for each event, because an answer has a limit. */
-    {"audit", "{\"verb\":\"live.audit\",\"event\":\"login\"}", ""},
-    {"audit", "{\"verb\":\"live.audit\",\"event\":\"login_failed\"}", ""},
-    {"audit", "{\"verb\":\"live.audit\",\"event\":\"denied\"}", ""},
-    {"audit", "{\"verb\":\"live.audit\",\"event\":\"would_deny\"}", ""},
-    {"audit", "{\"verb\":\"live.audit\",\"event\":\"change\"}", ""},
-    {"audit", "{\"verb\":\"live.audit\",\"event\":\"query\"}", ""},
     {"plugin_stats", "{\"verb\":\"plugin.stats\"}",
      " on conflict do update set batches = batches + excluded.batches, "
      "records = records + excluded.records, moved = moved + excluded.moved, "
@@ -148,7 +143,7 @@ static int live_prepare(sqlite3 *db, const char *table, const char *merge,
     return rc;
 }
 
-static enum err live_fill_table(sqlite3 *db, size_t table,
+static enum err live_fill_table(sqlite3 *db, const struct live_table *table,
                                 const struct sql_source *source,
                                 struct why *why)
 {
@@ -156,19 +151,19 @@ static enum err live_fill_table(sqlite3 *db, size_t table,
     sqlite3_stmt *columns = NULL;
     enum err err = ERR_NONE;
 
-    filling.rc = live_prepare(db, live_tables[table].name,
-                              live_tables[table].merge, &columns, &filling);
+    filling.rc =
+        live_prepare(db, table->name, table->merge, &columns, &filling);
     if (filling.rc == SQLITE_OK) {
         filling.rc = SQLITE_DONE;
-        err = source->ask(source->arg, str_of(live_tables[table].request),
-                          live_insert, &filling, why);
+        err = source->ask(source->arg, str_of(table->request), live_insert,
+                          &filling, why);
     }
     sqlite3_finalize(filling.insert);
     sqlite3_finalize(columns);
     if (err == ERR_NONE && filling.rc != SQLITE_DONE) {
         err =
             why_set(why, filling.rc == SQLITE_NOMEM ? ERR_TOO_LARGE : ERR_DISK,
-                    "could not fill table \"%s\": %s", live_tables[table].name,
+                    "could not fill table \"%s\": %s", table->name,
                     sqlite3_errstr(filling.rc));
     }
     return err;
@@ -264,17 +259,56 @@ static bool live_is_opened(const struct live_opened *list, const char *table)
     return list != NULL;
 }
 
-/* Whether the query can match no row that this line of live_tables gives. */
-static bool live_is_needless(sqlite3_stmt *query, size_t table,
+/* The value of a constant; 0 if it has none, which the query then reports. */
+static int64_t live_evaluate(sqlite3 *db, struct str constant,
                              struct arena *arena)
 {
-    struct str event = strcmp(live_tables[table].name, "audit") == 0
-                           ? audit_scope_event(str_of(sqlite3_sql(query)))
-                           : STR_NULL;
+    struct str text = arena_printf(arena, "select %.*s", STR_ARG(constant));
+    sqlite3_stmt *select = NULL;
+    int64_t value = 0;
 
-    return !str_is_null(event) &&
-           strstr(live_tables[table].request,
-                  arena_printf(arena, "\"%.*s\"", STR_ARG(event)).ptr) == NULL;
+    if (sqlite3_prepare_v2(db, text.ptr, -1, &select, NULL) == SQLITE_OK &&
+        sqlite3_step(select) == SQLITE_ROW &&
+        sqlite3_column_type(select, 0) != SQLITE_TEXT) {
+        value = sqlite3_column_int64(select, 0);
+    }
+    sqlite3_finalize(select);
+    return value;
+}
+
+/* Asks only for the rows that the query can match. Each event has a request of
+ * its own, because an answer has a limit. */
+static enum err live_fill_audit(sqlite3_stmt *query,
+                                const struct sql_source *source,
+                                struct arena *arena, struct why *why)
+{
+    sqlite3 *db = sqlite3_db_handle(query);
+    struct audit_scope scope =
+        audit_scope_of(str_of(sqlite3_sql(query)), arena);
+    int64_t since_ms =
+        str_is_null(scope.since) ? 0 : live_evaluate(db, scope.since, arena);
+    enum err err = ERR_NONE;
+
+    for (enum audit_kind kind = 0; kind < AUDIT_KINDS && !err; kind++) {
+        struct memtext request;
+
+        if (!str_is_null(scope.event) && audit_kind_of(scope.event) != kind) {
+            continue;
+        }
+        fprintf(memtext_open(&request),
+                "{\"verb\":\"live.audit\",\"event\":\"%s\",\"since\":%lld,"
+                "\"principal\":",
+                audit_kind_name(kind), (long long)since_ms);
+        jsonwrite_text(request.out, scope.principal);
+        fputc('}', request.out);
+        err = live_fill_table(
+            db,
+            &(struct live_table){
+                "audit", arena_str(arena, memtext_get(&request)).ptr, ""},
+            source, why);
+        memtext_free(&request);
+    }
+    return err;
 }
 
 enum err live_fill(sqlite3_stmt *query, const struct sql_source *source,
@@ -297,10 +331,13 @@ enum err live_fill(sqlite3_stmt *query, const struct sql_source *source,
         err = filter_admit(filter, at->name, at->is_stored, why);
     }
     for (size_t i = 0; i < ARRAY_COUNT(live_tables) && err == ERR_NONE; i++) {
-        if (live_is_opened(opened, live_tables[i].name) &&
-            !live_is_needless(query, i, &arena)) {
-            err = live_fill_table(sqlite3_db_handle(query), i, source, why);
+        if (live_is_opened(opened, live_tables[i].name)) {
+            err = live_fill_table(sqlite3_db_handle(query), &live_tables[i],
+                                  source, why);
         }
+    }
+    if (err == ERR_NONE && live_is_opened(opened, "audit")) {
+        err = live_fill_audit(query, source, &arena, why);
     }
     arena_reset(&arena);
     return err;

@@ -1,8 +1,10 @@
 """The table audit, `acl why` and `acl suggest`."""
 # ruff: noqa: F811
+import contextlib
 import json
 import pathlib
 import shlex
+import sqlite3
 
 import pytest
 
@@ -150,6 +152,35 @@ def test_suggested_acls_can_be_applied(start_secure):
     assert rows(broker, "select count(*) from audit where reason like "
                 "'set the mode to enforce (%:1)'") == [(1,)]
     assert "\n  { " not in broker.run("acl", "suggest")
+
+
+@pytest.mark.slow
+def test_brokers_send_only_the_needed_rows_of_a_large_log(start_secure):
+    s = start_secure()
+    s.add_user("ann")
+    s.broker.stop()
+    with contextlib.closing(sqlite3.connect(s.data / "audit.db")) as db, db:
+        db.execute("""
+            with recursive n(i) as (select 1 union all select i + 1 from n
+                                    where i < 100000)
+            insert into audit select null, randomblob(16), 100,
+              unixepoch() * 1000 - 7200000 - i, 2, 'denied',
+              iif(i <= 3, 'User:rare', 'User:busy'), '10.0.0.7', i, 'Produce',
+              'write', 'topic', 't', printf('%.100c', 'x') from n""")
+    s.broker.restart()
+    sent = calls.ask(s.data / "admin.sock",
+                     {"verb": "live.audit", "event": "denied", "merge": True})
+    assert len(sent) < 100
+    assert {r["principal"]: r["count"] for r in map(json.loads, s.run(
+        "acl", "why", "--json").splitlines())} == {
+            "User:rare": 6, "User:busy": 199994}
+    # All rows would not fit into this memory.
+    for condition, count in (("count = 2 and principal = 'User:rare'", 3),
+                             ("count = 2 and at > ago('1h')", 0),
+                             ("at >= '2999-01-01'", 0)):
+        assert s.run("sql", "--csv", "--memory", "8MiB", "select count(*) as n "
+                     f"from audit where {condition}").split() == [
+                         "n", str(count)]
 
 
 def test_a_stop_keeps_rows_and_the_retention_drops_them(start_secure):
