@@ -140,6 +140,18 @@ static void security_verb_listeners(struct admin_call *call)
     admin_done(call);
 }
 
+static void security_verb_seal(struct admin_call *call)
+{
+    const struct controller *controller = call->options->controller;
+    const struct image *image = controller_image(controller);
+
+    live_number(call, "{\"id\":", controller_node_id(controller));
+    fprintf(call->out, ",\"is_lost\":%s}",
+            image->seal.id != image->auth->seal_id ? "true" : "false");
+    admin_end_row(call);
+    admin_done(call);
+}
+
 const struct admin_verb admin_security_verbs[] = {
     {"security.change",
      "Applies \"changes\" of users, ACLs and quotas, all or none. With "
@@ -149,6 +161,8 @@ const struct admin_verb admin_security_verbs[] = {
      "Lists this broker's listeners for Kafka clients, with their TLS and "
      "login.",
      security_verb_listeners, ADMIN_HERE, ADMIN_DESCRIBE_CLUSTER},
+    {"security.seal", "Tells for each broker whether it has lost seal.key.",
+     security_verb_seal, ADMIN_REACHABLE, ADMIN_ALTER_CLUSTER},
     {"user.list",
      "Lists the users and superusers. With \"name\": only that user, with its "
      "salts.",

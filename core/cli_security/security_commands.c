@@ -79,6 +79,13 @@ static const struct args_option user_delete_options[] = {
     CLI_DATA,
 };
 
+static const struct args_option user_forget_options[] = {
+    {"force", NULL, "go on although a broker does not answer"},
+    SECURITY_YES,
+    CLI_JSON,
+    CLI_DATA,
+};
+
 static const struct args_option security_list_options[] = {
     CLI_JSON,
     CLI_DATA,
@@ -230,9 +237,10 @@ static const struct args_command security_table[] = {
      .about =
          "Starts over after seal.key was lost on all brokers and in all "
          "backups. Drops\nall passwords and the CA of tls = \"auto\". Users, "
-         "roles and ACLs stay. It is\nrefused while this broker has the key.",
+         "roles and ACLs stay. It is\nrefused while a broker has the key, or "
+         "does not answer.",
      .example = "tidemark user forget-passwords --yes",
-     OPTIONS(user_delete_options),
+     OPTIONS(user_forget_options),
      .run = user_verb_forget_passwords},
     {.name = "acl allow",
      .operands = "PRINCIPAL OPERATION...",

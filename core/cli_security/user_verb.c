@@ -458,10 +458,54 @@ int user_verb_delete(const struct args *args)
     return code;
 }
 
+static bool user_has_row_of(const struct security_row *row, int64_t id)
+{
+    while (row != NULL && jsontree_number(row->tree, "id") != id) {
+        row = row->next;
+    }
+    return row != NULL;
+}
+
+/* Fails the job if any broker has the sealing key, or may have it. */
+static void user_require_lost_key(struct security_job *job)
+{
+    const struct security_row *answers =
+        security_job_list(job, "security.seal", NULL, STR_NULL);
+    const struct security_row *row;
+
+    for (row = answers; row != NULL; row = row->next) {
+        if (jsontree_member(row->tree, "is_lost")->whole == 0) {
+            security_job_fail(
+                job,
+                "broker %lld has not lost seal.key, so nothing was dropped",
+                (long long)jsontree_number(row->tree, "id"));
+        }
+    }
+    if (args_has(job->args, "force")) {
+        return;
+    }
+    for (row = security_job_list(job, "cluster.quorum", NULL, STR_NULL);
+         row != NULL; row = row->next) {
+        int64_t id = jsontree_number(row->tree, "id");
+
+        if (jsontree_member(row->tree, "id")->kind == JSONTREE_WHOLE &&
+            !user_has_row_of(answers, id)) {
+            security_job_fail(
+                job,
+                "broker %lld does not answer and may still have seal.key, so "
+                "nothing was dropped: start it, and the others get the key "
+                "from "
+                "it; if its data is lost, give --force",
+                (long long)id);
+        }
+    }
+}
+
 int user_verb_forget_passwords(const struct args *args)
 {
     struct security_job job = {.args = args};
 
+    user_require_lost_key(&job);
     security_job_add(&job, &(struct auth_change){.kind = AUTH_FORGET_SEALED});
     security_job_confirm(
         &job, "Drop the passwords of all users, and the cluster's CA?");

@@ -61,6 +61,32 @@ def test_brokers_share_the_key_and_get_it_back(new_cluster):
 
 
 @pytest.mark.slow
+def test_passwords_stay_while_a_stopped_broker_may_have_the_key(new_cluster):
+    cluster = start_secure(new_cluster)
+    ca = cluster[1].data / "ca.crt"
+    for node in cluster:
+        wait_login(node, ca)
+    for node in cluster:
+        node.kill()
+    for node in (cluster[1], cluster[2]):
+        (node.data / "seal.key").unlink()
+        node.spawn()
+
+    def forget(*flags):
+        done = cluster[1].cli("user", "forget-passwords", *flags, status=None)
+        assert done.returncode != 0
+        return done.stderr
+
+    until("two brokers have a controller", lambda: cluster[1].cli(
+        "acl", "allow", "User:x", "read", "--topic", "t",
+        status=None).returncode == 0)
+    until("it names the broker", lambda: "broker 3 does not answer" in forget())
+    cluster.start(cluster[3])
+    wait_login(cluster[1], ca)
+    assert "has not lost" in forget("--force")
+
+
+@pytest.mark.slow
 def test_a_snapshot_and_a_recovery_bring_the_key(new_cluster):
     cluster = start_secure(new_cluster, 200 << 20)  # it keeps few old entries
     commit_until_the_log_is_cut(cluster, cluster.create("t", 12))
