@@ -39,6 +39,7 @@ struct authorize_loop {
     struct authorize_grant *grants; /* NULL until the first check */
     uint64_t epoch;
     int64_t version; /* of the auth that gave the grants */
+    struct authorizer_memo writers;
     struct authorize_logged logged[LOGGED_COUNT];
     struct trace_gate gate;
 };
@@ -53,6 +54,7 @@ struct authorize_loop *authorize_open(void)
 
 void authorize_free(struct authorize_loop *loop)
 {
+    map_fini(&loop->writers.answers);
     mem_free(loop->grants);
     mem_free(loop);
 }
@@ -267,8 +269,8 @@ enum err authorize_idempotence(struct api_request *r)
     const struct auth *auth = authorize_auth(r);
 
     return authorize_is_off(auth) ||
-                   authorizer_allows_any(auth, api_principal(r), ACL_WRITE,
-                                         ACL_TOPIC)
+                   authorizer_may_write_any(&authorize_loop_of(r)->writers,
+                                            auth, api_principal(r))
                ? ERR_NONE
                : authorize_cluster(r, NULL);
 }

@@ -4,6 +4,7 @@
 
 #include "base/escape.h"
 #include "meta/topic_config_core.h"
+#include "wire/writer.h"
 
 #define USER_PREFIX "User:"
 #define ROLE_PREFIX "Role:"
@@ -11,6 +12,8 @@
 enum {
     PREFIX_BYTES = 5,
     SHOWN_BYTES_MAX = 255, /* of a name in a text */
+    MEMO_ANSWERS_MAX = 4096,
+    MEMO_KEY_BYTES_MAX = 2048,
 };
 
 /* A principal with its stored roles. */
@@ -326,6 +329,51 @@ bool authorizer_allows_any(const struct auth *auth,
         last = acl;
     }
     return false;
+}
+
+/* Everything about the principal that a decision depends on. */
+static struct str memo_key(const struct principal *principal,
+                           struct arena *arena)
+{
+    const struct principal_address *address = &principal->address;
+    struct writer key;
+
+    writer_init(&key, arena, 128);
+    writer_bool(&key, principal->is_admin_socket);
+    writer_bytes(&key, false, false,
+                 str_sub(address->bytes,
+                         address->is_known ? sizeof(address->bytes) : 0));
+    writer_bytes(&key, false, false, principal->name);
+    for (int32_t i = 0; i < principal->roles_count; i++) {
+        writer_bytes(&key, false, false, principal->roles[i]);
+    }
+    return writer_output(&key);
+}
+
+bool authorizer_may_write_any(struct authorizer_memo *memo,
+                              const struct auth *auth,
+                              const struct principal *principal)
+{
+    static const bool answers[] = {false, true};
+    struct arena arena = {0};
+    struct str key = memo_key(principal, &arena);
+    const bool *answer;
+
+    if (memo->version != auth->version ||
+        map_count(&memo->answers) >= MEMO_ANSWERS_MAX) {
+        map_fini(&memo->answers);
+        *memo = (struct authorizer_memo){.version = auth->version};
+    }
+    answer = map_find(&memo->answers, key);
+    if (answer == NULL) {
+        answer = &answers[authorizer_allows_any(auth, principal, ACL_WRITE,
+                                                ACL_TOPIC)];
+        if (key.len <= MEMO_KEY_BYTES_MAX) {
+            (void)map_put(&memo->answers, key, (void *)(uintptr_t)answer);
+        }
+    }
+    arena_reset(&arena);
+    return *answer;
 }
 
 bool authorizer_is_superuser(const struct auth *auth,

@@ -12,6 +12,7 @@
 #define SECURITY_AUTHORIZER_CORE_H
 
 #include "auth/auth_core.h"
+#include "base/map.h"
 #include "security/principal_core.h"
 
 /* An operation on one resource. */
@@ -57,6 +58,19 @@ bool authorizer_allows_any(const struct auth *auth,
                            const struct principal *principal,
                            enum acl_operation operation,
                            enum acl_resource resource);
+
+/* The answers for one version of the stored facts. Zero is valid. One thread.
+ */
+struct authorizer_memo {
+    struct map answers; /* map_fini() it */
+    int64_t version;
+};
+
+/* authorizer_allows_any() for writing topics. A principal with the same roles
+ * and address gets the remembered answer, also on another connection. */
+bool authorizer_may_write_any(struct authorizer_memo *memo,
+                              const struct auth *auth,
+                              const struct principal *principal);
 bool authorizer_is_superuser(const struct auth *auth,
                              const struct principal *principal);
 /* The roles of its token and its stored roles, without "Role:"; a role may be

@@ -356,6 +356,29 @@ static void random_acls_give_the_decisions_of_the_model(void **state)
     assert_in_range(allowed, SEEDS * 5, SEEDS * 95);
 }
 
+static void the_search_for_any_topic_runs_once_for_a_version(void **state)
+{
+    struct authorizer_memo memo = {0};
+    struct principal other = shop;
+
+    (void)state;
+    assert_false(authorizer_may_write_any(&memo, auth, &shop));
+    add_from(ACL_ALLOW, "User:shop", ACL_WRITE, "a", "10.1.2.3");
+    add_from(ACL_ALLOW, "Role:eu", ACL_WRITE, "a", "*");
+    assert_false(authorizer_may_write_any(&memo, auth, &shop));
+    auth->version++;
+    assert_true(authorizer_may_write_any(&memo, auth, &shop));
+    other.name = STR_LIT("User:other");
+    assert_false(authorizer_may_write_any(&memo, auth, &other));
+    other.name = shop.name;
+    other.address = principal_parse_address(STR_LIT("10.1.2.4"));
+    assert_false(authorizer_may_write_any(&memo, auth, &other));
+    other.roles = &STR_LIT("eu");
+    other.roles_count = 1;
+    assert_true(authorizer_may_write_any(&memo, auth, &other));
+    map_fini(&memo.answers);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -367,6 +390,7 @@ int main(void)
         TEST(roles_come_from_the_user_and_from_the_token),
         TEST(only_the_exact_name_allows_reading_dead_letters),
         TEST(a_denial_that_covers_all_allowances_leaves_no_topic),
+        TEST(the_search_for_any_topic_runs_once_for_a_version),
         TEST(a_message_cuts_and_escapes_the_name),
         TEST(random_acls_give_the_decisions_of_the_model),
     };
