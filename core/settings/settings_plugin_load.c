@@ -332,6 +332,13 @@ static void load_try(struct plugin_taken *p, bool is_new)
     if (plugin_program_new(&spec, &program, NULL) == ERR_NONE) {
         settings_describe_plugin(p->out, plugin_program_manifest(program),
                                  &out->arena);
+        /* Only the broker can load a plugin with its real secrets. */
+        if (p->work->input->sender != NULL &&
+            settings_allow_secrets(NULL, p->out->spec.options, NULL) ==
+                ERR_NONE) {
+            settings_send_description(p->work->input->sender, p->given->path,
+                                      p->out);
+        }
         if (is_new) {
             review_program(program, &p->work->doubts, &p->work->doubts);
         }
@@ -368,6 +375,7 @@ static const char *load_advise_copy(const struct plugin_taken *p)
 
 void settings_load_plugin(struct plugin_taken *p)
 {
+    const struct settings_received *received = p->work->input->received;
     const struct settings_source *known = p->work->sources;
     struct why why = {""};
     enum err err = load_read(p, &why);
@@ -377,7 +385,9 @@ void settings_load_plugin(struct plugin_taken *p)
                       p->given->path, "%s%s", why.text,
                       err == ERR_NOT_FOUND ? load_advise_copy(p) : "");
         p->is_wrong = true;
-    } else if (!p->is_wrong && !p->work->input->skips_plugin_checks) {
+    } else if (!p->is_wrong && !p->work->input->skips_plugin_checks &&
+               (received == NULL || !settings_received_description(
+                                        received, p->given->path, p->out))) {
         load_try(p,
                  p->plugin->kind == VALUE_INLINE || p->work->sources != known);
     }

@@ -120,6 +120,52 @@ static void receive_plugin(struct settings_received *received, struct reader *r)
     (void)map_put(&received->plugins, key, files);
 }
 
+/* Gives their number. */
+static int32_t receive_names(struct settings_received *received,
+                             struct reader *r, const struct str **out)
+{
+    int32_t count = reader_varint(r);
+    struct str *names;
+
+    if (count < 0 || (size_t)count > reader_left(r)) {
+        reader_fail(r);
+        return 0;
+    }
+    *out = names = arena_array(&received->arena, (size_t)count, sizeof(*names));
+    for (int32_t i = 0; i < count; i++) {
+        names[i] = receive_text(received, r);
+    }
+    return count;
+}
+
+static void receive_description(struct settings_received *received,
+                                struct reader *r)
+{
+    struct settings_plugin *plugin =
+        ARENA_NEW(&received->arena, struct settings_plugin);
+
+    (void)map_put(&received->descriptions, receive_text(received, r), plugin);
+    plugin->spec.version = receive_text(received, r);
+    plugin->spec.is_by_key = reader_bool(r);
+    plugin->spec.flags = reader_varint(r);
+    plugin->secrets_count = receive_names(received, r, &plugin->secrets);
+    plugin->tables_count = receive_names(received, r, &plugin->tables);
+}
+
+static void receive_entries(struct settings_received *received,
+                            struct reader *r)
+{
+    for (uint8_t kind; (kind = reader_u8(r)) != SETTINGS_SENT_END;) {
+        if (kind == SETTINGS_SENT_SOURCE) {
+            receive_plugin(received, r);
+        } else if (kind == SETTINGS_SENT_DESCRIPTION) {
+            receive_description(received, r);
+        } else {
+            reader_fail(r);
+        }
+    }
+}
+
 /* "~" must mean something, though no such path is opened. */
 static const char *receive_env(const char *name)
 {
@@ -146,9 +192,7 @@ enum err settings_receive(struct str bytes,
     input.config_path = receive_file(received, &r);
     input.machine_bytes = reader_uvarlong(&r);
     receive_value(received, &r, 0, &received->root);
-    while (reader_bool(&r)) {
-        receive_plugin(received, &r);
-    }
+    receive_entries(received, &r);
     warnings = receive_text(received, &r);
     if (reader_finish(&r) != ERR_NONE || input.config_path == NULL ||
         input.machine_bytes > INT64_MAX / 100 ||
@@ -169,5 +213,6 @@ void settings_received_fini(struct settings_received *received)
 {
     map_fini(&received->full_paths);
     map_fini(&received->plugins);
+    map_fini(&received->descriptions);
     arena_reset(&received->arena);
 }

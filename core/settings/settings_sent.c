@@ -1,8 +1,9 @@
 /* settings_sent.c - see settings_sent.h. In Kafka's compact encodings:
  *
  *   version, path of the config, memory of the machine, the root value,
- *   for each plugin: true, key, count, the name and text of each file,
- *   false, the warnings
+ *   for each plugin: 1, key, count, the name and text of each file,
+ *   for each use of one: 2, path, version, is_by_key, flags, secrets, tables,
+ *   0, the warnings
  *
  * A value is its kind, its file, its line and its content. A file is a number;
  * its name and its full path follow where it appears first. */
@@ -69,7 +70,7 @@ void settings_send_root(const struct settings_input *input,
 void settings_send_plugin(struct settings_sender *sender, struct str key,
                           const struct plugin_files *files)
 {
-    writer_bool(&sender->w, true);
+    writer_u8(&sender->w, SETTINGS_SENT_SOURCE);
     send_text(&sender->w, key);
     writer_varint(&sender->w, files->count);
     for (int32_t i = 0; i < files->count; i++) {
@@ -78,10 +79,32 @@ void settings_send_plugin(struct settings_sender *sender, struct str key,
     }
 }
 
+static void send_names(struct writer *w, const struct str *names, int32_t count)
+{
+    writer_varint(w, count);
+    for (int32_t i = 0; i < count; i++) {
+        send_text(w, names[i]);
+    }
+}
+
+void settings_send_description(struct settings_sender *sender, const char *path,
+                               const struct settings_plugin *plugin)
+{
+    struct writer *w = &sender->w;
+
+    writer_u8(w, SETTINGS_SENT_DESCRIPTION);
+    send_text(w, str_of(path));
+    send_text(w, plugin->spec.version);
+    writer_bool(w, plugin->spec.is_by_key);
+    writer_varint(w, plugin->spec.flags);
+    send_names(w, plugin->secrets, plugin->secrets_count);
+    send_names(w, plugin->tables, plugin->tables_count);
+}
+
 struct str settings_sender_finish(struct settings_sender *sender,
                                   const struct settings *settings)
 {
-    writer_bool(&sender->w, false);
+    writer_u8(&sender->w, SETTINGS_SENT_END);
     send_text(&sender->w, str_of(settings->warnings));
     return writer_output(&sender->w);
 }
@@ -105,4 +128,23 @@ enum err settings_received_plugin(const struct settings_received *received,
     }
     *out = *files;
     return ERR_NONE;
+}
+
+bool settings_received_description(const struct settings_received *received,
+                                   const char *path,
+                                   struct settings_plugin *plugin)
+{
+    const struct settings_plugin *sent =
+        map_find(&received->descriptions, str_of(path));
+
+    if (sent != NULL) {
+        plugin->spec.version = sent->spec.version;
+        plugin->spec.is_by_key = sent->spec.is_by_key;
+        plugin->spec.flags |= sent->spec.flags;
+        plugin->secrets = sent->secrets;
+        plugin->secrets_count = sent->secrets_count;
+        plugin->tables = sent->tables;
+        plugin->tables_count = sent->tables_count;
+    }
+    return sent != NULL;
 }

@@ -1,9 +1,9 @@
 /* settings_sent.h - a config on its way to a broker on another machine.
  *
  * The caller evaluates and checks the file. It sends the resulting values and
- * the sources of their plugins. A job of the broker makes the same settings
- * from them. It runs no config, and opens no file and no variable that they
- * name. */
+ * the sources of their plugins, and what it has learned by loading these. A job
+ * of the broker makes the same settings from them. It runs no config, and opens
+ * no file and no variable that they name. */
 #ifndef SETTINGS_SETTINGS_SENT_H
 #define SETTINGS_SETTINGS_SENT_H
 
@@ -13,6 +13,9 @@
 #include "wire/writer.h"
 
 enum { SETTINGS_SENT_VERSION = 1 };
+
+/* The first byte of each entry behind the root value. */
+enum { SETTINGS_SENT_END, SETTINGS_SENT_SOURCE, SETTINGS_SENT_DESCRIPTION };
 
 /* Zero is valid. Set it as the sender of a struct settings_input. */
 struct settings_sender {
@@ -33,7 +36,8 @@ struct settings_received {
     struct arena arena; /* private from here on */
     const struct settings_secret *allowed;
     struct value root;
-    struct map plugins; /* key -> struct plugin_files */
+    struct map plugins;      /* key -> struct plugin_files */
+    struct map descriptions; /* path -> struct settings_plugin */
     const char **files;
     int32_t files_count;
     size_t values_count;
@@ -60,5 +64,13 @@ MUST_USE enum err
 settings_received_plugin(const struct settings_received *received,
                          struct str key, struct plugin_files *out,
                          struct why *why);
+/* Sends what settings_describe_plugin() has set. path: the plugin's place in
+ * the config. */
+void settings_send_description(struct settings_sender *sender, const char *path,
+                               const struct settings_plugin *plugin);
+/* Sets the same in plugin. False: the caller has not sent it. */
+bool settings_received_description(const struct settings_received *received,
+                                   const char *path,
+                                   struct settings_plugin *plugin);
 
 #endif
