@@ -8,7 +8,8 @@
 
 static const char CONFIG[] =
     "topics = { a = { serializers = { inline [[ return { api = 1, "
-    "version = '7', on_fetch = function(record) return record.value end } ]] "
+    "version = '7.0.0', on_fetch = "
+    "function(record) return record.value end } ]] "
     "} } }";
 
 static struct str send_config(const char *path, struct settings_sender *sender)
@@ -21,10 +22,13 @@ static struct str send_config(const char *path, struct settings_sender *sender)
     assert_non_null(file);
     fputs(CONFIG, file);
     assert_int_equal(fclose(file), 0);
-    assert_int_equal(settings_load(&(struct settings_input){.config_path = path,
-                                                            .sender = sender},
-                                   &settings, &report),
-                     ERR_NONE);
+    assert_int_equal(
+        settings_load(
+            &(struct settings_input){.config_path = path,
+                                     .machine_bytes = UINT64_C(8) << 30,
+                                     .sender = sender},
+            &settings, &report),
+        ERR_NONE);
     bytes = settings_sender_finish(sender, settings);
     settings_free(settings);
     mem_free(report);
@@ -53,7 +57,7 @@ static void the_receiver_does_not_load_a_plugin_again(void **state)
     assert_int_equal(
         settings_receive(bytes, NULL, &received, &settings, &report), ERR_NONE);
     spec = &settings->topics[0].serializers->items[0].spec;
-    assert_true(str_eq(spec->version, STR_LIT("7")));
+    assert_true(str_eq(spec->version, STR_LIT("7.0.0")));
     assert_int_equal(spec->flags, ATTACHMENT_HAS_ON_FETCH);
     settings_free(settings);
     mem_free(report);
