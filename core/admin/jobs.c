@@ -74,7 +74,7 @@ static bool job_may_run(const struct job *job, const struct job *gone)
     for (const struct list *at = running->next; at != running; at = at->next) {
         const struct job *other = container_of(at, struct job, node);
 
-        if (other == gone) {
+        if (gone != NULL && other == gone) {
             continue;
         }
         all++;

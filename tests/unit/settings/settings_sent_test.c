@@ -2,6 +2,7 @@
 #include "settings/settings_sent.h"
 
 #include "base/mem.h"
+#include "base/must.h"
 #include "lib/fixture.h"
 
 #include <stdio.h>
@@ -19,7 +20,7 @@ static struct str send_config(const char *path, struct settings_sender *sender)
     struct str bytes;
     char *report;
 
-    assert_non_null(file);
+    must(file != NULL);
     fputs(CONFIG, file);
     assert_int_equal(fclose(file), 0);
     assert_int_equal(
