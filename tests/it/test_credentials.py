@@ -87,7 +87,7 @@ def test_no_password_is_set_for_a_reserved_name(raw):
 
 
 @pytest.mark.ours
-def test_nobody_plants_a_password_before_the_cluster_is_secured(bootstrap, name):
+def test_nobody_plants_a_password_before_security_is_on(bootstrap, name):
     with Connection(bootstrap) as stranger:
         assert alter(stranger, upsertion(name), deletions=[(BOSS, 1)]) == {
             name: SECURITY_DISABLED, BOSS: SECURITY_DISABLED}
