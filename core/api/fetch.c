@@ -35,14 +35,12 @@ enum {
 
 static enum flow_verdict fetch_begin(struct flow *flow);
 static enum flow_verdict fetch_wait(struct flow *flow);
-static enum flow_verdict fetch_throttle(struct flow *flow);
 static enum flow_verdict fetch_respond(struct flow *flow);
 static void fetch_wait_cancel(struct flow *flow);
 
 static const struct flow_step fetch_steps[] = {
     {"begin", fetch_begin, NULL},            /* session, partitions */
     {"wait", fetch_wait, fetch_wait_cancel}, /* until min_bytes or max_wait */
-    {"throttle", fetch_throttle, NULL},      /* empty if over the quota */
     {"read", fetch_read, NULL},              /* ranges of files, pinned */
     {"respond", fetch_respond, NULL},        /* always runs, exactly once */
 };
@@ -425,6 +423,31 @@ static int64_t fetch_left_ms(const struct fetch *f)
                : f->deadline_ms - env_now_ms(fetch_env(f));
 }
 
+/* As in Kafka, a fetch that would exceed its quota gets an answer without
+ * partitions. A session goes on, unless this request was to begin it. */
+static void fetch_throttle(struct fetch *f)
+{
+    uint64_t most = fetch_limit(f, f->body.max_bytes);
+    uint64_t bytes = 0;
+
+    if (f->quota.rate == 0 || f->must_rejoin) {
+        return;
+    }
+    for (uint32_t i = 0; i < f->item_count && bytes < most; i++) {
+        bytes += fetch_look(&f->items[i], most - bytes);
+    }
+    f->throttle_ms = throttle_fetch(f->r, f->quota, (int64_t)MIN(bytes, most));
+    if (f->throttle_ms == 0) {
+        return;
+    }
+    f->item_count = 0;
+    if (f->session != NULL && !f->incremental) {
+        fetch_session_close(&f->sessions->cache, f->session->id);
+        fetch_session_release(&f->sessions->cache, f->session);
+        f->session = NULL;
+    }
+}
+
 static enum flow_verdict fetch_wait(struct flow *flow)
 {
     struct fetch *f = api_own(flow);
@@ -438,39 +461,13 @@ static enum flow_verdict fetch_wait(struct flow *flow)
         int64_t left_ms = fetch_left_ms(f);
 
         if (f->item_count == 0 || fetch_is_enough(f) || left_ms <= 0) {
+            fetch_throttle(f);
             return FLOW_NEXT;
         }
         if (fetch_register(f, left_ms)) {
             return FLOW_AGAIN;
         }
     }
-}
-
-/* As in Kafka, a fetch that would exceed its quota gets an answer without
- * partitions. A session goes on, unless this request was to begin it. */
-static enum flow_verdict fetch_throttle(struct flow *flow)
-{
-    struct fetch *f = api_own(flow);
-    uint64_t most = fetch_limit(f, f->body.max_bytes);
-    uint64_t bytes = 0;
-
-    if (f->quota.rate == 0 || f->err != ERR_NONE || f->must_rejoin) {
-        return FLOW_NEXT;
-    }
-    for (uint32_t i = 0; i < f->item_count && bytes < most; i++) {
-        bytes += fetch_look(&f->items[i], most - bytes);
-    }
-    f->throttle_ms = throttle_fetch(f->r, f->quota, (int64_t)MIN(bytes, most));
-    if (f->throttle_ms == 0) {
-        return FLOW_NEXT;
-    }
-    f->item_count = 0;
-    if (f->session != NULL && !f->incremental) {
-        fetch_session_close(&f->sessions->cache, f->session->id);
-        fetch_session_release(&f->sessions->cache, f->session);
-        f->session = NULL;
-    }
-    return FLOW_NEXT;
 }
 
 /* Whether a session's client has to be told of this partition; remembers what
