@@ -313,7 +313,14 @@ def test_a_start_without_any_space_says_so_and_waits(node, volume):
         node.spawn(**volume.start)
         soon(lambda: "has no space" in node.told() or answers(node)
              or not node.alive())
-        assert node.alive(), node.told()
+        if not node.alive():
+            # SQLite frees its shared-memory file at each start, and needs the
+            # space again to read. The earlier run may have left none.
+            assert node.told().endswith(
+                'meta.db": No space left on device\n'), node.told()
+            filler = volume.seen / "filler"
+            os.truncate(filler, filler.stat().st_size - (256 << 10))
+            node.start(**volume.start)
         if "has no space" in node.told():
             break
     line, = (line for line in node.told().splitlines()
