@@ -17,12 +17,13 @@ static bool describe_credentials_fill(
 {
     out->credential_infos =
         arena_array(r->arena, AUTH_MECHANISMS, sizeof(*out->credential_infos));
-    for (int8_t at = AUTH_SCRAM_SHA_256; at <= AUTH_SCRAM_SHA_512; at++) {
+    for (int at = AUTH_SCRAM_SHA_256; at <= AUTH_SCRAM_SHA_512; at++) {
         const struct auth_password *password =
             auth_find_password(user, (enum auth_mechanism)at);
 
         if (password != NULL) {
-            out->credential_infos[out->credential_infos_count].mechanism = at;
+            out->credential_infos[out->credential_infos_count].mechanism =
+                (int8_t)at;
             out->credential_infos[out->credential_infos_count++].iterations =
                 password->iterations;
         }

@@ -47,9 +47,11 @@ static void contexts_have_the_fields_that_are_told(void **state)
                                      .files_count = 1,
                                      .topic = STR_LIT("t"),
                                      .limits = PLUGIN_LIMITS};
-    const struct plugin_context context = {STR_LIT("t"), STR_LIT("c"),
-                                           STR_LIT("p"), STR_LIT("h"),
-                                           STR_LIT("l"), false};
+    const struct plugin_context context = {.topic = STR_LIT("t"),
+                                           .client_id = STR_LIT("c"),
+                                           .principal = STR_LIT("p"),
+                                           .host = STR_LIT("h"),
+                                           .listener = STR_LIT("l")};
     const struct batch_record record = {.key = STR_LIT("k")};
     int32_t home;
     struct plugin_batch batch = {
