@@ -41,7 +41,7 @@ static void contexts_have_the_fields_that_are_told(void **state)
         "  local all = names(ctx)\n"
         "  assert(all == 'batch client_id host idempotent listener principal "
         "'\n"
-        "    .. 'topic transactional', all) return 1 end }";
+        "    .. 'roles topic transactional', all) return 1 end }";
     const struct plugin_file file = {STR_LIT("p.lua"), str_of(source)};
     const struct plugin_spec spec = {.files = &file,
                                      .files_count = 1,
