@@ -128,6 +128,7 @@ void conn_close(struct conn *conn)
     list_remove(&conn->starved_node);
     list_remove(&conn->dirty_node);
     env_timer_stop(conn->net_loop->env, &conn->unmute);
+    env_timer_stop(conn->net_loop->env, &conn->resume);
     list_remove(&conn->handshake_node);
     conn_admit(conn); /* only ends its time as a newcomer */
     block_unref(conn->block);

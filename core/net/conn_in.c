@@ -49,7 +49,10 @@ enum {
     UNSENT_MAX = 1024,                /* answers, however small */
     NEWCOMER_FRAME_BYTES = 60 * 1024, /* fits into the smallest block */
     NEWCOMER_UNSENT_MAX = 4,
-    HALF_BYTES_A_SECOND = 1024, /* a slower frame is not waited for */
+    HALF_BYTES_A_SECOND = 1024,        /* a slower frame is not waited for */
+    TRICKLE_BYTES = 8 * 1024,          /* a read of less is a trickle, ... */
+    TRICKLE_MISSING_BYTES = 32 * 1024, /* ... if its frame lacks so much */
+    TRICKLE_PAUSE_MS = 1,
 };
 
 static void conn_in_leave_half(struct conn *conn)
@@ -279,8 +282,9 @@ static bool conn_in_has_frame(const struct conn *conn)
 bool conn_in_is_wanted(const struct conn *conn)
 {
     return !conn_in_is_full(conn) && !conn->input_ended && !conn->is_muted &&
-           !conn->net_loop->draining && list_is_empty(&conn->starved_node) &&
-           !conn_in_has_frame(conn) && !conn_in_awaits_login(conn);
+           !conn->is_paused && !conn->net_loop->draining &&
+           list_is_empty(&conn->starved_node) && !conn_in_has_frame(conn) &&
+           !conn_in_awaits_login(conn);
 }
 
 /* Starts every frame that is whole and allowed; leaves the block when nothing
@@ -371,6 +375,33 @@ static void conn_in_end(struct conn *conn)
     }
 }
 
+static void conn_in_resume(struct env_timer *timer)
+{
+    struct conn *conn = container_of(timer, struct conn, resume);
+
+    conn->is_paused = false;
+    conn_update_events(conn);
+}
+
+/* With TLS, librdkafka writes each Kafka record by itself, and each would wake
+ * the loop. During a short pause, the kernels gather the rest of a large frame
+ * into full packets. Unlike conn_mute(), this keeps the frame's deadline. */
+static void conn_in_pause_if_trickling(struct conn *conn, uint32_t got)
+{
+    uint32_t pending;
+
+    if (got >= TRICKLE_BYTES || conn->block == NULL) {
+        return;
+    }
+    pending = conn->block->filled - conn->parsed;
+    if (pending >= 4 && bytes_get_u32(conn->block->bytes + conn->parsed) >
+                            pending + TRICKLE_MISSING_BYTES) {
+        conn->is_paused = true;
+        conn->resume.fire = conn_in_resume;
+        env_timer_set(conn->net_loop->env, &conn->resume, TRICKLE_PAUSE_MS);
+    }
+}
+
 /* Reads once. Returns the bytes that it read if more may be waiting, else 0. A
  * frame that has begun keeps its deadline while it starves: frames that do not
  * fit into the budget together must not wait for each other for ever. */
@@ -405,10 +436,14 @@ static uint32_t conn_in_read_once(struct conn *conn)
     if (!list_is_empty(&conn->half_node)) {
         conn_in_continue_half(conn, (uint32_t)got);
     }
-    if (conn->tls != NULL) {
-        return conn_tls_may_have_input(conn) ? (uint32_t)got : 0;
+    if (conn->tls == NULL) {
+        return (uint32_t)got == room ? room : 0;
     }
-    return (uint32_t)got == room ? room : 0;
+    if (conn->closing || conn_tls_may_have_input(conn)) {
+        return (uint32_t)got;
+    }
+    conn_in_pause_if_trickling(conn, (uint32_t)got);
+    return 0;
 }
 
 void conn_in_read(struct conn *conn)

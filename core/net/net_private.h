@@ -115,7 +115,9 @@ struct conn {
     struct list starved_node;
     struct list dirty_node;
     struct env_timer unmute;
+    struct env_timer resume;
     bool is_muted;
+    bool is_paused; /* until resume: more of a large frame gathers */
     struct list newcomer_node;
     const uint32_t *peer_newcomers; /* of its address, while it is one */
     int64_t stage_begun_ms;        /* of its handshake, and then of its login */

@@ -95,6 +95,57 @@ static void frames_of_all_sizes_keep_their_bytes(void **state)
     tls_world_close(&t);
 }
 
+static void a_large_frame_may_come_in_small_pieces(void **state)
+{
+    enum { BYTES = 100 * 1000, PIECE = 1000 };
+    uint8_t *frame = mem_alloc(BYTES);
+    uint8_t *answer = mem_alloc(BYTES);
+    struct net_world w;
+    struct tls_world t;
+    struct secured c;
+
+    open_worlds(&w, &t);
+    c = secured_open(&w, &t);
+    client_frame(frame, 'e', 1, BYTES - 4);
+    for (size_t at = 0; at < BYTES; at += PIECE) {
+        secured_send(c, frame + at, PIECE);
+        world_sleep_ms((int)(at / PIECE % 2));
+    }
+    secured_receive(c, answer, BYTES);
+    assert_memory_equal(frame, answer, BYTES);
+    secured_send(c, frame, PIECE); /* the client leaves during a pause */
+    secured_close(c);
+    mem_free(frame);
+    mem_free(answer);
+    world_close(&w);
+    tls_world_close(&t);
+}
+
+static void pauses_give_a_slow_frame_no_more_time(void **state)
+{
+    uint8_t *frame = mem_alloc(MIB);
+    struct net_world w = world_init();
+    struct tls_world t;
+    struct secured c;
+    size_t at = 0;
+
+    tls_world_open(&t);
+    w.guard.tls = t.server;
+    w.options.limits.half_frame_ms = 1000;
+    world_open(&w, 1, 64 * MIB);
+    c = secured_open(&w, &t);
+    client_frame(frame, 'e', 1, MIB - 4);
+    while (at < 1000 && tls_write(c.tls, frame + at, 1) == TLS_DONE) {
+        world_sleep_ms(20);
+        at++;
+    }
+    assert_true(at < 1000);
+    secured_close(c);
+    mem_free(frame);
+    world_close(&w);
+    tls_world_close(&t);
+}
+
 /* The last frames wait inside TLS, where the socket's poll does not see them.
  */
 static void frames_behind_a_held_one_are_not_forgotten(void **state)
@@ -330,6 +381,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(frames_of_all_sizes_keep_their_bytes),
+        cmocka_unit_test(a_large_frame_may_come_in_small_pieces),
+        cmocka_unit_test(pauses_give_a_slow_frame_no_more_time),
         cmocka_unit_test(frames_behind_a_held_one_are_not_forgotten),
         cmocka_unit_test(ranges_of_files_reach_a_late_reader),
         cmocka_unit_test(silent_newcomers_make_room_for_others),
