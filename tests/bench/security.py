@@ -9,6 +9,7 @@ import functools
 import pathlib
 import statistics
 import subprocess
+import time
 from collections.abc import Iterator
 
 import apache_kafka
@@ -23,6 +24,7 @@ USER, PASSWORD = "bench", "only for loopback"
 GOALS = (Goal("rate", "kafka", least=1), Goal("cpu_ns", "kafka", most=0.5))
 ACLS = 10_000
 ACL_COST_MAX = 1.02
+AUDIT_DELAY_S = 1.5
 # Names and prefixes around the topic "t", and other users on it.
 ACL_CONFIG = f"""
 local acls = {{
@@ -132,7 +134,16 @@ CASES = {
 }
 
 
-class TidemarkWithAcls(Tidemark):
+class SettledTidemark(Tidemark):
+    """Waits until the rows of its start are in meta.db and audit.db, because
+    writing 10,000 of them would count as the cost of producing."""
+
+    def make_topic(self) -> None:
+        super().make_topic()
+        time.sleep(AUDIT_DELAY_S)
+
+
+class TidemarkWithAcls(SettledTidemark):
     def command(self) -> list[str]:
         config = TMP / "acls.lua"
         config.write_text(ACL_CONFIG)
@@ -140,7 +151,7 @@ class TidemarkWithAcls(Tidemark):
 
 
 def acl_row(case: cases.Case, most: float | None) -> Row:
-    brokers = {"with": TidemarkWithAcls(), "without": Tidemark()}
+    brokers = {"with": TidemarkWithAcls(), "without": SettledTidemark()}
     runs: dict[str, list[float]] = {name: [] for name in brokers}
     count = PAIRS if SHORT else PAIRS * case.repeats
     for i in range(count):
