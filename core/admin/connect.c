@@ -59,8 +59,8 @@ static bool dialed_send(const struct dialed *dialed, enum admin_mesh_kind kind)
     uint8_t number[sizeof(dialed->number)];
 
     bytes_put_u64(number, dialed->number);
-    return mesh_send(dialed_mesh(dialed), dialed->open.to, MESH_ASK, kind,
-                     str_sub(number, sizeof(number)));
+    return mesh_send(dialed_mesh(dialed), dialed->open.to, MESH_ASK,
+                     (uint8_t)kind, str_sub(number, sizeof(number)));
 }
 
 /* err: the reason for a caller that still waits. */
