@@ -708,6 +708,8 @@ enum err log_rebuild_cut_segment(struct log *log, struct segment *old,
 
 /* ---- the epochs, from the batches ---- */
 
+enum { DAMAGED_BATCH_BYTES_MAX = 100 << 20 };
+
 /* The first good batch that ends at offset or above.
  * Errors: ERR_NOT_FOUND, ERR_LIMIT, ERR_DISK. */
 static enum err log_rebuild_batch_at(struct log *log, int64_t offset,
@@ -751,6 +753,62 @@ static enum err log_rebuild_epoch_end(struct log *log,
     return ERR_NONE;
 }
 
+/* Reads the header of a damaged batch, if the damage lies in the bytes that the
+ * CRC covers. Its offset and epoch are then as credible as any batch's. */
+static bool log_rebuild_damaged_header(struct file *file,
+                                       const struct segment_damage *damage,
+                                       struct batch_header *out)
+{
+    uint8_t head[BATCH_HEADER_BYTES];
+    uint64_t room = damage->end_position - damage->position;
+    bool is_credible;
+    uint8_t *batch;
+
+    if (room < sizeof(head) ||
+        file_read_whole(file, damage->position, head, sizeof(head), NULL) ||
+        batch_header_parse(head, MIN(room, DAMAGED_BATCH_BYTES_MAX), out) ||
+        out->base_offset != damage->offset) {
+        return false;
+    }
+    batch = mem_alloc((size_t)out->bytes);
+    is_credible = !file_read_whole(file, damage->position, batch,
+                                   (size_t)out->bytes, NULL) &&
+                  !batch_crc_matches(batch, (size_t)out->bytes);
+    mem_free(batch);
+    return is_credible;
+}
+
+/* Adds the epochs that only damaged batches have. Without them, the followers'
+ * good copies of these batches would look like a fork, and be cut. */
+static void log_rebuild_damaged_epochs(struct log *log, struct segment *segment)
+{
+    struct segment_damage damage = {0};
+    struct lazy_handle *handle = NULL;
+    struct batch_header h;
+
+    while (segment_damage_at(segment, damage.end_position, &damage) &&
+           damage.end_position > damage.position &&
+           (handle != NULL ||
+            !lazy_file_take(&segment->log, FILE_READ, &handle, NULL))) {
+        while (log_rebuild_damaged_header(handle->file, &damage, &h)) {
+            if (log->epochs.count > 0 &&
+                h.leader_epoch > epochs_last(&log->epochs) &&
+                h.base_offset > epochs_last_start(&log->epochs)) {
+                (void)epochs_assign(&log->epochs, h.leader_epoch,
+                                    h.base_offset);
+            } else {
+                (void)epochs_insert(&log->epochs, h.leader_epoch,
+                                    h.base_offset);
+            }
+            damage.position += (uint64_t)h.bytes;
+            damage.offset = h.base_offset + h.last_offset_delta + 1;
+        }
+    }
+    if (handle != NULL) {
+        lazy_handle_unref(handle);
+    }
+}
+
 enum err log_rebuild_epochs(struct log_rebuild *r, struct epochs *doubted)
 {
     struct log *log = r->log;
@@ -779,6 +837,9 @@ enum err log_rebuild_epochs(struct log_rebuild *r, struct epochs *doubted)
     }
     log->epochs = agrees ? *doubted : seen;
     *doubted = agrees ? seen : *doubted;
+    for (uint32_t i = 0; i < log->segment_count; i++) {
+        log_rebuild_damaged_epochs(log, log->segments[i]);
+    }
     (void)epochs_cut_end(&log->epochs, log->end_offset);
     r->changed = true;
     r->epochs_changed = true;

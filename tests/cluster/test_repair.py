@@ -436,3 +436,24 @@ def test_100_partitions_are_repaired_although_the_broker_is_killed(cluster):
     wait_whole(cluster, "t")
     assert [cluster.read("t", index) for index in range(100)] == [
         [(0, value(index))] for index in range(100)]
+
+
+def test_a_damaged_batch_keeps_its_epoch_when_the_list_is_lost(cluster):
+    """Otherwise the leader takes the followers' good copies for a fork."""
+    create_on(cluster[1], "t", [1, 2, 3])
+    cluster.produce("t", [value(0)])
+    restart(cluster, lambda: None)
+    cluster.wait_in_sync("t")
+    cluster.produce("t", [value(1)])
+    wait_whole(cluster, "t")
+    first, last = (epoch for _, epoch, *_ in stored(cluster[1], "t"))
+    assert first < last
+
+    def damage():
+        flip(cluster[1], "t", 1)
+        overwrite(cluster[1].data / "log/t-0/leader-epoch-checkpoint", 2, 64)
+    restart(cluster, damage)
+    cluster[1].cli("cluster", "verify", status=None)
+    wait_whole(cluster, "t")
+    assert consume(cluster, "t", 2) == ALL[:2]
+    assert not [p for node in cluster for p in node.data.glob("log/t-0/*.cut")]
