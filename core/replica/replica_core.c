@@ -283,6 +283,10 @@ static bool replica_core_matches(const struct replica_follower *follower,
         refusal->epoch = report->last_epoch;
         refusal->offset = log->end;
     }
+    /* The follower's epoch may be one that only damaged batches had here. */
+    if (log->awaits_repair && refusal->epoch < report->last_epoch) {
+        refusal->kind = UPDATE_RETRY;
+    }
     return refusal->epoch == report->last_epoch &&
            refusal->offset >= report->end_offset;
 }

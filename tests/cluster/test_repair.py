@@ -438,7 +438,9 @@ def test_100_partitions_are_repaired_although_the_broker_is_killed(cluster):
         [(0, value(index))] for index in range(100)]
 
 
-def test_a_damaged_batch_keeps_its_epoch_when_the_list_is_lost(cluster):
+@pytest.mark.parametrize("place", [
+    "value", pytest.param("header", marks=pytest.mark.slow)])
+def test_a_damaged_batch_keeps_its_epoch_when_the_list_is_lost(cluster, place):
     """Otherwise the leader takes the followers' good copies for a fork."""
     create_on(cluster[1], "t", [1, 2, 3])
     cluster.produce("t", [value(0)])
@@ -450,10 +452,21 @@ def test_a_damaged_batch_keeps_its_epoch_when_the_list_is_lost(cluster):
     assert first < last
 
     def damage():
-        flip(cluster[1], "t", 1)
+        path, = segments(cluster[1], "t")
+        second = path.stat().st_size // 2
+        overwrite(path, second + (1000 if place == "value" else 16), 64)
         overwrite(cluster[1].data / "log/t-0/leader-epoch-checkpoint", 2, 64)
+
+    def copy_folder():
+        shutil.rmtree(cluster[1].data / "log/t-0")
+        shutil.copytree(cluster[2].data / "log/t-0",
+                        cluster[1].data / "log/t-0")
     restart(cluster, damage)
-    cluster[1].cli("cluster", "verify", status=None)
+    if place == "header":  # nothing tells the epoch, so the operator must help
+        until("the offset is lost", lambda: problems(cluster[1], "lost"))
+        until("the followers are refused",
+              lambda: "stays outside the in-sync" in cluster[1].told(), 60)
+        restart(cluster, copy_folder)
     wait_whole(cluster, "t")
     assert consume(cluster, "t", 2) == ALL[:2]
     assert not [p for node in cluster for p in node.data.glob("log/t-0/*.cut")]
