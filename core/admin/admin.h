@@ -93,7 +93,7 @@ bool admin_serve_remote(struct admin *admin, int fd,
 struct admin_call {
     const struct admin_options *options;
     const struct jsontree *request; /* the object */
-    /* Who asks; never NULL. Borrowed until the call ends. */
+    /* The caller; never NULL. Borrowed until the call ends. */
     const struct principal *principal;
     struct str peer; /* its address: "10.0.0.7:5123", or "admin.sock" */
     bool is_job;     /* a job asks for that principal: see admin_adopt() */
@@ -126,7 +126,7 @@ enum admin_scope {
     ADMIN_UNRELAYED, /* this broker, even if the request names a "broker" */
 };
 
-/* What a caller needs for a verb. admin.sock is a superuser. The ACLs decide
+/* The right that a verb requires. admin.sock is a superuser. The ACLs decide
  * in every mode, also in "audit" and "off". */
 enum admin_right {
     ADMIN_UNDECLARED, /* a mistake: only superusers pass, and a test fails */

@@ -15,7 +15,7 @@ static const struct auth *rights_auth(const struct admin_call *call)
     return controller_state(call->options->controller)->auth;
 }
 
-/* What the caller can do about a denial. access: NULL for a superuser's. */
+/* The remedy for a denial. access: NULL for a superuser's. */
 static struct str rights_remedy(struct admin_call *call,
                                 const struct access *access)
 {

@@ -121,7 +121,7 @@ static enum err delete_records_check(const struct delete_records_item *item,
                : ERR_NONE;
 }
 
-/* A trim is no command of the metadata, so the controller does not record it.
+/* A trim is not a metadata command, so the controller does not record it.
  */
 static void delete_records_audit(struct api_request *r, struct str topic)
 {

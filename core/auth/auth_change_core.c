@@ -14,7 +14,7 @@ static const struct {
     [AUTH_QUOTAS] = {"quotas", AUTH_QUOTAS_MAX},
 };
 
-/* What the functions of one change pass around. */
+/* The context of one change. */
 struct auth_step {
     struct auth *draft;
     const struct auth_change *change;

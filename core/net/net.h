@@ -30,7 +30,7 @@ struct net *net_open(const struct net_options *options);
 MUST_USE enum err net_listen(struct net *net, const char *host, uint16_t port,
                              uint32_t listener, uint16_t *bound_port,
                              struct why *why);
-/* What a listener requires of a connection before it is admitted. */
+/* The conditions under which a listener admits a connection. */
 struct net_guard {
     struct tls_server *tls; /* outlives the net; NULL: no TLS */
     bool has_sasl;          /* the handler calls conn_admit() */

@@ -7,7 +7,7 @@
 
 #include "base/arena.h"
 
-/* What all matching rows have in common. A null text says nothing. */
+/* The values that matching rows have. A null text says nothing. */
 struct audit_scope {
     struct str event;
     struct str principal;
