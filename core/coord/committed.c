@@ -214,6 +214,7 @@ void committed_init(struct committed *committed,
     committed->patience.fire = committed_fire;
     list_init(&committed->open);
     list_init(&committed->proposed);
+    list_init(&committed->held);
 }
 
 void committed_refuse_open(struct committed *committed, enum err err)
@@ -242,7 +243,8 @@ static bool committed_names(const struct list *commits, struct str group_id)
 bool committed_awaits(const struct committed *committed, struct str group_id)
 {
     return committed_names(&committed->open, group_id) ||
-           committed_names(&committed->proposed, group_id);
+           committed_names(&committed->proposed, group_id) ||
+           committed_names(&committed->held, group_id);
 }
 
 /* Whether the group, which has no member in memory, may be committed for. */
@@ -274,7 +276,8 @@ static enum err committed_check_absent(const struct committed_commit *commit)
     return ERR_NONE;
 }
 
-static enum err committed_check(const struct committed_commit *commit)
+static enum err committed_check(const struct committed_commit *commit,
+                                bool is_transactional)
 {
     struct coordinator *coordinator = commit->ask.coordinator;
     enum err err = coordinator_admit(coordinator, commit->ask.group_id);
@@ -287,6 +290,9 @@ static enum err committed_check(const struct committed_commit *commit)
     hosted = map_find(&coordinator->groups, commit->ask.group_id);
     if (hosted == NULL) {
         return committed_check_absent(commit);
+    }
+    if (is_transactional) {
+        return group_check_txn_commit(hosted->group, &commit->in);
     }
     err = group_check_commit(hosted->group, &commit->in, hosted_now_ms(hosted));
     hosted_perform(hosted, &none);
@@ -409,7 +415,7 @@ static void committed_commit_run(struct coordinator_ask *ask)
     struct committed_commit *commit =
         container_of(ask, struct committed_commit, ask);
     struct committed *committed = &ask->coordinator->committed;
-    enum err err = committed_check(commit);
+    enum err err = committed_check(commit, false);
 
     if (err == ERR_NONE) {
         committed_fill(commit);
@@ -429,6 +435,24 @@ static void committed_commit_run(struct coordinator_ask *ask)
 void committed_commit(struct committed_commit *commit)
 {
     coordinator_ask_start(&commit->ask, committed_commit_run);
+}
+
+enum err committed_hold(struct committed_commit *commit)
+{
+    enum err err = committed_check(commit, true);
+
+    if (err == ERR_NONE) {
+        commit->retention_ms = -1;
+        committed_fill(commit);
+        list_init(&commit->ask.node);
+        list_push(&commit->ask.coordinator->committed.held, &commit->ask.node);
+    }
+    return err;
+}
+
+void committed_release(struct committed_commit *commit)
+{
+    list_remove(&commit->ask.node);
 }
 
 /* False: there is nothing, or nothing any more; or no room in the answer, which

@@ -61,6 +61,20 @@ struct committed_commit {
  *         a command can be). */
 void committed_commit(struct committed_commit *commit);
 
+/* Control loop; for TxnOffsetCommit, whose offsets txn/ stores. Of the ask, only
+ * coordinator, arena and group_id are used. Checks the member, sets each
+ * partition's error, and puts the other partitions into commit->command
+ * (places_count of them; topics by id).
+ * After ERR_NONE these offsets are pending for RequireStable, so that no
+ * rebalance can overtake them, until committed_release().
+ * Errors: ERR_ILLEGAL_GENERATION, ERR_UNKNOWN_MEMBER_ID,
+ *         ERR_FENCED_INSTANCE_ID, ERR_NOT_COORDINATOR,
+ *         ERR_COORDINATOR_NOT_AVAILABLE. */
+MUST_USE enum err committed_hold(struct committed_commit *commit);
+/* Control loop. Call it once after committed_hold() has succeeded: when the
+ * state has the pending offsets, or when they will not be stored. */
+void committed_release(struct committed_commit *commit);
+
 struct committed_group {
     struct str group_id;
     bool all; /* all topics: they are filled in */
@@ -73,6 +87,7 @@ struct committed_fetch {
     struct coordinator_ask ask; /* its group_id is not looked at */
     struct committed_group *groups;
     int32_t groups_count;
+    bool require_stable;
 
     int64_t now_ms; /* private from here on */
     uint64_t bytes;
@@ -81,6 +96,7 @@ struct committed_fetch {
 
 /* Any loop. Offset and leader epoch are -1 where nothing is committed; metadata
  * is never null. A partition's errors: ERR_UNKNOWN_TOPIC_ID,
+ * ERR_UNSTABLE_OFFSET_COMMIT (require_stable: a transaction may change it),
  * ERR_UNKNOWN_SERVER_ERROR (the answer would be larger than an answer may be).
  * Errors, of a group: ERR_NOT_COORDINATOR, ERR_COORDINATOR_NOT_AVAILABLE,
  *     ERR_UNKNOWN_SERVER_ERROR (all topics, the same). */
@@ -91,6 +107,7 @@ struct committed {
     struct coordinator *coordinator; /* private, all of it */
     struct list open;                /* asks, in the order in which they came */
     struct list proposed;
+    struct list held; /* by committed_hold() */
     uint32_t open_count;
     uint32_t proposed_count;
     bool in_flight;

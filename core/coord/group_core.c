@@ -233,6 +233,25 @@ enum err group_leave(struct group *group, const struct group_caller *caller,
     return ERR_NONE;
 }
 
+static bool group_caller_is_anonymous(const struct group_caller *caller)
+{
+    return caller->generation < 0 && caller->member_id.len == 0 &&
+           str_is_null(caller->instance_id);
+}
+
+/* Finds the caller among the members of this generation. */
+static enum err group_find_committer(struct group *group,
+                                     const struct group_caller *caller,
+                                     struct group_member **member)
+{
+    enum err err = group_find_caller(group, caller->member_id,
+                                     caller->instance_id, member);
+
+    return err == ERR_NONE && caller->generation != group->generation
+               ? ERR_ILLEGAL_GENERATION
+               : err;
+}
+
 enum err group_check_commit(struct group *group,
                             const struct group_caller *caller, int64_t now_ms)
 {
@@ -242,23 +261,30 @@ enum err group_check_commit(struct group *group,
     if (caller->generation < 0 && group->state == GROUP_EMPTY) {
         return ERR_NONE;
     }
-    if (caller->generation < 0 && caller->member_id.len == 0 &&
-        str_is_null(caller->instance_id)) {
+    if (group_caller_is_anonymous(caller)) {
         return ERR_UNKNOWN_MEMBER_ID; /* members alone may commit */
     }
-    err = group_find_caller(group, caller->member_id, caller->instance_id,
-                            &member);
+    err = group_find_committer(group, caller, &member);
     if (err != ERR_NONE) {
         return err;
-    }
-    if (caller->generation != group->generation) {
-        return ERR_ILLEGAL_GENERATION;
     }
     if (group->state == GROUP_COMPLETING) {
         return ERR_REBALANCE_IN_PROGRESS;
     }
     group_member_touch(group, member, now_ms);
     return ERR_NONE;
+}
+
+enum err group_check_txn_commit(struct group *group,
+                                const struct group_caller *caller)
+{
+    struct group_member *member;
+
+    if ((caller->generation < 0 && group->state == GROUP_EMPTY) ||
+        group_caller_is_anonymous(caller)) {
+        return ERR_NONE;
+    }
+    return group_find_committer(group, caller, &member);
 }
 
 void group_tick(struct group *group, int64_t now_ms, struct group_effects *out)

@@ -280,6 +280,10 @@ MUST_USE enum err group_leave(struct group *group,
 MUST_USE enum err group_check_commit(struct group *group,
                                      const struct group_caller *caller,
                                      int64_t now_ms);
+/* The same for a commit inside a transaction. It needs no member, passes before
+ * SyncGroup, and is not a sign of life. */
+MUST_USE enum err group_check_txn_commit(struct group *group,
+                                         const struct group_caller *caller);
 /* The store that saved_wanted asked for is done. generation: of then. */
 void group_saved(struct group *group, int32_t generation, enum err err,
                  int64_t now_ms, struct group_effects *out);
