@@ -7,7 +7,7 @@
 #include "client/client_topic.h"
 #include "client/configs.h"
 #include "client/place.h"
-#include "log/compact_map_core.h"
+#include "compact/compact_map_core.h"
 #include "wire/lane_id.h"
 
 enum { DLQ_HOLD_WAIT_MS = 200, DLQ_HOLD_PROGRESS_LETTERS = 1000 };

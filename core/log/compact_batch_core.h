@@ -20,7 +20,7 @@
 #ifndef LOG_COMPACT_BATCH_CORE_H
 #define LOG_COMPACT_BATCH_CORE_H
 
-#include "log/compact_map_core.h"
+#include "compact/compact_map_core.h"
 #include "wire/batch.h"
 
 /* The state of a run. */

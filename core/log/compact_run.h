@@ -18,7 +18,7 @@
 #define LOG_COMPACT_RUN_H
 
 #include "log/compact_batch_core.h"
-#include "log/compact_core.h"
+#include "compact/compact_core.h"
 #include "log/compact_swap.h"
 #include "log/log_private.h"
 #include "log/producer_state_core.h"

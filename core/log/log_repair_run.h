@@ -12,7 +12,7 @@
 #ifndef LOG_LOG_REPAIR_RUN_H
 #define LOG_LOG_REPAIR_RUN_H
 
-#include "log/compact_core.h"
+#include "compact/compact_core.h"
 #include "log/compact_swap.h"
 #include "log/log_piece.h"
 #include "log/producer_state_core.h"

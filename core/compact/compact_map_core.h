@@ -3,8 +3,8 @@
  * A key is kept as 128 bits of hashes, the first 64 of them keyed with a secret
  * (map.h), so that clients cannot choose keys that collide. Grows by doubling;
  * at most keys_max keys, 32 to 64 bytes each. Pure. */
-#ifndef LOG_COMPACT_MAP_CORE_H
-#define LOG_COMPACT_MAP_CORE_H
+#ifndef COMPACT_COMPACT_MAP_CORE_H
+#define COMPACT_COMPACT_MAP_CORE_H
 
 #include "base/str.h"
 

@@ -1,7 +1,7 @@
 /* compact_core_test.c - when a log is compacted, and how segments are merged.
  */
 #include "lib/fixture.h"
-#include "log/compact_core.h"
+#include "compact/compact_core.h"
 
 /* Four segments of a hundred bytes; the last one is active. */
 static const struct compact_segment segments[] = {

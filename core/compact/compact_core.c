@@ -1,5 +1,5 @@
 /* compact_core.c - the choice, without a disk. */
-#include "log/compact_core.h"
+#include "compact/compact_core.h"
 
 enum {
     MILLION = 1000000,

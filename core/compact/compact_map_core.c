@@ -1,5 +1,5 @@
 /* compact_map_core.c - open addressing; nothing is ever removed. */
-#include "log/compact_map_core.h"
+#include "compact/compact_map_core.h"
 
 #include "base/checksum.h"
 #include "base/map.h"

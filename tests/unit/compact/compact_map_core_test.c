@@ -1,6 +1,6 @@
 /* compact_map_core_test.c - the latest offset of each key. */
 #include "lib/fixture.h"
-#include "log/compact_map_core.h"
+#include "compact/compact_map_core.h"
 #include <stdio.h>
 
 enum { KEYS = 20000 };

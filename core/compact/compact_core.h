@@ -5,8 +5,8 @@
  * and an end that is left alone: the active segment, and segments with records
  * that are too young. A run compacts the clean and the dirty part together.
  * Pure. Source: Kafka's documentation, "Log Compaction". */
-#ifndef LOG_COMPACT_CORE_H
-#define LOG_COMPACT_CORE_H
+#ifndef COMPACT_COMPACT_CORE_H
+#define COMPACT_COMPACT_CORE_H
 
 #include "base/base.h"
 

@@ -1,0 +1,31 @@
+/* marker.h - the control batch that ends a transaction in one partition.
+ *
+ * It has one record. The key is int16 version 0 and int16 type; the value is
+ * int16 version 0 and int32 coordinator epoch. Pure.
+ * Source: protocol guide, "Control Batches". */
+#ifndef WIRE_MARKER_H
+#define WIRE_MARKER_H
+
+#include "wire/batch.h"
+
+enum { MARKER_BYTES = 78 }; /* of the whole batch */
+
+/* Builds the batch without an allocation. The log sets its offset and leader
+ * epoch. */
+void marker_write(uint8_t out[MARKER_BYTES], int64_t producer_id,
+                  int16_t producer_epoch, const struct control_marker *marker);
+
+/* Whether the batch has records of a transaction, and is not a marker. */
+static inline bool batch_is_transactional_data(const struct batch_header *h)
+{
+    return (h->attributes & (BATCH_TRANSACTIONAL | BATCH_CONTROL)) ==
+           BATCH_TRANSACTIONAL;
+}
+
+/* Reads a marker. batch: all its bytes, parsed into h; they are read only if it
+ * is a control batch. False: it has data, or another kind of control record, or
+ * Kafka's compaction has left only its header. */
+bool marker_parse(const void *batch, const struct batch_header *h,
+                  struct control_marker *out);
+
+#endif
