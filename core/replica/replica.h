@@ -223,6 +223,10 @@ struct replica_waiter {
  * when that is so already. */
 MUST_USE bool replica_wait(struct replica *replica,
                            struct replica_waiter *waiter, int64_t at_least);
+/* The same for the last stable offset. */
+MUST_USE bool replica_wait_stable(struct replica *replica,
+                                  struct replica_waiter *waiter,
+                                  int64_t at_least);
 /* The same for replica_is_settled(): false when it is settled or does not lead.
  * Ask again after waking up. */
 MUST_USE bool replica_wait_settled(struct replica *replica,
@@ -235,6 +239,7 @@ void replica_wait_cancel(struct replica_waiter *waiter);
 struct replica_stats {
     int64_t log_start;
     int64_t high_watermark;
+    int64_t last_stable_offset;
     int64_t bytes;        /* of its .log files */
     int64_t newest_at_ms; /* the timestamp of its newest record */
     int64_t last_read_at_ms;
@@ -262,6 +267,17 @@ int64_t replica_start_offset(const struct replica *replica);
 /* Any loop. */
 struct log *replica_log(struct replica *replica);
 int64_t replica_high_watermark(const struct replica *replica);
+/* The high watermark, or the first offset of the oldest transaction whose
+ * marker is not below it. Never below the start of the log. Read it before the
+ * high watermark, to get a pair in which it is not the higher one. */
+int64_t replica_last_stable_offset(const struct replica *replica);
+/* Within a turn. `end` without the markers and aborted records right before it:
+ * a consumer at this offset has read everything. It may read batch headers, but
+ * a bounded number; behind a very long abort, the first results are too high.
+ * end: the high watermark or the last stable offset. */
+int64_t replica_records_end(struct replica *replica, int64_t end);
+/* The same if it needs no file; otherwise -1. */
+int64_t replica_known_records_end(struct replica *replica, int64_t end);
 /* The size of its .log files. */
 uint64_t replica_bytes(const struct replica *replica);
 int32_t replica_leader_epoch(const struct replica *replica);
