@@ -15,6 +15,8 @@
 #include "replica/wall.h"
 #include "run/call.h"
 
+struct gate_joiner;
+struct gate_request;
 struct replica;
 struct replication;
 struct topic;
@@ -22,6 +24,7 @@ struct topic;
 struct replica_options {
     /* Connects it to the other copies; borrowed. NULL: there are none. */
     struct replication *replication;
+    struct gate_joiner *joiner; /* borrowed. NULL: no transaction can join */
     int32_t node_id;
     struct loops *loops;
     struct loop *loop; /* the owner */
@@ -109,6 +112,13 @@ bool replica_is_wary(const struct replica *replica);
  * the error for its appends. The replica has forgotten the guest by then. */
 struct replica_guest {
     void (*closing)(struct replica_guest *guest, enum err err);
+    /* Owner loop, before the markers are written: the client's transaction with
+     * this serial has ended. epoch: that of the markers. The gate refuses its
+     * batches from now on: those of a lower epoch with
+     * ERR_INVALID_PRODUCER_EPOCH, others with ERR_INVALID_TXN_STATE. May be
+     * NULL. */
+    void (*gate_closed)(struct replica_guest *guest, int64_t client_id,
+                        int64_t serial, int16_t epoch);
 };
 
 /* Owner loop, while it leads and has no guest. As long as the guest stays, only
@@ -154,6 +164,12 @@ struct replica_append {
      * ERR_DUPLICATE_SEQUENCE_NUMBER, once it has what acks asks for. */
     bool may_retry_late;
     bool on_disk; /* waits for the disk, also with flush = "async" */
+    /* A transactional batch needs one of these two (gate.h), and acks -1.
+     * gate_request: a client's batch waits for its gate; borrowed.
+     * serial, under the client's id: gate_admit() gave it, and that gate must
+     * still be open. Under a lane id: the partition joins that transaction. */
+    struct gate_request *gate_request;
+    int64_t serial;
     /* On the owner loop: the batch is in the log, at base_offset, and waits for
      * the disk. done follows. NULL: nobody wants to know. */
     void (*written)(struct replica_append *append);
@@ -179,7 +195,7 @@ struct replica_append {
  * ERR_NOT_LEADER_OR_FOLLOWER (unless base_offset is -1 it was written, and the
  * next leader may have it), ERR_UNKNOWN_TOPIC_OR_PARTITION (deleted meanwhile),
  * ERR_REQUEST_TIMED_OUT (it was written, and may still get where it was to
- * get). */
+ * get), and those of gate_admit(). */
 void replica_append(struct replica_append *append);
 
 /* Owner loop, before done: the batch is in the log and waits for the disk. Its

@@ -42,6 +42,8 @@ replica_manager_calls(struct replica_manager *manager);
  * or a damaged one is published. NULL: stops that. */
 void replica_manager_watch_damage(struct replica_manager *manager,
                                   void (*changed)(void *arg), void *arg);
+/* Where the replicas send their joins. Its functions may be set at any time. */
+struct gate_joiner *replica_manager_joiner(struct replica_manager *manager);
 /* The number of replicas that are open. */
 int32_t replica_manager_open_count(const struct replica_manager *manager);
 /* Adds the counts of all write-ahead logs to out. */

@@ -55,6 +55,8 @@ struct route_append {
     struct validate_rules rules;
     bool needs_check; /* some keys or timestamps break the rules as sent */
     bool may_retry_late; /* as in struct replica_append */
+    /* For gate_admit(); borrowed. NULL: the batch is not transactional. */
+    struct gate_request *gate_request;
     struct plugin_context context;
     struct str software;    /* the client's library; may be null */
     struct budget *budget;  /* pays for parts; NULL: none */

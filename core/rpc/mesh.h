@@ -40,6 +40,7 @@ enum mesh_purpose {
     MESH_SETTLE,  /* waiting until another broker has followed a change */
     MESH_SURVEY,  /* ends and rates of partitions, for assignors */
     MESH_REPAIR,  /* damaged ranges of logs; from feature level 8 on */
+    MESH_TXN,     /* Join and Ended of transactions; from level 8 on */
     MESH_PURPOSES,
 };
 
