@@ -18,6 +18,9 @@ keyword arguments replace fields of the request.
 import collections
 import struct
 import time
+import uuid
+
+import pytest
 
 import calls
 import records
@@ -277,6 +280,23 @@ class Producer:
 
     def await_markers(self):
         return self.await_state("CompleteCommit", "CompleteAbort", "Empty")
+
+
+protocols = pytest.mark.parametrize("new", [False, True], ids=["old", "new"])
+
+
+@pytest.fixture
+def producer(bootstrap):
+    """Makes initialized producers. Those of one name share an id."""
+    stem, made = uuid.uuid4().hex, []
+
+    def make(name="id", init=True, **options):
+        made.append(Producer(bootstrap, f"{stem}-{name}", **options))
+        return made[-1].init() if init else made[-1]
+
+    yield make
+    for one in made:
+        one.close()
 
 
 def marker(batch):
