@@ -91,6 +91,13 @@
     KIND(ACL_DELETE, "acls delete", 7)                                         \
     KIND(QUOTA_PUT, "quotas put", 11)                                          \
     KIND(QUOTA_DELETE, "quotas delete", 2)                                     \
+    KIND(TXN_PUT, "transactions put", 12)                                      \
+    KIND(TXN_DELETE, "transactions delete", 1)                                 \
+    KIND(TXN_PARTITION_PUT, "transaction_partitions put", 4)                   \
+    KIND(TXN_PARTITIONS_DELETE, "transaction_partitions delete", 1)            \
+    KIND(TXN_OFFSET_PUT, "transaction_offsets put", 11)                        \
+    KIND(TXN_OFFSETS_DELETE, "transaction_offsets delete", 1)                  \
+    KIND(TXN_OFFSETS_SUPERSEDE, "transaction_offsets supersede", 1)            \
     KIND(DIGEST_PUT, "digest put", 2)
 
 enum row_kind {

@@ -18,6 +18,7 @@ void state_init(struct state *state, const struct topic_settings *defaults)
     *state = (struct state){0};
     topics_init(&state->topics, defaults);
     corrections_init(&state->corrections);
+    transactions_init(&state->transactions);
     state->auth = auth_new();
     for (size_t i = 0; i < ARRAY_COUNT(state->coordinators); i++) {
         state->coordinators[i].broker_id = -1;
@@ -31,6 +32,7 @@ void state_fini(struct state *state)
     offsets_fini(&state->offsets);
     groups_fini(&state->groups);
     corrections_fini(&state->corrections);
+    transactions_fini(&state->transactions);
     plugin_sources_unref(state->plugins);
     auth_unref(state->auth);
     arena_reset(&state->arena);
@@ -96,7 +98,7 @@ int64_t state_digest(const struct state *state)
     const struct plugin_sources *plugins = state->plugins;
     uint64_t sum = state_cluster_fingerprint(state) + state->topics.digest +
                    state->offsets.digest + state->groups.digest +
-                   auth_digest(state->auth);
+                   state->transactions.digest + auth_digest(state->auth);
 
     for (int32_t i = 0; plugins != NULL && i < plugins->count; i++) {
         sum += plugins->items[i]->fingerprint;

@@ -20,6 +20,7 @@
 #include "meta/plugin_sources_core.h"
 #include "meta/topics_core.h"
 #include "meta/witness_core.h"
+#include "txnmeta/transactions_core.h"
 
 enum {
     STATE_SCHEMA_VERSION = 8,    /* the newest that this program knows */
@@ -50,6 +51,7 @@ struct state {
     struct offsets offsets;
     struct groups groups;
     struct corrections corrections;
+    struct transactions transactions;
     struct plugin_sources *plugins; /* NULL: none yet */
     const struct auth *auth;        /* never NULL */
     int64_t producer_id_next;
@@ -59,7 +61,8 @@ struct state {
 };
 
 /* An offset of commit_offsets, or a partition of alter_isr, elect_leaders or
- * reassign, that was refused; or a change of change_security without effect.
+ * reassign, or a step of change_transactions, that was refused; or a change of
+ * change_security without effect.
  * entry counts all of them in the order of the command, from 0; refusals are
  * sorted by it. */
 struct state_refusal {
@@ -89,6 +92,9 @@ struct state_result {
     /* Every topic that changed, by any command; lanes precede their topic. */
     struct state_change *changes;
     uint32_t changes_count;
+    /* Every accepted step of change_transactions, in order. */
+    struct txn_change *txn_changes;
+    uint32_t txn_changes_count;
     /* Of a command about a single topic; borrowed until the result ends. */
     struct topic *topic_before; /* deleted (or changed) */
     struct topic *topic_after;  /* created (or changed) */
