@@ -208,6 +208,8 @@ static void shown_correct(const struct shown_list *list,
         TOPIC_CONFIG_INT;
     shown_find(list, "group.min.session.timeout.ms")->type = TOPIC_CONFIG_INT;
     shown_find(list, "group.max.session.timeout.ms")->type = TOPIC_CONFIG_INT;
+    shown_find(list, "transaction.max.timeout.ms")->type = TOPIC_CONFIG_INT;
+    shown_find(list, "transactional.id.expiration.ms")->type = TOPIC_CONFIG_INT;
     rack->value = settings->node.rack[0] == '\0' ? NULL : rack->value;
     rack->initial = NULL;
     must(str_to_i64(

@@ -91,7 +91,24 @@ static void intake_forget(struct intake *intake)
  * before the space that deleting a topic needs. */
 static bool intake_is_frugal(enum command_type type)
 {
-    return type == COMMAND_COMMIT_OFFSETS || type == COMMAND_CORRECT_GROUPS;
+    return type == COMMAND_COMMIT_OFFSETS || type == COMMAND_CORRECT_GROUPS ||
+           type == COMMAND_CHANGE_TRANSACTIONS;
+}
+
+/* An open transaction holds consumers back, so it can always end. */
+static bool intake_is_vital(const struct command *command)
+{
+    const struct command_change_transactions *c = &command->change_transactions;
+
+    if (command->type != COMMAND_CHANGE_TRANSACTIONS) {
+        return command_is_vital(command->type);
+    }
+    for (int32_t i = 0; i < c->steps_count; i++) {
+        if (!txn_step_is_vital((enum txn_step_kind)c->steps[i].kind)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* Looks at most once a second. */
@@ -166,7 +183,7 @@ void intake_propose(struct intake *intake, struct intake_item *item,
     }
     item->proposal =
         (struct quorum_proposal){.command = item->bytes,
-                                 .vital = command_is_vital(command->type),
+                                 .vital = intake_is_vital(command),
                                  .frugal = intake_is_frugal(command->type),
                                  .done = intake_proposed};
     item->proposal.waits_for_room =

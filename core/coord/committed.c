@@ -9,13 +9,14 @@
  *   3. committed_settle(): an error of the command is everybody's, what it
  *      refused is a partition's; all of `proposed` goes home.
  *
- * Invariants: (1) one command is on its way at a time; (2) a commit is in one
+ * Invariants: (1) one batch is on its way at a time; (2) a commit is in one
  * of the two lists until it is answered. */
 #include "coord/committed.h"
 
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "coord/committed_steps.h"
 #include "coord/coordinator_private.h"
 #include "coord/reset_core.h"
 
@@ -88,6 +89,19 @@ static void committed_settle(struct committed *committed, struct list *settled)
     list_move(&committed->proposed, settled);
 }
 
+static bool committed_has_open(const struct committed *committed)
+{
+    return !list_is_empty(&committed->open) ||
+           !list_is_empty(&committed->open_steps);
+}
+
+void committed_landed(struct committed *committed)
+{
+    if (--committed->in_flight == 0 && committed_has_open(committed)) {
+        env_soon(committed->coordinator->env, &committed->soon);
+    }
+}
+
 static void committed_done(struct controller_change *change)
 {
     struct committed *committed =
@@ -99,12 +113,9 @@ static void committed_done(struct controller_change *change)
     list_init(&settled);
     committed_settle(committed, &settled);
     controller_change_end(change);
-    committed->in_flight = false;
     gather_answered(&committed->gather, committed->proposed_count,
                     committed->open_count, env_now_ms(coordinator->env));
-    if (!list_is_empty(&committed->open)) {
-        env_soon(coordinator->env, &committed->soon);
-    }
+    committed_landed(committed);
     while ((node = list_pop(&settled)) != NULL) {
         struct coordinator_ask *ask =
             container_of(node, struct coordinator_ask, node);
@@ -132,35 +143,42 @@ static void committed_add_reset(struct committed *committed,
     AUTHOR_COPY(&reset->by, &commit->by);
 }
 
-/* Of the open batch, as many as fit into one command, and at least one. */
+/* Of the open batch, as many as fit into one command. Stops at a commit that
+ * must follow the pending offsets of a step. */
 static void committed_gather(struct committed *committed)
 {
     size_t bytes = 0;
     uint32_t count = 0;
+    struct map steps = {0};
 
+    if (committed->open_count > 0) {
+        committed_steps_index(committed, &steps);
+    }
     list_each_safe(node, &committed->open)
     {
         struct committed_commit *commit = committed_commit_of(node);
+        const struct committed_step *step =
+            map_find(&steps, commit->ask.group_id);
 
         bytes += commit->bytes;
-        if (count > 0 && bytes > COMMITTED_BATCH_BYTES) {
+        if ((count > 0 && bytes > COMMITTED_BATCH_BYTES) ||
+            (step != NULL && step->arrival < commit->arrival)) {
             break;
         }
         list_remove(node);
         list_push(&committed->proposed, node);
         count++;
     }
+    map_fini(&steps);
     committed->open_count -= count;
     committed->proposed_count = count;
 }
 
-static void committed_propose(struct committed *committed)
+static void committed_make_command(struct committed *committed)
 {
-    struct coordinator *coordinator = committed->coordinator;
     struct controller_change *change = &committed->change;
     struct command_commit_offsets *command;
 
-    committed_gather(committed);
     *change = (struct controller_change){.done = committed_done};
     change->command.type = COMMAND_COMMIT_OFFSETS;
     command = &change->command.commit_offsets;
@@ -175,8 +193,27 @@ static void committed_propose(struct committed *committed)
         }
         command->commits[command->commits_count++] = commit->command;
     }
-    committed->in_flight = true;
-    coordinator_change(coordinator, change);
+}
+
+static void committed_propose(struct committed *committed)
+{
+    bool has_commits;
+    bool has_steps;
+
+    committed_gather(committed);
+    has_commits = committed->proposed_count > 0;
+    has_steps = committed_steps_gather(
+        committed, list_is_empty(&committed->open)
+                       ? UINT64_MAX
+                       : committed_commit_of(committed->open.next)->arrival);
+    committed->in_flight = (uint32_t)has_commits + (uint32_t)has_steps;
+    if (has_commits) {
+        committed_make_command(committed);
+        coordinator_change(committed->coordinator, &committed->change);
+    }
+    if (has_steps) {
+        coordinator_change(committed->coordinator, &committed->steps_change);
+    }
 }
 
 static void committed_turn(struct env_task *task)
@@ -184,10 +221,11 @@ static void committed_turn(struct env_task *task)
     struct committed *committed = container_of(task, struct committed, soon);
     struct env *env = committed->coordinator->env;
 
-    if (committed->in_flight || list_is_empty(&committed->open)) {
+    if (committed->in_flight > 0 || !committed_has_open(committed)) {
         return;
     }
     if (!committed->coordinator->stopping &&
+        list_is_empty(&committed->open_steps) &&
         gather_waits(&committed->gather, committed->open_count,
                      env_now_ms(env))) {
         env_timer_set(env, &committed->patience, GATHER_MS);
@@ -214,6 +252,8 @@ void committed_init(struct committed *committed,
     committed->patience.fire = committed_fire;
     list_init(&committed->open);
     list_init(&committed->proposed);
+    list_init(&committed->open_steps);
+    list_init(&committed->proposed_steps);
     list_init(&committed->held);
 }
 
@@ -226,6 +266,7 @@ void committed_refuse_open(struct committed *committed, enum err err)
     while ((node = list_pop(&committed->open)) != NULL) {
         coordinator_ask_answer(&committed_commit_of(node)->ask, err);
     }
+    committed_steps_refuse_open(committed, err);
 }
 
 static bool committed_names(const struct list *commits, struct str group_id)
@@ -426,8 +467,9 @@ static void committed_commit_run(struct coordinator_ask *ask)
         return;
     }
     list_push(&committed->open, &ask->node);
+    commit->arrival = committed->arrivals++;
     committed->open_count++;
-    if (!committed->in_flight) {
+    if (committed->in_flight == 0) {
         env_soon(ask->coordinator->env, &committed->soon);
     }
 }

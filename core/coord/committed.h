@@ -48,6 +48,7 @@ struct committed_commit {
     struct committed_partition **places;          /* by entry of the command */
     uint32_t places_count;
     size_t bytes;
+    uint64_t arrival;
     bool is_reset; /* not the commit of a reader */
 };
 
@@ -110,8 +111,12 @@ struct committed {
     struct list held; /* by committed_hold() */
     uint32_t open_count;
     uint32_t proposed_count;
-    bool in_flight;
+    struct list open_steps; /* committed_steps.h */
+    struct list proposed_steps;
+    uint64_t arrivals;  /* numbers the commits and the steps */
+    uint32_t in_flight; /* commands of the batch */
     struct controller_change change;
+    struct controller_change steps_change;
     struct gather gather;
     struct env_task soon;
     struct env_timer patience; /* while the open batch waits for more */
@@ -121,7 +126,10 @@ struct committed {
 void committed_init(struct committed *committed,
                     struct coordinator *coordinator);
 
-/* Answers all commits that have not been proposed yet with err. */
+/* A command of the batch is done. After the last one, the next batch leaves. */
+void committed_landed(struct committed *committed);
+
+/* Answers all commits and steps that have not been proposed yet with err. */
 void committed_refuse_open(struct committed *committed, enum err err);
 
 /* Whether a commit of the group is on its way. */

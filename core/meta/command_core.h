@@ -45,7 +45,8 @@
     COMMAND(25, MARK_DAMAGE, mark_damage, 8, 0, true)                          \
     COMMAND(26, SET_THROTTLES, set_throttles, 8, 0, true)                      \
     COMMAND(27, CHANGE_SECURITY, change_security, 8, 0, true)                  \
-    COMMAND(28, CREATE_SEAL_KEY, create_seal_key, 8, 0, false)
+    COMMAND(28, CREATE_SEAL_KEY, create_seal_key, 8, 0, false)                 \
+    COMMAND(29, CHANGE_TRANSACTIONS, change_transactions, 8, 0, false)
 
 enum command_type {
 #define COMMAND_NUMBER(number, TYPE, ...) COMMAND_##TYPE = (number),
@@ -104,8 +105,8 @@ const char *command_name(enum command_type type);
 /* Whether the command is accepted when free disk space is below the reserve.
  * Vital commands free space (alter_topic may shorten retention), let brokers
  * start and fail over, or let the members of a group come and go, so that they
- * can read. A right can always be revoked. Offsets have a rule of their own:
- * intake_is_frugal(). */
+ * can read. A right can always be revoked. Offsets and transactions have
+ * rules of their own in cluster/intake.c. */
 bool command_is_vital(enum command_type type);
 
 #endif

@@ -927,6 +927,42 @@ static const struct db_table db_tables[] = {
      .is_of_auth = true,
      .since = STATE_SCHEMA_OF_FEATURES},
 
+    /* transactions: idle ids are forgotten in the order of their loading. */
+    {.writes = {{"insert or replace into transactions "
+                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_TXN_PUT},
+                {"delete from transactions where transactional_id = ?",
+                 ROW_TXN_DELETE}},
+     .read = "select * from transactions order by updated_at",
+     .each = db_load_transaction,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* transaction_partitions */
+    {.writes = {{"insert into transaction_partitions values (?, ?, ?, ?)",
+                 ROW_TXN_PARTITION_PUT},
+                {"delete from transaction_partitions "
+                 "where transactional_id = ?",
+                 ROW_TXN_PARTITIONS_DELETE}},
+     .read = "select transactional_id, topic_id, partition "
+             "from transaction_partitions",
+     .each = db_load_txn_partition,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
+    /* transaction_offsets */
+    {.writes = {{"insert or replace into transaction_offsets "
+                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_TXN_OFFSET_PUT},
+                {"delete from transaction_offsets where transactional_id = ?",
+                 ROW_TXN_OFFSETS_DELETE},
+                {"update transaction_offsets set superseded = 1 "
+                 "where group_id = ?",
+                 ROW_TXN_OFFSETS_SUPERSEDE}},
+     .read = "select transactional_id, topic_id, partition, group_id, "
+             "\"offset\", leader_epoch, metadata, stored_at, number, "
+             "superseded from transaction_offsets",
+     .each = db_load_txn_offset,
+     .since = STATE_SCHEMA_OF_FEATURES},
+
     /* digest: last, as it covers the tables above. */
     {.writes = {{"insert or replace into digest values (1, ?, ?)",
                  ROW_DIGEST_PUT}},

@@ -95,6 +95,11 @@ enum err db_damaged(struct db_loader *loader, const char *table,
 enum err db_load_partitioner(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_lineup(struct db_loader *loader, sqlite3_stmt *row);
 
+/* db_load_transactions.c */
+enum err db_load_transaction(struct db_loader *loader, sqlite3_stmt *row);
+enum err db_load_txn_partition(struct db_loader *loader, sqlite3_stmt *row);
+enum err db_load_txn_offset(struct db_loader *loader, sqlite3_stmt *row);
+
 /* db_load_security.c */
 enum err db_load_security(struct db_loader *loader, sqlite3_stmt *row);
 enum err db_load_superuser(struct db_loader *loader, sqlite3_stmt *row);

@@ -199,13 +199,17 @@ bool rows_next(const struct rows *rows, size_t *at, struct row *out)
 /* Whether a later row with the same key makes this row needless. */
 static bool rows_is_replaceable(enum row_kind kind)
 {
-    return kind == ROW_OFFSET_PUT || kind == ROW_DIGEST_PUT;
+    return kind == ROW_OFFSET_PUT || kind == ROW_DIGEST_PUT ||
+           kind == ROW_TXN_PUT;
 }
 
-/* The bytes of such a row's kind and key. The digest has only one row. */
+/* The bytes of such a row's kind and key. The key of a transaction is its first
+ * cell; the digest has only one row. */
 static struct str rows_key(const struct rows *rows, size_t at)
 {
-    int cells = rows->bytes[at] == ROW_OFFSET_PUT ? ROW_OFFSET_KEY_CELLS : 0;
+    int cells = rows->bytes[at] == ROW_OFFSET_PUT
+                    ? ROW_OFFSET_KEY_CELLS
+                    : rows->bytes[at] == ROW_TXN_PUT;
     size_t end = at + 1;
     struct row_cell cell;
 

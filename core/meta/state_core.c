@@ -286,24 +286,33 @@ static enum err state_delete_topic(struct state_step *step,
     return ERR_NONE;
 }
 
-static enum err
-state_allocate_producer_ids(struct state_step *step,
-                            const struct command_allocate_producer_ids *c)
+bool state_take_producer_ids(struct state_step *step,
+                             const struct command_allocate_producer_ids *c)
 {
     struct state *state = step->state;
 
     if (c->count <= 0 || state->producer_id_next > LANE_ID_FIRST - c->count) {
+        return false;
+    }
+    rows_add(step->rows, ROW_PRODUCER_IDS_PUT);
+    rows_i64(step->rows, c->broker_id);
+    rows_i64(step->rows, state->producer_id_next);
+    rows_i64(step->rows, c->count);
+    rows_i64(step->rows, c->at_ms);
+    state->producer_id_next += c->count;
+    return true;
+}
+
+static enum err
+state_allocate_producer_ids(struct state_step *step,
+                            const struct command_allocate_producer_ids *c)
+{
+    if (!state_take_producer_ids(step, c)) {
         return why_set(&step->result->why, ERR_INVALID_REQUEST,
                        "cannot give out %d producer ids", (int)c->count);
     }
-    step->result->first_producer_id = state->producer_id_next;
+    step->result->first_producer_id = step->state->producer_id_next - c->count;
     step->result->producer_id_count = c->count;
-    state->producer_id_next += c->count;
-    rows_add(step->rows, ROW_PRODUCER_IDS_PUT);
-    rows_i64(step->rows, c->broker_id);
-    rows_i64(step->rows, step->result->first_producer_id);
-    rows_i64(step->rows, c->count);
-    rows_i64(step->rows, c->at_ms);
     return ERR_NONE;
 }
 

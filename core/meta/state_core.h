@@ -151,6 +151,10 @@ int32_t coordinator_slot(struct str group_id);
 const struct state_coordinator *
 state_find_coordinator(const struct state *state, struct str group_id);
 
+/* A step of change_transactions, as txnmeta/ takes it. */
+struct txn_step
+state_txn_step(const struct command_change_transactions_step *step);
+
 /* A group's offset in a topic that lives under this name; NULL: none. */
 const struct offset *state_find_offset(const struct state *state,
                                        struct str group_id, struct str topic,

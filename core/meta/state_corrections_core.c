@@ -146,6 +146,7 @@ static void correct_offset(struct state_step *step, struct correcting *c,
                                  .topic_name = topic->name,
                                  .partition = p->index};
 
+    state_supersede(step, &place);
     if (p->offset == p->committed) {
         return;
     }

@@ -94,6 +94,9 @@ state_delete_offsets_group(struct deletion *d,
                              place.partition);
             struct offset had = found == NULL ? (struct offset){0} : *found;
 
+            if (from->partitions[j].only_if_at_ms < 0) { /* not an expiry */
+                state_supersede(d->step, &place);
+            }
             if (offsets_remove(&state->offsets, &place,
                                from->partitions[j].only_if_at_ms,
                                d->step->rows)) {
@@ -132,6 +135,9 @@ bool deletion_remove_group(struct deletion *d, struct str group_id)
     const struct offsets_group *offsets;
     bool found = groups_delete(&state->groups, group_id, d->step->rows);
 
+    if (d->noted && state_supersede_group(d->step, group_id)) {
+        found = true;
+    }
     deletion_begin_group(d, group_id);
     while ((offsets = offsets_find_group(&state->offsets, group_id)) != NULL) {
         struct topic *topic =

@@ -17,8 +17,7 @@ enum err state_fenced(struct state_step *step, struct str group_id)
 }
 
 /* The list of refusals doubles in the result's arena. */
-static void state_refuse(struct state_result *result, uint32_t entry,
-                         enum err err)
+void state_refuse(struct state_result *result, uint32_t entry, enum err err)
 {
     uint32_t count = result->refusals_count;
     struct state_refusal *list = NULL;
@@ -46,21 +45,19 @@ struct state_commit {
     uint32_t entry;   /* number of its next offset */
 };
 
-/* The pace of the offset after this commit. A reset has none. */
-static struct pace state_commit_pace(const struct state_commit *commit,
-                                     const struct offset_place *place,
-                                     int64_t offset)
+struct pace state_pace(const struct state *state,
+                       const struct offset_place *place,
+                       const struct offset *next)
 {
-    const struct offset *last =
-        offsets_find(&commit->step->state->offsets, place->group_id,
-                     place->topic_id, place->partition);
-    int64_t at_ms = commit->command->at_ms;
+    const struct offset *last = offsets_find(&state->offsets, place->group_id,
+                                             place->topic_id, place->partition);
     struct pace pace = {0};
 
-    if (last != NULL && !commit->is_reset && last->offset >= 0 && offset >= 0 &&
-        last->committed_at_ms >= 0 && at_ms >= 0) {
+    if (last != NULL && last->offset >= 0 && next->offset >= 0 &&
+        last->committed_at_ms >= 0 && next->committed_at_ms >= 0) {
         pace = last->pace;
-        pace_step(&pace, at_ms - last->committed_at_ms, offset - last->offset);
+        pace_step(&pace, next->committed_at_ms - last->committed_at_ms,
+                  next->offset - last->offset);
     }
     return pace;
 }
@@ -75,20 +72,21 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
                                  .topic_id = topic->id,
                                  .topic_name = topic->name,
                                  .partition = p->index};
+    struct offset value = {.offset = p->offset,
+                           .leader_epoch = p->leader_epoch,
+                           .committed_at_ms = c->at_ms,
+                           .expire_at_ms = c->expire_at_ms};
 
     if (commit->correcting.rows != NULL) {
         correcting_note(&commit->correcting, topic, p->index,
                         state_committed(commit->step->state, &place),
                         p->offset);
     }
-    offsets_put(
-        offsets, &place,
-        &(struct offset){.offset = p->offset,
-                         .leader_epoch = p->leader_epoch,
-                         .committed_at_ms = c->at_ms,
-                         .expire_at_ms = c->expire_at_ms,
-                         .pace = state_commit_pace(commit, &place, p->offset)},
-        p->metadata, commit->step->rows);
+    if (!commit->is_reset) {
+        value.pace = state_pace(commit->step->state, &place, &value);
+    }
+    offsets_put(offsets, &place, &value, p->metadata, commit->step->rows);
+    state_supersede(commit->step, &place);
 }
 
 static void state_commit_topic(struct state_commit *commit,

@@ -21,6 +21,13 @@ struct state_step {
 void state_note_change(struct state_result *result, struct topic *before,
                        struct topic *after);
 
+/* Adds an entry to result->refusals. */
+void state_refuse(struct state_result *result, uint32_t entry, enum err err);
+/* Sets the ids from state->producer_id_next on aside. False: too few are left.
+ */
+bool state_take_producer_ids(struct state_step *step,
+                             const struct command_allocate_producer_ids *c);
+
 /* One function for each command; as all of them, they refuse by result->why and
  * have changed nothing then. */
 
@@ -57,6 +64,20 @@ bool state_is_coordinator(const struct state *state, struct str group_id,
                           int32_t epoch);
 /* The refusal where it is another one. */
 enum err state_fenced(struct state_step *step, struct str group_id);
+
+/* The pace of an offset once a reader has committed `next` there. */
+struct pace state_pace(const struct state *state,
+                       const struct offset_place *place,
+                       const struct offset *next);
+
+/* state_transactions_core.c */
+enum err state_change_transactions(struct state_step *step,
+                                   const struct command_change_transactions *c);
+/* An offset was committed, reset or deleted. That wins over the offsets that
+ * open transactions have stored for this place. */
+void state_supersede(struct state_step *step, const struct offset_place *place);
+/* The same for a deleted group. False: it has no pending offsets. */
+bool state_supersede_group(struct state_step *step, struct str group_id);
 
 /* state_deletions_core.c */
 enum err state_delete_offsets(struct state_step *step,
@@ -140,7 +161,7 @@ enum err state_set_lineup(struct state_step *step,
 /* The topic is deleted: its name keeps the serializers, without their past. */
 void state_forget_codecs(struct state_step *step, const struct topic *topic,
                          int64_t at_ms);
-/* state_plugin_history_core.c. Call these behind the rows of
+/* state_history_core.c. Call these behind the rows of
  * plugin_attachments. before: may be NULL. */
 void state_keep_plugin_change(struct state_step *step, struct str topic,
                               const struct attachment *before,

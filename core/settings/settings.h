@@ -239,6 +239,11 @@ struct settings {
         uint32_t partitions; /* of the whole broker */
         uint32_t producers;  /* idempotent ones, of one partition */
         uint32_t groups;
+        uint32_t transactional_ids;
+        uint32_t transactional_id_bytes;
+        uint32_t transaction_partitions;
+        uint32_t transaction_offsets;
+        uint32_t transaction_requests; /* that wait for one id */
         int64_t slow_request_ms;      /* told of on stderr; 0: none */
         uint32_t plugin_threads;      /* 0: as many as loops */
         uint32_t plugin_memory_bytes; /* of each plugin, on each thread */
@@ -250,6 +255,8 @@ struct settings {
         int64_t session_ms_max;
         uint32_t group_members; /* of one group */
         uint32_t offset_metadata_bytes;
+        int64_t transaction_timeout_ms_max;
+        int64_t transactional_id_expiry_ms;
     } coordinator;
 
     struct settings_security security;

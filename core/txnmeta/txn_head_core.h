@@ -92,6 +92,12 @@ enum txn_step_kind {
     TXN_STEP_FORGET = 6,
 };
 
+/* Whether the step only ends something, so that a full disk must take it. */
+static inline bool txn_step_is_vital(enum txn_step_kind kind)
+{
+    return kind >= TXN_STEP_DECIDE;
+}
+
 /* What init and decide do to the epoch. These numbers are stored too. */
 enum txn_bump {
     TXN_BUMP_NONE = 0,

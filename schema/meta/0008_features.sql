@@ -240,3 +240,41 @@ create table quotas (
     by_line integer
 );
 create index quotas_by_entity on quotas (user, client_id);
+
+create table transactions (
+    transactional_id text primary key,
+    producer_id integer not null,
+    producer_epoch integer not null,
+    serial integer not null,
+    state text not null,
+    timeout_ms integer not null,
+    started_at integer,
+    updated_at integer not null,
+    previous_id integer,
+    previous_epoch integer,
+    writer_id integer,
+    writer_epoch integer
+) without rowid;
+
+create table transaction_partitions (
+    transactional_id text not null,
+    topic text not null,
+    topic_id text not null,
+    partition integer not null,
+    primary key (transactional_id, topic_id, partition)
+) without rowid;
+
+create table transaction_offsets (
+    transactional_id text not null,
+    group_id text not null,
+    topic text not null,
+    topic_id text not null,
+    partition integer not null,
+    "offset" integer not null,
+    leader_epoch integer not null,
+    metadata text not null,
+    stored_at integer not null,
+    number integer not null,
+    superseded integer not null,
+    primary key (transactional_id, group_id, topic_id, partition)
+) without rowid;
