@@ -224,6 +224,11 @@ static void committed_turn(struct env_task *task)
     if (committed->in_flight > 0 || !committed_has_open(committed)) {
         return;
     }
+    if (committed->coordinator->term ==
+        0) { /* steps came as the tenure ended */
+        committed_refuse_open(committed, ERR_NOT_COORDINATOR);
+        return;
+    }
     if (!committed->coordinator->stopping &&
         list_is_empty(&committed->open_steps) &&
         gather_waits(&committed->gather, committed->open_count,

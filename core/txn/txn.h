@@ -7,25 +7,10 @@
 #define TXN_TXN_H
 
 #include "coord/committed.h"
-#include "txn/txn_request.h"
+#include "txn/txn_core.h"
 
 struct txn;
-
-struct txn_limits {
-    int64_t ids;
-    int64_t timeout_ms_max; /* transaction.max.timeout.ms */
-    int64_t id_expiry_ms;   /* transactional.id.expiration.ms */
-    int32_t id_bytes;
-    int32_t partitions; /* of one transaction */
-    int32_t offsets;    /* the same */
-};
-
-/* Decisions that this node has made as the coordinator, since its start. */
-struct txn_counts {
-    uint64_t commits;
-    uint64_t aborts;   /* of all causes */
-    uint64_t timeouts; /* a part of the aborts */
-};
+struct txn_link;
 
 /* Control loop only. */
 struct txn_counts txn_counts(const struct txn *txn);
@@ -41,6 +26,7 @@ struct txn_ask {
 
     struct call call; /* private from here on */
     struct controller_barrier barrier;
+    int32_t term;
 };
 
 /* Any loop. The answer may take 2 s, plus the time to store a command. Callers
@@ -55,7 +41,7 @@ struct txn_read {
      * what the caller needs from state->transactions and state->topics. */
     void (*read)(struct txn_read *read, const struct state *state);
     void (*done)(struct txn_read *read); /* once, on the loop that asked */
-    enum err err; /* out: ERR_NOT_COORDINATOR, ERR_COORDINATOR_NOT_AVAILABLE */
+    enum err err;                        /* out: ERR_NOT_COORDINATOR */
 
     struct call call; /* private from here on */
     struct controller_barrier barrier;
@@ -67,16 +53,17 @@ void txn_read(struct txn_read *read);
 struct txn_options {
     struct controller *controller;
     struct coordinator *coordinator;
+    struct txn_link *link;
     struct txn_limits limits;
 };
 
 /* Control loop, once the node is ready, after coordinator_open(). */
 struct txn *txn_open(const struct txn_options *options);
 /* Control loop, before the connections are closed: held requests are answered
- * with ERR_COORDINATOR_NOT_AVAILABLE, as are later ones. Twice is once. */
+ * with ERR_NOT_COORDINATOR, as are later ones. Twice is once. */
 void txn_stop(struct txn *txn);
 /* Control loop, when no request can come any more, and before
- * coordinator_close(): waits for steps and calls under way. */
+ * coordinator_close(): waits for steps under way. */
 void txn_close(struct txn *txn, void (*done)(void *arg), void *arg);
 
 #endif

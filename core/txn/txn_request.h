@@ -1,7 +1,7 @@
 /* txn_request.h - one request to the transaction coordinator, and its answer.
  *
  * Errors of all kinds: ERR_NOT_COORDINATOR (also: the outcome is unknown),
- * ERR_COORDINATOR_NOT_AVAILABLE (stopping, or a full disk),
+ * ERR_COORDINATOR_NOT_AVAILABLE (a full disk, or too much memory),
  * ERR_CONCURRENT_TRANSACTIONS (held for too long). Of all but TXN_INIT and
  * TXN_ABORT: ERR_INVALID_PRODUCER_ID_MAPPING. Of all but TXN_ABORT:
  * ERR_PRODUCER_FENCED, which the caller turns into ERR_INVALID_PRODUCER_EPOCH

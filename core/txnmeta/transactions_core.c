@@ -302,6 +302,20 @@ struct txn_offset *transactions_find_offset(const struct transactions *all,
     return places == NULL ? NULL : map_find(places, KEY_OF(partition));
 }
 
+struct txn_offset *
+transaction_find_offset(const struct transactions *all,
+                        const struct transaction *transaction,
+                        struct str group_id, struct txn_partition partition)
+{
+    struct txn_offset *offset =
+        transactions_find_offset(all, group_id, partition);
+
+    while (offset != NULL && offset->transaction != transaction) {
+        offset = offset->later;
+    }
+    return offset;
+}
+
 bool transactions_has_group(const struct transactions *all, struct str group_id)
 {
     return map_find(&all->groups, group_id) != NULL;
@@ -382,17 +396,14 @@ transactions_put_offset(struct transactions *all,
                         const struct txn_offset *offset)
 {
     struct txn_offset *copy = mem_alloc(txn_offset_bytes(offset));
-    struct txn_offset *old =
-        transactions_find_offset(all, offset->group_id, offset->partition);
+    struct txn_offset *old = transaction_find_offset(
+        all, transaction, offset->group_id, offset->partition);
     char *text = (char *)(copy + 1);
 
     *copy = *offset;
     copy->group_id = transactions_copy(&text, offset->group_id);
     copy->metadata = transactions_copy(&text, offset->metadata);
     copy->transaction = transaction;
-    while (old != NULL && old->transaction != transaction) {
-        old = old->later;
-    }
     if (old != NULL) {
         copy->slot = old->slot;
         transactions_free_offset(all, old);

@@ -86,6 +86,11 @@ bool transaction_has_partition(const struct transaction *transaction,
 struct txn_offset *transactions_find_offset(const struct transactions *all,
                                             struct str group_id,
                                             struct txn_partition partition);
+/* The same, of one transaction. */
+struct txn_offset *
+transaction_find_offset(const struct transactions *all,
+                        const struct transaction *transaction,
+                        struct str group_id, struct txn_partition partition);
 /* Whether the group has any pending offset. */
 bool transactions_has_group(const struct transactions *all,
                             struct str group_id);
