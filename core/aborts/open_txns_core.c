@@ -56,8 +56,8 @@ bool open_txns_note_data(struct open_txns *txns, int64_t producer_id,
         txns->items[at].producer_epoch = producer_epoch;
         return false;
     }
-    open_txns_add(txns,
-                  &(struct open_txn){producer_id, base_offset, producer_epoch});
+    open_txns_add(
+        txns, &(struct open_txn){producer_id, base_offset, producer_epoch, 0});
     return true;
 }
 

@@ -10,6 +10,7 @@ struct open_txn {
     int64_t producer_id;
     int64_t first_offset;
     int16_t producer_epoch; /* of its last batch */
+    uint64_t position;      /* of its first batch, in its segment; 0: unknown */
 };
 
 /* Zero is the empty set. */

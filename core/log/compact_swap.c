@@ -7,10 +7,12 @@
 #include "base/trace.h"
 #include "log/names.h"
 #include "log/scan.h"
+#include "log/segment_aborts.h"
 #include "log/small_files.h"
 
-static const char *const compact_suffixes[] = {
-    NAMES_LOG, NAMES_INDEX, NAMES_TIMES, NAMES_SNAPSHOT, NAMES_DEEP};
+static const char *const compact_suffixes[] = {NAMES_LOG,   NAMES_INDEX,
+                                               NAMES_TIMES, NAMES_SNAPSHOT,
+                                               NAMES_DEEP,  TXN_INDEX_SUFFIX};
 
 enum {
     COMPACT_OUT_BYTES = 256 << 10,
@@ -134,6 +136,10 @@ static enum err compact_swap_finish(struct disk *disk, const char *folder,
     err = err ? err
               : compact_rename(disk, folder, base, NAMES_TIMES NAMES_CLEANED,
                                NAMES_TIMES, why);
+    err =
+        err ? err
+            : compact_rename(disk, folder, base, TXN_INDEX_SUFFIX NAMES_CLEANED,
+                             TXN_INDEX_SUFFIX, why);
     /* A .log never has the indexes of another one. */
     err = err ? err : disk_sync_folder(disk, folder, why);
     err = err ? err
@@ -165,7 +171,7 @@ static enum err compact_swap_decide(const struct compact_swap *swap,
                                    why);
 }
 
-/* Removes the old segments whose names no new segment takes. */
+/* Removes the old files whose names no new file takes. */
 static enum err compact_swap_remove(const struct compact_swap *swap,
                                     struct why *why)
 {
@@ -181,6 +187,10 @@ static enum err compact_swap_remove(const struct compact_swap *swap,
         }
         if (swap->fresh[at]->base != old->base) {
             err = compact_remove_all(old->disk, old->folder, old->base, why);
+        } else if (segment_aborts_file(old) != NULL &&
+                   segment_aborts_summary(swap->fresh[at]).end == 0) {
+            err = compact_remove(old->disk, old->folder, old->base,
+                                 TXN_INDEX_SUFFIX, why);
         }
     }
     return err;
@@ -219,9 +229,9 @@ enum err compact_swap(const struct compact_swap *swap, bool *decided,
 
 void compact_swap_forget(struct disk *disk, const char *folder, int64_t base)
 {
-    static const char *const names[] = {NAMES_LOG NAMES_CLEANED,
-                                        NAMES_INDEX NAMES_CLEANED,
-                                        NAMES_TIMES NAMES_CLEANED};
+    static const char *const names[] = {
+        NAMES_LOG NAMES_CLEANED, NAMES_INDEX NAMES_CLEANED,
+        NAMES_TIMES NAMES_CLEANED, TXN_INDEX_SUFFIX NAMES_CLEANED};
 
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         enum err err = compact_remove(disk, folder, base, names[i], NULL);

@@ -12,6 +12,7 @@
 #include "base/trace.h"
 #include "log/names.h"
 #include "log/producer_state_core.h"
+#include "log/segment_aborts.h"
 #include <stdio.h>
 
 enum {
@@ -102,20 +103,34 @@ void log_publish(struct log *log)
     log->listed.is_stale = log->damage.is_open;
 }
 
+/* Before the segments from base up to end are replaced. If the mark has a
+ * position in their files, it gets one that fits both lists. */
+static bool log_unplace(struct view_end *it, int64_t base, int64_t end,
+                        int64_t fresh_base)
+{
+    struct view_mark mark = view_end_get(it);
+
+    if (mark.base < base || mark.base >= end) {
+        return false;
+    }
+    view_end_set(it, (struct view_mark){mark.offset, MIN(base, fresh_base), 0});
+    return true;
+}
+
 void log_replace_segments(struct log *log, uint32_t at, uint32_t count,
                           struct segment *const *fresh, uint32_t fresh_count)
 {
-    struct view_mark visible = view_visible(&log->view);
     struct segment **old = log->segments;
     uint32_t old_count = log->segment_count;
+    int64_t base = old[at]->base;
+    int64_t end = old[at + count]->base;
+    bool holds_stable =
+        log_unplace(&log->view.stable, base, end, fresh[0]->base);
     bool holds_visible =
-        visible.base >= old[at]->base && visible.base < old[at + count]->base;
+        log_unplace(&log->view.visible, base, end, fresh[0]->base);
 
-    if (holds_visible) {
-        /* Its position is of an old file. This mark fits both lists. */
-        visible.base = MIN(old[at]->base, fresh[0]->base);
-        visible.position = 0;
-        view_set_visible(&log->view, visible);
+    if (log_ledger(log) != NULL) {
+        txn_ledger_forget_positions(log_ledger(log));
     }
     log->segments = NULL;
     log->segment_count = 0;
@@ -132,9 +147,12 @@ void log_replace_segments(struct log *log, uint32_t at, uint32_t count,
         }
     }
     mem_free(old);
+    log_txn_count_aborts(log);
     log_publish(log);
     if (holds_visible) {
-        log_show(log, visible.offset);
+        log_show(log, log_visible_end(log));
+    } else if (holds_stable) {
+        log_show_stable(log, true);
     }
 }
 
@@ -177,6 +195,7 @@ static void log_close_fire(struct env_timer *timer)
 static void log_free(struct log *log)
 {
     log_compact_free(log);
+    log_aborts_free(log);
     if (log->repair != NULL) {
         log->repair->forget(log->repair);
     }
@@ -397,6 +416,7 @@ static bool log_can_check_indexes(const struct log *log)
     const struct wal *wal = log->flush.wal.member.wal;
 
     return wal != NULL && wal_is_allowed(wal) &&
+           segment_aborts_summary(active).end == 0 &&
            index_count(&active->offsets) <= LOG_SMALL_INDEX_ENTRIES &&
            index_count(&active->times) <= LOG_SMALL_INDEX_ENTRIES;
 }

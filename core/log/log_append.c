@@ -248,6 +248,7 @@ struct point_file *log_state_file(struct log *log, const char *name,
         return NULL;
     }
     log->producers->saves_runs = wal != NULL && wal_is_allowed(wal);
+    log_aborts_prove(log, offset);
     log->producers->save(log->producers, offset, &kafka, &kafka_bytes, &ours,
                          &our_bytes);
     mem_free(deep ? kafka : ours);
@@ -389,6 +390,7 @@ static void log_wrote(struct log *log, struct log_append *append)
     enum err err = batch_header_parse(append->batch, append->bytes, &batch);
 
     must(err == ERR_NONE);
+    log_txn_wrote(log, &batch, append->batch);
     err = segment_note(log_active(log), &batch,
                        log->config.index_interval_bytes, &why);
     if (err && !file_err_passes(err)) {

@@ -44,6 +44,7 @@ static enum err log_cut_done(struct log *log, struct view_mark mark,
     watch_advance(&log->flushed_watch, log->flush.flushed.offset);
     point_lock_files(&log->flush.point);
     err = log_replay(log, &read_bytes, why);
+    log_show_stable(log, true);
     (void)log_cut_epochs(log, 0, mark.offset);
     err = err ? err : log_save_epochs(log, why);
     point_unlock_files(&log->flush.point);

@@ -1,6 +1,7 @@
 /* log_folder.c - owner, names and small files, as a start finds them. */
 #include "log/log_folder.h"
 
+#include "aborts/txn_index.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/trace.h"
@@ -122,6 +123,8 @@ static void log_folder_name(void *arg, const char *name, bool is_folder)
             log_folder_remove(folder, MIN(folder->mark, base), NAMES_MARK);
         }
         folder->mark = MAX(folder->mark, base);
+    } else if (names_ends_with(name, TXN_INDEX_SUFFIX)) {
+        folder->has_aborts = true;
     } else if (strcmp(name, NAMES_SEGMENTS) == 0) {
         folder->has_list = true;
     } else if (strcmp(name, NAMES_DAMAGE) == 0) {
@@ -152,7 +155,8 @@ static void log_folder_orphan(void *arg, const char *name, bool is_folder)
     struct recover_segment it = {0};
 
     if (is_folder || (!names_parse(name, NAMES_INDEX, &it.base) &&
-                      !names_parse(name, NAMES_TIMES, &it.base))) {
+                      !names_parse(name, NAMES_TIMES, &it.base) &&
+                      !names_parse(name, TXN_INDEX_SUFFIX, &it.base))) {
         return;
     }
     if (folder->count == 0 || bsearch(&it, folder->found, folder->count,

@@ -27,6 +27,7 @@ struct log_folder {
     bool has_list; /* these three files are there */
     bool has_damage;
     bool was_compacted;
+    bool has_aborts;        /* some segment has a .txnindex */
     bool changed;           /* something is to be synced */
     bool is_half_compacted; /* a segment was to take the place of others */
 };

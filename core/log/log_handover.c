@@ -47,8 +47,14 @@ static enum err log_export_replay(const struct log_export *export,
                               .wall_ms = export->wall_ms};
     enum err err = ERR_NONE;
 
-    while (!log_load_producers(export->log, list->segments[at]->base, state) &&
-           at > 0) {
+    while (!log_load_producers(export->log, list->segments[at]->base, state)) {
+        if (at == 0) {
+            /* Later markers have changed what memory knew of these batches. */
+            if (state->ledger.markers_end > export->offset) {
+                producer_state_clear(state);
+            }
+            break;
+        }
         at--;
     }
     for (; !err && at < list->count && list->segments[at]->base < notes.end;
@@ -74,6 +80,7 @@ static void log_export_run(struct work *work)
     if (!export->err && export->list != NULL) {
         export->err = log_export_replay(export, &state);
     }
+    txn_ledger_fini(&state.ledger); /* the copy will have none of its markers */
     mem_free(export->bytes);
     export->bytes =
         producer_files_encode_deep(&state, export->offset, &export->count);

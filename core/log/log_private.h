@@ -14,6 +14,8 @@
  *   log_repair.c   a repair: log_repair_run.c reads and writes
  *   log_damage.c   the list of damaged ranges
  *   log_segments.c the record of closed segments and of the start
+ *   log_txn.c      open and aborted transactions, the last stable offset
+ *   log_aborts.c   checks and rebuilds the indexes of aborts
  *   log_read.c     ranges for readers
  *   log_find.c     searches by time
  *
@@ -95,6 +97,18 @@ struct log_listed {
     int64_t start;               /* in the name of the mark; -1: no mark */
 };
 
+struct aborted_list;
+struct aborted_txn;
+struct log_aborts_job;
+
+struct log_txn_state {
+    _Atomic int64_t aborts_end; /* no abort has its marker here or above */
+    _Atomic bool is_rebuilding; /* the mail or the job pins the log */
+    bool has_failed;            /* the last rebuild has, and that was logged */
+    struct mail mail;
+    struct log_aborts_job *job; /* NULL: none */
+};
+
 struct log {
     struct env *env;
     char *folder;
@@ -108,6 +122,7 @@ struct log {
     struct flush flush;
     struct log_damage_state damage;
     struct log_listed listed;
+    struct log_txn_state txn;
     struct small_files_point loaded; /* the point, at open */
     struct watch flushed_watch;
     struct epochs epochs;        /* changed by the owner, under the lock */
@@ -287,7 +302,44 @@ MUST_USE enum err log_save_start(struct log *log, int64_t offset,
 MUST_USE enum err log_mark_start(struct log *log, int64_t offset,
                                  struct why *why);
 
+/* log_txn.c */
+/* NULL: the log ignores transactions. */
+struct txn_ledger *log_ledger(const struct log *log);
+/* Any thread. Notes a batch at this position; reads `batch` only if it is a
+ * marker. Returns whether it aborts a transaction. ledger: may be NULL. */
+bool log_txn_note(struct txn_ledger *ledger, const struct batch_header *h,
+                  const void *batch, uint64_t position,
+                  struct aborted_txn *aborted);
+/* The batch was written to the active segment, which does not count it yet. */
+void log_txn_wrote(struct log *log, const struct batch_header *h,
+                   const void *batch);
+/* Raises txn.aborts_end to what the segments have. */
+void log_txn_count_aborts(struct log *log);
+/* Publishes the stable end that follows from the visible one. has_moved: its
+ * position may have changed, even if its offset has not. */
+void log_show_stable(struct log *log, bool has_moved);
+/* Any thread. log_find_aborted() in these segments. */
+MUST_USE enum err log_search_aborted(struct log *log,
+                                     const struct view_list *list, int64_t from,
+                                     int64_t to, struct aborted_list *out);
+
+/* log_aborts.c */
+/* The producers' state as of offset is loaded. Makes the unchecked indexes
+ * exact below that offset, and cuts them there. Blocks. */
+MUST_USE enum err log_aborts_check(struct log *log, int64_t offset,
+                                   uint64_t *read_bytes, struct why *why);
+/* The replay has completed the unchecked indexes: stores them. */
+MUST_USE enum err log_aborts_settle(struct log *log, struct why *why);
+/* Sets the ledger's proof, before the state as of offset is saved. */
+void log_aborts_prove(struct log *log, int64_t offset);
+/* Any thread. Rebuilds the indexes that are reported as damaged. */
+void log_rebuild_aborts(struct log *log);
+void log_aborts_free(struct log *log);
+
 /* log_read.c */
+/* Owner loop. Where the batch at offset begins; where there is none, its
+ * segment's end. A start reads no old segment for that of its base. */
+struct view_mark log_mark(struct log *log, int64_t offset);
 /* Any thread. segment_take() for a reader that ends at offset high: lets old
  * checks expire, and reports a missing file.
  * Errors: ERR_DAMAGED, ERR_LIMIT, ERR_DISK. */
@@ -319,7 +371,11 @@ MUST_USE enum err log_replay(struct log *log, uint64_t *read_bytes,
 /* Tells producers about the batches of segments. */
 struct log_notes {
     struct log *log;
-    struct log_producers *producers;
+    struct log_producers *producers; /* may be NULL */
+    struct txn_ledger *ledger;       /* may be NULL */
+    struct segment *aborts;          /* gets the aborts; may be NULL */
+    int64_t stable_end; /* the high watermark is known to be at least this */
+    int64_t damage_end; /* out: of the last damage that was stepped over */
     int64_t from; /* batches that begin here or above ... */
     int64_t end;  /* ... and end below this offset */
     int64_t wall_ms;

@@ -10,9 +10,17 @@
 #include "log/log_private.h"
 
 #include "base/must.h"
+#include "log/log_txn.h"
 #include "log/scan.h"
 
 enum { LOG_SKIM_BYTES = 4096 }; /* a shorter range reads nothing ahead */
+
+/* What a reader may see in this turn. */
+struct log_sight {
+    struct view_end *end;
+    struct view_mark mark;
+    struct view_list *list; /* NULL: the log is closed */
+};
 
 /* Where a reader begins. */
 struct log_place {
@@ -414,15 +422,17 @@ static enum err log_locate(struct log *log, const struct view_list *list,
 /* The same without a look at the disk, for who follows the log: the batch's
  * size is not known then, and all that there is must do, if it is no more than
  * max_bytes. */
-static bool log_locate_near(struct log *log, const struct view_list *list,
-                            int64_t offset, struct view_mark visible,
-                            uint32_t max_bytes, struct log_place *place)
+static bool log_locate_near(struct log *log, const struct log_sight *sight,
+                            int64_t offset, uint32_t max_bytes,
+                            struct log_place *place)
 {
+    const struct view_list *list = sight->list;
+    struct view_mark visible = sight->mark;
     struct segment *segment;
     struct view_mark hint;
     uint64_t bytes;
 
-    if (!view_hint(&log->view, offset, &hint) || hint.base != visible.base) {
+    if (!view_hint(sight->end, offset, &hint) || hint.base != visible.base) {
         return false;
     }
     log_place_in(list, view_list_floor(list, offset), visible, place);
@@ -557,11 +567,20 @@ static uint64_t log_fit(const struct log_place *place, uint32_t max_bytes,
     return MAX(bytes, (uint64_t)place->spot.bytes); /* the index may be wrong */
 }
 
-enum err log_read(struct log *log, int64_t offset, uint32_t max_bytes,
-                  bool whole_first, struct log_range *out)
+static struct log_sight log_look(struct log *log, struct view_end *end)
 {
-    struct view_mark visible;
-    struct view_list *list = view_list_at(&log->view, &visible);
+    struct log_sight sight = {.end = end};
+
+    sight.list = view_list_at(&log->view, end, &sight.mark);
+    return sight;
+}
+
+static enum err log_read_in(struct log *log, const struct log_sight *sight,
+                            int64_t offset, uint32_t max_bytes,
+                            bool whole_first, struct log_range *out)
+{
+    const struct view_list *list = sight->list;
+    struct view_mark visible = sight->mark;
     struct log_place place = {0};
     enum err err = ERR_NONE;
 
@@ -573,7 +592,7 @@ enum err log_read(struct log *log, int64_t offset, uint32_t max_bytes,
     if (offset >= visible.offset || list == NULL) {
         return ERR_NONE;
     }
-    if (log_locate_near(log, list, offset, visible, max_bytes, &place) &&
+    if (log_locate_near(log, sight, offset, max_bytes, &place) &&
         log_place_open(log, &place, NULL) == ERR_NONE &&
         log_is_trusted(&place, place.spot.position, place.limit)) {
         place.is_trusted = true;
@@ -586,6 +605,22 @@ enum err log_read(struct log *log, int64_t offset, uint32_t max_bytes,
     }
     log_place_close(&place);
     return err == ERR_NOT_FOUND ? ERR_NONE : log_read_err(err);
+}
+
+enum err log_read(struct log *log, int64_t offset, uint32_t max_bytes,
+                  bool whole_first, struct log_range *out)
+{
+    struct log_sight sight = log_look(log, &log->view.visible);
+
+    return log_read_in(log, &sight, offset, max_bytes, whole_first, out);
+}
+
+enum err log_read_stable(struct log *log, int64_t offset, uint32_t max_bytes,
+                         bool whole_first, struct log_range *out)
+{
+    struct log_sight sight = log_look(log, &log->view.stable);
+
+    return log_read_in(log, &sight, offset, max_bytes, whole_first, out);
 }
 
 /* A follower that has read to the end of the active segment goes on there, if
@@ -634,10 +669,12 @@ enum err log_read_written(struct log *log, int64_t offset, uint32_t max_bytes,
     return err == ERR_NOT_FOUND ? ERR_NONE : log_read_err(err);
 }
 
-uint64_t log_readable_bytes(struct log *log, int64_t offset, uint64_t limit)
+static uint64_t log_bytes_before(struct log *log, struct view_end *end,
+                                 int64_t offset, uint64_t limit)
 {
-    struct view_mark visible;
-    struct view_list *list = view_list_at(&log->view, &visible);
+    struct log_sight sight = log_look(log, end);
+    const struct view_list *list = sight.list;
+    struct view_mark visible = sight.mark;
     struct log_place place = {0};
     uint64_t bytes;
     enum err err = ERR_NONE;
@@ -646,7 +683,7 @@ uint64_t log_readable_bytes(struct log *log, int64_t offset, uint64_t limit)
         list == NULL) {
         return 0;
     }
-    if (!log_locate_near(log, list, offset, visible, UINT32_MAX, &place)) {
+    if (!log_locate_near(log, &sight, offset, UINT32_MAX, &place)) {
         err = log_locate(log, list, offset, visible, &place);
     }
     log_place_close(&place);
@@ -660,6 +697,16 @@ uint64_t log_readable_bytes(struct log *log, int64_t offset, uint64_t limit)
         bytes += log_limit(list->segments[i], visible);
     }
     return MIN(bytes, limit);
+}
+
+uint64_t log_readable_bytes(struct log *log, int64_t offset, uint64_t limit)
+{
+    return log_bytes_before(log, &log->view.visible, offset, limit);
+}
+
+uint64_t log_stable_bytes(struct log *log, int64_t offset, uint64_t limit)
+{
+    return log_bytes_before(log, &log->view.stable, offset, limit);
 }
 
 enum err log_range_read(const struct log_range *range, void *into,
@@ -679,9 +726,7 @@ void log_range_unpin(struct log_range *range)
     range->pin = NULL;
 }
 
-/* Where the batch at offset begins; where there is none, its segment's end. A
- * start reads no old segment for that of its base. */
-static struct view_mark log_mark(struct log *log, int64_t offset)
+struct view_mark log_mark(struct log *log, int64_t offset)
 {
     uint32_t at = log->segment_count - 1;
     struct segment *segment;
@@ -708,6 +753,7 @@ static struct view_mark log_mark(struct log *log, int64_t offset)
 void log_show(struct log *log, int64_t offset)
 {
     struct view_mark mark = log_end_mark(log);
+    bool is_again = offset <= log_visible_end(log);
 
     must(offset <= log->end_offset);
     if (offset != mark.offset) {
@@ -715,6 +761,7 @@ void log_show(struct log *log, int64_t offset)
                                                    : log_mark(log, offset);
     }
     view_set_visible(&log->view, mark);
+    log_show_stable(log, is_again);
 }
 
 void log_set_visible_end(struct log *log, int64_t offset)

@@ -6,6 +6,7 @@
 #include "base/trace.h"
 #include "log/names.h"
 #include "log/scan.h"
+#include "log/segment_aborts.h"
 #include <stdio.h>
 
 /* The scan of one segment. */
@@ -476,6 +477,7 @@ static enum err log_rebuild_good(struct log_rebuild_pass *pass, struct why *why)
 
     r->expected = batch_last_offset(h) + 1;
     r->last_end = r->expected;
+    r->has_markers = r->has_markers || (h->attributes & BATCH_CONTROL) != 0;
     log_rebuild_note_epoch(pass);
     log_rebuild_disprove(pass);
     if (pass->first) {
@@ -688,6 +690,10 @@ enum err log_rebuild_cut_segment(struct log *log, struct segment *old,
     err = segment_truncate(segment, position, why);
     if (!err) {
         err = segment_sync(segment, false, why);
+    }
+    segment->has_unchecked_aborts = true;
+    if (!err && segment_aborts_file(old) != NULL) {
+        err = segment_aborts_load(segment, INT64_MAX, why);
     }
     if (!err) {
         err = log_rebuild_indexes(&r, segment, &plan, why);

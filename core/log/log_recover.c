@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/trace.h"
 #include "log/names.h"
+#include "log/segment_aborts.h"
 #include <stdio.h>
 
 struct log_recover {
@@ -45,6 +46,7 @@ static enum err log_recover_away(struct log_recover *r,
     }
     log_folder_remove(&r->folder, found->base, NAMES_INDEX);
     log_folder_remove(&r->folder, found->base, NAMES_TIMES);
+    log_folder_remove(&r->folder, found->base, TXN_INDEX_SUFFIX);
     r->b.report->cut_bytes += found->bytes;
     r->b.changed = true;
     return err;
@@ -143,6 +145,14 @@ static bool log_recover_is_merged(const struct log_recover *r,
            end == r->b.batches_end;
 }
 
+static bool log_recover_has_listed_indexes(struct segment *segment,
+                                           const struct recover_listed *entry)
+{
+    return !index_load(&segment->offsets, NULL) &&
+           !index_load(&segment->times, NULL) &&
+           segment_indexes_crc(segment) == entry->indexes;
+}
+
 /* Loads the segment's indexes. The plan changes to reading all of it if it had
  * damage, or differs from its entry in the list. */
 static enum err log_recover_indexes(struct log_recover *r,
@@ -167,9 +177,11 @@ static enum err log_recover_indexes(struct log_recover *r,
                     : plan->holds_point ? point->indexes_crc
                                         : 0;
     r->has_grown = entry != NULL && bytes > entry->bytes &&
-                   !index_load(&segment->offsets, NULL) &&
-                   !index_load(&segment->times, NULL) &&
-                   segment_indexes_crc(segment) == entry->indexes;
+                   log_recover_has_listed_indexes(segment, entry);
+    /* The batches of a damaged segment may no longer give its aborts. */
+    segment->has_unchecked_aborts =
+        entry == NULL || entry->bytes != RECOVER_BYTES_DAMAGED ||
+        !log_recover_has_listed_indexes(segment, entry);
     /* The plan reads a trusted segment if the point's segment is missing. A
      * restart was interrupted then, and the indexes were never synced. */
     if (folder->reads_all ||
@@ -183,6 +195,9 @@ static enum err log_recover_indexes(struct log_recover *r,
     err = log_rebuild_indexes(&r->b, segment, plan, why);
     if (!err && !plan->read && entry == NULL && !plan->holds_point) {
         err = log_recover_probe(r, segment, plan, why);
+    }
+    if (!plan->read && plan->indexes != 0) {
+        segment->has_unchecked_aborts = false;
     }
     if (!plan->read) {
         segment->end_offset =
@@ -236,6 +251,19 @@ static void log_recover_check_age(struct log_recover *r, int64_t next_base,
     }
 }
 
+/* The scan has read the whole segment. Without a marker it has no aborts. */
+static void log_recover_rule_out_aborts(const struct log_recover *r,
+                                        struct segment *segment)
+{
+    struct segment_damage bad;
+
+    if (!r->b.has_markers && segment_bytes(segment) > 0 && !r->b.is_short &&
+        !segment_damage_at(segment, 0, &bad) &&
+        segment_aborts_summary(segment).end == 0) {
+        segment->has_unchecked_aborts = false;
+    }
+}
+
 /* Indexes and batches of one segment, as planned. */
 static enum err log_recover_read(struct log_recover *r, uint32_t at,
                                  struct segment *segment, struct why *why)
@@ -259,7 +287,9 @@ static enum err log_recover_read(struct log_recover *r, uint32_t at,
     err = log_recover_indexes(r, segment, &plan, why);
     segment_load_times(segment);
     if (!err && plan.read) {
+        r->b.has_markers = index_count(&segment->offsets) > 0; /* unknown */
         err = log_rebuild_scan(&r->b, segment, found, &plan, why);
+        log_recover_rule_out_aborts(r, segment);
     }
     if (err) {
         return err;
@@ -316,7 +346,10 @@ static enum err log_recover_segment(struct log_recover *r, uint32_t at,
     }
     segment->created_ms = env_wall_ms(r->b.log->env);
     log_push_segment(r->b.log, segment);
-    err = log_recover_read(r, at, segment, why);
+    if (r->folder.has_aborts) {
+        err = segment_aborts_load(segment, INT64_MAX, why);
+    }
+    err = err ? err : log_recover_read(r, at, segment, why);
     segment_rest(segment);
     return err;
 }
@@ -381,6 +414,7 @@ static enum err log_recover_empty(struct log_recover *r, struct why *why)
         names_path(path, log->folder, segment->base, NAMES_LOG);
         log_folder_remove(&r->folder, segment->base, NAMES_INDEX);
         log_folder_remove(&r->folder, segment->base, NAMES_TIMES);
+        log_folder_remove(&r->folder, segment->base, TXN_INDEX_SUFFIX);
         segment_unref(segment);
         err = disk_remove(r->b.log->env->disk, path, why);
         if (err) {

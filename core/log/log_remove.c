@@ -14,6 +14,7 @@
  *   large one: it happens on a disk thread as well. */
 #include "log/log_private.h"
 
+#include "aborts/txn_index.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
@@ -21,8 +22,9 @@
 
 enum { LOG_REMOVE_RETRY_MS = 200, LOG_REMOVE_TRIES = 5 };
 
-static const char *const log_suffixes[] = {NAMES_LOG, NAMES_INDEX, NAMES_TIMES,
-                                           NAMES_SNAPSHOT, NAMES_DEEP};
+static const char *const log_suffixes[] = {NAMES_LOG,   NAMES_INDEX,
+                                           NAMES_TIMES, NAMES_SNAPSHOT,
+                                           NAMES_DEEP,  TXN_INDEX_SUFFIX};
 
 /* Their addresses are the keys of the jobs. */
 static const char log_segments_key;

@@ -143,7 +143,10 @@ static void log_repair_note_producers(struct log_repair_job *job)
         return;
     }
     while ((entry = producer_state_next(&job->run->producers, entry)) != NULL) {
-        log_repair_note_producer(log->producers, entry);
+        /* A later marker may have ended these batches. */
+        if (entry->txn_first_offset < 0 && entry->coordinator_epoch < 0) {
+            log_repair_note_producer(log->producers, entry);
+        }
     }
     if (base < log->end_offset && log_remembers_producers(log, base)) {
         flush_file(&log->flush, log_state_file(log, NULL, base, true));

@@ -13,10 +13,13 @@
  *    roll would have stored there. */
 #include "log/log_private.h"
 
+#include "aborts/txn_ledger_core.h"
 #include "base/mem.h"
 #include "base/trace.h"
+#include "log/log_txn.h"
 #include "log/names.h"
 #include "log/scan.h"
+#include "log/segment_aborts.h"
 #include <stdlib.h>
 
 enum { LOG_STATE_BYTES_MAX = 1 << 30 };
@@ -239,9 +242,63 @@ static void log_states_tidy(struct log_states *states)
     states->count = kept;
 }
 
-enum err log_replay_segment(struct log_notes *notes, struct segment *segment,
-                            int64_t high, struct why *why)
+/* The pass over one segment. */
+struct log_pass {
+    struct log_notes *notes;
+    int64_t offset;     /* behind the last batch that was noted */
+    int64_t doubt_from; /* see struct segment_aborts_summary */
+};
+
+/* The next good batch begins at this offset. Damage before it may have begun a
+ * transaction, or ended any open one. */
+static void log_replay_step(struct log_pass *pass, int64_t offset)
 {
+    struct log_notes *notes = pass->notes;
+    const struct txn_ledger *ledger = notes->ledger;
+    struct log_damage damage;
+
+    if (pass->offset < offset &&
+        log_damage_in(notes->log, pass->offset, offset, &damage)) {
+        notes->damage_end = offset;
+        pass->doubt_from = MIN(pass->doubt_from, damage.from);
+    }
+    if (ledger != NULL && ledger->open.count > 0 &&
+        ledger->open.items[0].first_offset < notes->damage_end) {
+        pass->doubt_from =
+            MIN(pass->doubt_from, ledger->open.items[0].first_offset);
+    }
+}
+
+static enum err log_replay_txn(struct log_pass *pass, struct scan *scan,
+                               const struct scan_batch *batch, struct why *why)
+{
+    struct log_notes *notes = pass->notes;
+    const struct batch_header *h = &batch->header;
+    const uint8_t *bytes = NULL;
+    struct aborted_txn aborted;
+    enum err err = ERR_NONE;
+
+    log_replay_step(pass, h->base_offset);
+    pass->offset = batch_last_offset(h) + 1;
+    if ((h->attributes & BATCH_CONTROL) != 0) {
+        err = scan_take(scan, batch, (size_t)h->bytes, &bytes, why);
+    }
+    if (err || notes->ledger == NULL) {
+        return err;
+    }
+    if (log_txn_note(notes->ledger, h, bytes, batch->position, &aborted) &&
+        notes->aborts != NULL) {
+        err = segment_note_abort(notes->aborts, &aborted, why);
+    }
+    txn_ledger_release(notes->ledger, notes->stable_end);
+    return file_err_passes(err) ? ERR_NONE : err; /* memory has the entry */
+}
+
+static enum err log_replay_batches(struct log_pass *pass,
+                                   struct segment *segment, int64_t high,
+                                   struct why *why)
+{
+    struct log_notes *notes = pass->notes;
     struct log *log = notes->log;
     int64_t low = segment->base;
     char path[NAMES_PATH_BYTES];
@@ -266,14 +323,18 @@ enum err log_replay_segment(struct log_notes *notes, struct segment *segment,
     names_path(path, log->folder, segment->base, NAMES_LOG);
     written_ms = log_written_ms(log, path, notes->wall_ms);
     log_scan_init(log, &scan, handle, spot.position, segment_bytes(segment));
-    for (;;) {
+    while (!err && low < notes->end) {
         struct scan_batch batch;
 
         err = log_scan_next(log, segment, &scan, &low, high, &batch, why);
         if (err || batch_last_offset(&batch.header) >= notes->end) {
             break;
         }
-        if (batch.header.base_offset >= notes->from) {
+        if (batch.header.base_offset < notes->from) {
+            continue;
+        }
+        err = log_replay_txn(pass, &scan, &batch, why);
+        if (notes->producers != NULL) {
             /* The broker took it before its file was last written; a client's
              * timestamps may be of any year. */
             notes->producers->note(
@@ -286,6 +347,20 @@ enum err log_replay_segment(struct log_notes *notes, struct segment *segment,
     scan_fini(&scan);
     lazy_handle_unref(handle);
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
+}
+
+enum err log_replay_segment(struct log_notes *notes, struct segment *segment,
+                            int64_t high, struct why *why)
+{
+    struct log_pass pass = {notes, MAX(segment->base, notes->from), INT64_MAX};
+    enum err err = log_replay_batches(&pass, segment, high, why);
+
+    log_replay_step(&pass, MIN(high, notes->end));
+    if (pass.doubt_from < INT64_MAX && notes->aborts != NULL &&
+        txn_ledger_is_used(notes->ledger)) {
+        segment_aborts_doubt(notes->aborts, pass.doubt_from);
+    }
+    return err;
 }
 
 static bool log_states_has(const struct log_states *states, int64_t offset)
@@ -332,14 +407,19 @@ static enum err log_replay_save_roll(struct log_states *states, int64_t base,
 enum err log_replay(struct log *log, uint64_t *read_bytes, struct why *why)
 {
     struct log_states states = {.log = log};
-    struct log_notes notes = {.log = log,
-                              .producers = log->producers,
-                              .end = INT64_MAX,
-                              .wall_ms = env_wall_ms(log->env)};
+    struct log_notes notes = {
+        .log = log,
+        .producers = log->producers,
+        .ledger = log_ledger(log),
+        .stable_end = log->damage.is_open
+                          ? log_visible_end(log)
+                          : MIN(log->loaded.visible, log->end_offset),
+        .end = INT64_MAX,
+        .wall_ms = env_wall_ms(log->env)};
     enum err err;
 
     if (log->producers == NULL) {
-        return ERR_NONE;
+        return log_aborts_settle(log, why);
     }
     log->state_removed = false;
     log->has_no_state = false;
@@ -347,17 +427,23 @@ enum err log_replay(struct log *log, uint64_t *read_bytes, struct why *why)
     if (!err) {
         log_states_tidy(&states);
         notes.from = log_states_load(&states);
+        err = log_aborts_check(log, notes.from, &notes.read_bytes, why);
         for (uint32_t i = 0; !err && i < log->segment_count; i++) {
             if (i > 0 && log->segments[i]->base >= notes.from) {
                 err =
                     log_replay_save_roll(&states, log->segments[i]->base, why);
             }
             if (!err && log_segment_end(log, i) > notes.from) {
+                notes.aborts = notes.ledger != NULL &&
+                                       log->segments[i]->has_unchecked_aborts
+                                   ? log->segments[i]
+                                   : NULL;
                 err = log_replay_segment(&notes, log->segments[i],
                                          log_segment_end(log, i), why);
             }
         }
     }
+    err = err ? err : log_aborts_settle(log, why);
     *read_bytes += notes.read_bytes;
     if (!err && notes.read_bytes > 0 &&
         !(log->loaded.seal == SMALL_FILES_SEALED && log_is_tiny(log))) {

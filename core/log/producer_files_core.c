@@ -5,7 +5,8 @@
  * int32 offset delta, int64 timestamp, int32 coordinator epoch, int64 first
  * offset of the open transaction.
  *
- * Deep: int32 count, then of each: int64 id, int16 epoch, int64 seen at,
+ * Deep: the ledger (aborts/txn_ledger_core.h), if the log has a marker. Then
+ * int32 count, then of each: int64 id, int16 epoch, int64 seen at,
  * int32 coordinator epoch, int64 first offset of the open transaction, int8
  * count of batches, and of each of these, oldest first: int32 last sequence,
  * int64 last offset, int32 offset delta, int64 timestamp. From feature level 8
@@ -123,8 +124,9 @@ char *producer_files_encode_deep(const struct producer_state *state,
 {
     size_t each = PRODUCER_FILES_DEEP_BYTES + PRODUCER_FILES_RUN_BYTES +
                   PRODUCER_STATE_DEPTH * PRODUCER_FILES_BATCH_BYTES;
-    char *all = mem_zalloc(4 + (size_t)state->count * each);
-    uint8_t *at = (uint8_t *)all + 4;
+    size_t ledger_bytes = txn_ledger_bytes(&state->ledger);
+    char *all = mem_zalloc(ledger_bytes + 4 + (size_t)state->count * each);
+    uint8_t *at = (uint8_t *)all + ledger_bytes + 4;
     int32_t count = 0;
 
     list_each(node, &state->oldest)
@@ -156,8 +158,21 @@ char *producer_files_encode_deep(const struct producer_state *state,
         at = producer_files_encode_runs(state, before_offset, at);
     }
     *bytes = (size_t)(at - (uint8_t *)all);
-    bytes_put_i32(all, count);
+    txn_ledger_encode(&state->ledger, (uint8_t *)all);
+    bytes_put_i32(all + ledger_bytes, count);
     return all;
+}
+
+/* Sets the first offset of the entry's open transaction; -1: it has none. */
+static void producer_files_open_txn(struct producer_state *state,
+                                    struct producer_entry *entry,
+                                    int64_t first_offset)
+{
+    entry->txn_first_offset = first_offset;
+    if (first_offset >= 0) {
+        (void)open_txns_note_data(&state->ledger.open, entry->producer_id,
+                                  entry->epoch, first_offset);
+    }
 }
 
 enum err producer_files_decode_kafka(struct producer_state *state,
@@ -178,6 +193,7 @@ enum err producer_files_decode_kafka(struct producer_state *state,
         return ERR_CORRUPT;
     }
     producer_state_clear(state);
+    state->ledger.proof = ABORTS_NO_PROOF;
     at += PRODUCER_FILES_HEAD_BYTES;
     for (int32_t i = 0; i < count; i++, at += PRODUCER_FILES_ENTRY_BYTES) {
         struct producer_entry *entry =
@@ -194,7 +210,7 @@ enum err producer_files_decode_kafka(struct producer_state *state,
         }
         entry->seen_ms = saved_ms;
         entry->coordinator_epoch = bytes_get_i32(at + 34);
-        entry->txn_first_offset = bytes_get_i64(at + 38);
+        producer_files_open_txn(state, entry, bytes_get_i64(at + 38));
     }
     return ERR_NONE;
 }
@@ -242,15 +258,19 @@ static bool producer_files_is_deep(const uint8_t *at, size_t left,
 enum err producer_files_decode_deep(struct producer_state *state,
                                     struct str bytes)
 {
+    struct txn_ledger ledger = {0};
+    bool has_header = txn_ledger_decode(&bytes, &ledger) && bytes.len >= 4;
     const uint8_t *at = (const uint8_t *)bytes.ptr;
-    int32_t count = bytes.len < 4 ? -1 : bytes_get_i32(at);
+    int32_t count = has_header ? bytes_get_i32(at) : -1;
     const uint8_t *runs = NULL;
 
     if (count < 0 ||
         !producer_files_is_deep(at + 4, bytes.len - 4, count, &runs)) {
+        txn_ledger_fini(&ledger);
         return ERR_CORRUPT;
     }
     producer_state_clear(state);
+    state->ledger = ledger;
     at += 4;
     for (int32_t i = 0; i < count; i++) {
         struct producer_entry *entry =
@@ -259,7 +279,7 @@ enum err producer_files_decode_deep(struct producer_state *state,
         entry->epoch = bytes_get_i16(at + 8);
         entry->seen_ms = bytes_get_i64(at + 10);
         entry->coordinator_epoch = bytes_get_i32(at + 18);
-        entry->txn_first_offset = bytes_get_i64(at + 22);
+        producer_files_open_txn(state, entry, bytes_get_i64(at + 22));
         entry->count = at[30];
         if (runs != NULL) {
             entry->older = producer_files_run(runs, i);

@@ -100,6 +100,15 @@ static void producer_state_remove(struct producer_state *state,
     state->count--;
 }
 
+/* A marker that is only taken may still be given back. */
+static bool producer_state_is_in_txn(const struct producer_state *state,
+                                     const struct producer_entry *entry)
+{
+    return entry->txn_first_offset >= 0 ||
+           (entry->coordinator_epoch >= 0 && state->taken_count > 0 &&
+            open_txns_find(&state->ledger.open, entry->producer_id) != NULL);
+}
+
 /* Gives whether there is room. */
 static bool producer_state_forget_some(struct producer_state *state,
                                        struct list *entries)
@@ -112,7 +121,7 @@ static bool producer_state_forget_some(struct producer_state *state,
         if (state->count < state->limit) {
             return true;
         }
-        if (entry->txn_first_offset < 0) {
+        if (!producer_state_is_in_txn(state, entry)) {
             producer_state_remove(state, entry);
         }
     }
@@ -181,6 +190,7 @@ void producer_state_clear(struct producer_state *state)
     list_init(&state->oldest);
     list_init(&state->refused);
     state->count = 0;
+    txn_ledger_fini(&state->ledger);
     mem_free(state->taken);
     state->taken = NULL;
     state->taken_count = 0;
@@ -203,8 +213,8 @@ static void producer_state_expire_some(struct producer_state *state,
         struct producer_entry *entry =
             container_of(node, struct producer_entry, node);
 
-        if (entry->txn_first_offset < 0 &&
-            wall_ms - entry->seen_ms >= state->expiration_ms) {
+        if (wall_ms - entry->seen_ms >= state->expiration_ms &&
+            !producer_state_is_in_txn(state, entry)) {
             producer_state_remove(state, entry);
         }
     }
@@ -216,6 +226,16 @@ void producer_state_expire(struct producer_state *state, int64_t wall_ms)
     producer_state_expire_some(state, &state->refused, wall_ms);
 }
 
+/* Whether the batch may repeat the one that ends at this offset. */
+static bool producer_state_may_repeat(const struct producer_entry *entry,
+                                      const struct batch_header *batch,
+                                      int64_t last_offset)
+{
+    return (batch->attributes & BATCH_TRANSACTIONAL) == 0 ||
+           (entry->txn_first_offset >= 0 &&
+            last_offset >= entry->txn_first_offset);
+}
+
 /* The cached batch with exactly these sequences; NULL: none. */
 static const struct producer_batch *
 producer_state_duplicate(const struct producer_entry *entry,
@@ -225,7 +245,8 @@ producer_state_duplicate(const struct producer_entry *entry,
         const struct producer_batch *seen = &entry->batches[i];
 
         if (seen->offset_delta == batch->last_offset_delta &&
-            seen->last_sequence == batch_last_sequence(batch)) {
+            seen->last_sequence == batch_last_sequence(batch) &&
+            producer_state_may_repeat(entry, batch, seen->last_offset)) {
             return seen;
         }
     }
@@ -322,7 +343,8 @@ bool producer_state_has_older(const struct producer_state *state,
     }
     *last_offset =
         entry->batches[0].last_offset - entry->batches[0].offset_delta - 1;
-    return sequence_run_has(entry->older, batch->base_sequence,
+    return producer_state_may_repeat(entry, batch, *last_offset) &&
+           sequence_run_has(entry->older, batch->base_sequence,
                             (int64_t)batch->last_offset_delta + 1);
 }
 
@@ -331,8 +353,10 @@ static void producer_state_drop_oldest(struct producer_entry *entry)
 {
     const struct producer_batch *oldest = &entry->batches[0];
 
-    sequence_run_add(&entry->older, producer_batch_first_sequence(oldest),
-                     (int64_t)oldest->offset_delta + 1);
+    if (oldest->last_offset >= entry->txn_first_offset) {
+        sequence_run_add(&entry->older, producer_batch_first_sequence(oldest),
+                         (int64_t)oldest->offset_delta + 1);
+    }
     memmove(entry->batches, entry->batches + 1,
             sizeof(entry->batches[0]) * (PRODUCER_STATE_DEPTH - 1));
     entry->count--;
@@ -346,19 +370,40 @@ static void producer_state_begin_epoch(struct producer_entry *entry,
     entry->older = (struct sequence_run){0};
 }
 
-/* A marker: int16 key version and type, then int16 value version and the
- * coordinator's epoch lie in the record; here only the header is looked at. */
+/* A lane id is left without an epoch, so that it counts as unknown. */
 static void producer_state_note_marker(struct producer_entry *entry,
                                        const struct batch_header *batch)
 {
-    if (batch->producer_epoch > entry->epoch) {
+    if (lane_id_is(entry->producer_id)) {
+        producer_state_begin_epoch(entry, -1);
+    } else if (batch->producer_epoch > entry->epoch) {
         producer_state_begin_epoch(entry, batch->producer_epoch);
+    } else if (entry->count > 0) {
+        entry->batches[0] = entry->batches[entry->count - 1];
+        entry->count = 1;
+        entry->older = (struct sequence_run){0};
     }
+    entry->coordinator_epoch = MAX(entry->coordinator_epoch, 0);
     entry->txn_first_offset = -1;
 }
 
-void producer_state_note(struct producer_state *state,
-                         const struct batch_header *batch, int64_t seen_ms)
+/* The batch is in the log. If it is a marker, its lane id can go. */
+static void producer_state_end_lane_id(struct producer_state *state,
+                                       const struct batch_header *batch)
+{
+    struct producer_entry *entry =
+        (batch->attributes & BATCH_CONTROL) != 0
+            ? producer_state_entry(state, batch->producer_id)
+            : NULL;
+
+    if (entry != NULL && entry->epoch < 0) {
+        producer_state_remove(state, entry);
+    }
+}
+
+static void producer_state_apply(struct producer_state *state,
+                                 const struct batch_header *batch,
+                                 int64_t seen_ms)
 {
     struct producer_entry *entry = NULL;
     struct producer_batch *newest = NULL;
@@ -393,6 +438,13 @@ void producer_state_note(struct producer_state *state,
         entry->txn_first_offset < 0) {
         entry->txn_first_offset = batch->base_offset;
     }
+}
+
+void producer_state_note(struct producer_state *state,
+                         const struct batch_header *batch, int64_t seen_ms)
+{
+    producer_state_apply(state, batch, seen_ms);
+    producer_state_end_lane_id(state, batch);
 }
 
 void producer_state_refuse(struct producer_state *state,
@@ -434,7 +486,7 @@ void producer_state_take(struct producer_state *state,
     if (entry != NULL) {
         taken->before = *entry;
     }
-    producer_state_note(state, batch, seen_ms);
+    producer_state_apply(state, batch, seen_ms);
 }
 
 /* The first n that were taken are forgotten. Most logs are idle: what is empty
@@ -452,6 +504,33 @@ static void producer_state_drop_taken(struct producer_state *state, uint32_t n)
     state->taken_capacity = 0;
 }
 
+/* Whether a batch of the producer is taken, at this place or behind it. */
+static bool producer_state_has_taken(const struct producer_state *state,
+                                     uint32_t from, int64_t producer_id)
+{
+    for (uint32_t i = from; i < state->taken_count; i++) {
+        if (state->taken[i].batch.producer_id == producer_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The first n that were taken are in the log. An entry stays while later ones
+ * are taken, because producer_state_before() needs it. */
+static void producer_state_end_lane_ids(struct producer_state *state,
+                                        uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        const struct batch_header *batch = &state->taken[i].batch;
+
+        if ((batch->attributes & BATCH_CONTROL) != 0 &&
+            !producer_state_has_taken(state, n, batch->producer_id)) {
+            producer_state_end_lane_id(state, batch);
+        }
+    }
+}
+
 void producer_state_settle(struct producer_state *state, int64_t end_offset)
 {
     uint32_t first = 0;
@@ -461,6 +540,7 @@ void producer_state_settle(struct producer_state *state, int64_t end_offset)
         first++;
     }
     if (first > 0) {
+        producer_state_end_lane_ids(state, first);
         producer_state_drop_taken(state, first);
     }
 }
@@ -474,7 +554,7 @@ static void producer_state_undo(struct producer_state *state,
     struct producer_entry *next;
     struct list node;
 
-    if (!taken->was_known) {
+    if (!taken->was_known || (taken->before.epoch < 0 && lane_id_is(id))) {
         if (entry != NULL) {
             producer_state_remove(state, entry);
         }
@@ -511,7 +591,7 @@ const struct producer_entry *
 producer_state_before(const struct producer_state *state,
                       const struct producer_entry *entry, int64_t offset)
 {
-    if (entry->count > 0 &&
+    if (entry->count > 0 && entry->coordinator_epoch < 0 &&
         entry->batches[entry->count - 1].last_offset < offset) {
         return entry;
     }
@@ -520,8 +600,10 @@ producer_state_before(const struct producer_state *state,
 
         if (taken->batch.producer_id == entry->producer_id &&
             batch_last_offset(&taken->batch) >= offset) {
-            return taken->was_known && !taken->before.awaits ? &taken->before
-                                                             : NULL;
+            return taken->was_known && !taken->before.awaits &&
+                           taken->before.epoch >= 0
+                       ? &taken->before
+                       : NULL;
         }
     }
     return entry;
@@ -589,6 +671,9 @@ static bool producer_state_on_remembers(struct log_producers *producers,
     const struct producer_state *state = producer_state_of(producers);
     const struct producer_entry *entry = NULL;
 
+    if (state->ledger.markers_end > before_offset) {
+        return false;
+    }
     while ((entry = producer_state_next(state, entry)) != NULL) {
         const struct producer_entry *then =
             producer_state_before(state, entry, before_offset);
@@ -632,7 +717,8 @@ void producer_state_init(struct producer_state *state, int64_t expiration_ms)
                       .save = producer_state_on_save,
                       .remembers = producer_state_on_remembers,
                       .load = producer_state_on_load,
-                      .expire = producer_state_on_expire},
+                      .expire = producer_state_on_expire,
+                      .ledger = &state->ledger},
         .expiration_ms = expiration_ms};
     list_init(&state->oldest);
     list_init(&state->refused);

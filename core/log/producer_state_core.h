@@ -11,6 +11,10 @@
  * flight, it is remembered with the sequence that it must come with again; of
  * that nothing is stored, for it is of no batch in the log.
  *
+ * A transactional batch is a duplicate only of one in its open transaction. Of
+ * a client's batches a marker keeps the last one, for the next sequence. It
+ * removes a lane id.
+ *
  * Invariants:
  * 1. slots hold the entries of oldest, which do not await, and of refused,
  * which do; count of them.
@@ -22,6 +26,7 @@
 #ifndef LOG_PRODUCER_STATE_CORE_H
 #define LOG_PRODUCER_STATE_CORE_H
 
+#include "aborts/txn_ledger_core.h"
 #include "base/list.h"
 #include "log/producers.h"
 #include "log/sequence_run.h"
@@ -33,6 +38,7 @@ struct producer_taken;
 
 struct producer_state {
     struct log_producers producers; /* the interface; first */
+    struct txn_ledger ledger;
     struct producer_entry **slots;  /* private from here on */
     uint32_t slot_count;            /* a power of two, or 0 */
     uint32_t count;
@@ -61,7 +67,7 @@ struct producer_entry {
     struct producer_entry *next; /* private; a search reads only these two */
     int64_t seen_ms;             /* by the broker: wall clock */
     int64_t txn_first_offset;    /* of the open transaction; -1: none */
-    int32_t coordinator_epoch;   /* -1: no marker yet */
+    int32_t coordinator_epoch;   /* -1: no marker yet; ours say 0 */
     int32_t awaited_sequence;    /* of its next batch, if it awaits */
     int16_t epoch;
     bool awaits;   /* nothing of it is in the log: its first was refused */

@@ -13,6 +13,8 @@
 
 #include "wire/batch.h"
 
+struct txn_ledger;
+
 struct log_producers {
     /* Before a client's batch is given its offset. ERR_NONE: append it;
      * *duplicate: do not, it is at *base_offset already. */
@@ -46,8 +48,9 @@ struct log_producers {
     void (*save)(struct log_producers *producers, int64_t before_offset,
                  char **kafka, size_t *kafka_bytes, char **deep,
                  size_t *deep_bytes);
-    /* Whether save() would leave out no producer that has a batch below
-     * before_offset. At the log's end that is always so. NULL: it never does.
+    /* Whether save() is exact: it leaves out no producer that has a batch below
+     * before_offset, and no marker at or above it has changed one. At the log's
+     * end that is always so. NULL: it never does.
      */
     bool (*remembers)(struct log_producers *producers, int64_t before_offset);
     /* What save() gave; one of the two is null when only the other is there.
@@ -58,6 +61,9 @@ struct log_producers {
     /* Forget who has been silent for too long. From log_retain(). NULL is
      * accepted. */
     void (*expire)(struct log_producers *producers, int64_t wall_ms);
+    /* The log keeps it up to date; save(), load() and reset() include it. NULL:
+     * the log ignores transactions. */
+    struct txn_ledger *ledger;
     /* Set by the log: save() may add what older programs cannot read. */
     bool saves_runs;
 };

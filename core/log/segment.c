@@ -7,6 +7,7 @@
 #include "base/must.h"
 #include "log/names.h"
 #include "log/scan.h"
+#include "log/segment_aborts.h"
 
 enum {
     SEGMENT_WINDOW_BYTES = 8192,
@@ -32,6 +33,7 @@ struct segment *segment_new(struct disk *disk, const char *folder, int64_t base)
     segment->base = base;
     segment->end_offset = base;
     segment->first_timestamp = -1;
+    segment->aborts_suffix = TXN_INDEX_SUFFIX;
     checked_init(&segment->checked);
     atomic_init(&segment->refs, 1);
     atomic_init(&segment->max_timestamp, -1);
@@ -59,6 +61,7 @@ void segment_unref(struct segment *segment)
     lazy_file_fini(&segment->log);
     index_fini(&segment->offsets);
     index_fini(&segment->times);
+    segment_aborts_free(segment);
     if (atomic_load(&segment->damages) != NULL) {
         (void)pthread_mutex_destroy(&atomic_load(&segment->damages)->lock);
         mem_free(atomic_load(&segment->damages));
@@ -120,6 +123,7 @@ enum err segment_create_beside(struct disk *disk, const char *folder,
     segment->log.suffix = NAMES_LOG NAMES_CLEANED;
     segment->offsets.file.suffix = NAMES_INDEX NAMES_CLEANED;
     segment->times.file.suffix = NAMES_TIMES NAMES_CLEANED;
+    segment->aborts_suffix = TXN_INDEX_SUFFIX NAMES_CLEANED;
     return segment_begin(segment, out, why);
 }
 
@@ -132,14 +136,19 @@ void segment_settle(struct segment *segment)
     segment->offsets.file.suffix = NAMES_INDEX;
     segment->times.file.writable = false;
     segment->times.file.suffix = NAMES_TIMES;
+    segment->aborts_suffix = TXN_INDEX_SUFFIX;
+    if (segment_aborts_file(segment) != NULL) {
+        segment_aborts_file(segment)->suffix = TXN_INDEX_SUFFIX;
+    }
 }
 
 enum err segment_hold(struct segment *segment, struct why *why)
 {
     struct lazy_file *files[] = {&segment->log, &segment->offsets.file,
-                                 &segment->times.file};
+                                 &segment->times.file,
+                                 segment_aborts_file(segment)};
 
-    for (size_t i = 0; i < ARRAY_COUNT(files); i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(files) && files[i] != NULL; i++) {
         enum err err =
             segment->held[i] != NULL
                 ? ERR_NONE
@@ -315,7 +324,7 @@ enum err segment_seal(struct segment *segment, struct why *why)
     if (!err) {
         err = index_spill(&segment->times, why);
     }
-    return err;
+    return err ? err : segment_aborts_write(segment, why);
 }
 
 enum err segment_forget_indexes(struct segment *segment, struct why *why)
@@ -335,7 +344,7 @@ enum err segment_spill(struct segment *segment, struct why *why)
     if (!err && index_is_ahead(&segment->times)) {
         err = index_spill(&segment->times, why);
     }
-    return err;
+    return err ? err : segment_aborts_write(segment, why);
 }
 
 /* A stop seals what was flushed long ago: nothing is to be done where a sync
@@ -371,7 +380,8 @@ enum err segment_sync_indexes(struct segment *segment, struct why *why)
 {
     enum err err = index_sync(&segment->offsets, why);
 
-    return err ? err : index_sync(&segment->times, why);
+    err = err ? err : index_sync(&segment->times, why);
+    return err ? err : segment_aborts_sync(segment, why);
 }
 
 enum err segment_sync(struct segment *segment, bool indexes, struct why *why)
@@ -426,12 +436,17 @@ void segment_rest(struct segment *segment)
     lazy_file_reset(&segment->log);
     lazy_file_reset(&segment->offsets.file);
     lazy_file_reset(&segment->times.file);
+    if (segment_aborts_file(segment) != NULL) {
+        lazy_file_reset(segment_aborts_file(segment));
+    }
 }
 
 bool segment_close_idle(struct segment *segment)
 {
+    struct lazy_file *aborts = segment_aborts_file(segment);
     bool is_open = lazy_file_close_idle(&segment->log);
 
+    is_open = (aborts != NULL && lazy_file_close_idle(aborts)) || is_open;
     is_open = lazy_file_close_idle(&segment->offsets.file) || is_open;
     return lazy_file_close_idle(&segment->times.file) || is_open;
 }
@@ -481,7 +496,9 @@ uint64_t segment_fresh_from(const struct segment *segment,
 uint32_t segment_indexes_crc(const struct segment *segment)
 {
     const struct index *indexes[] = {&segment->offsets, &segment->times};
-    uint32_t crc = 0;
+    struct segment_aborts_summary aborts = segment_aborts_summary(segment);
+    /* No file matches an index that is in doubt, so each start looks again. */
+    uint32_t crc = aborts.doubt_from < INT64_MAX ? ~aborts.crc : aborts.crc;
 
     for (size_t i = 0; i < ARRAY_COUNT(indexes); i++) {
         uint8_t bytes[20] = {0};

@@ -1,4 +1,4 @@
-/* segment.h - one .log file and its two indexes.
+/* segment.h - one .log file and its indexes.
  *
  * Counted: the published list of segments holds one reference, so does whoever
  * works on it from a disk thread; the last one frees it and closes its files.
@@ -22,6 +22,7 @@ struct segment_damage {
     int64_t end_offset;
 };
 
+struct segment_aborts;
 struct segment_damages;
 
 struct segment {
@@ -31,6 +32,8 @@ struct segment {
     struct lazy_file log;
     struct index offsets;
     struct index times;
+    _Atomic(struct segment_aborts *) aborts; /* segment_aborts.h; may be NULL */
+    const char *aborts_suffix;               /* of their file */
     _Atomic uint64_t bytes;
     _Atomic int64_t max_timestamp;             /* -1: no batch has one */
     _Atomic int64_t max_timestamp_offset;      /* last offset of its batch */
@@ -39,7 +42,7 @@ struct segment {
     /* The bytes from fresh_from on were written a moment before written_ms. */
     _Atomic uint64_t fresh_from;
     _Atomic int64_t written_ms;  /* wall clock; 0: no bytes are fresh */
-    struct lazy_handle *held[3]; /* segment_hold(); NULL: not held */
+    struct lazy_handle *held[4]; /* segment_hold(); NULL: not held */
     _Atomic int refs;
     /* Set before the log renames or cuts its files: readers that still have it
      * report no damage. */
@@ -54,6 +57,7 @@ struct segment {
     uint64_t unindexed_bytes; /* appended since the last index entry */
     uint64_t room_end; /* of the zeros behind the last batch; 0: never any */
     bool dirty;        /* waits for the next sync: flush.c */
+    bool has_unchecked_aborts; /* until log_replay(): see log_aborts.c */
     bool is_rebuilt;   /* by verify/, which has not checked it again yet */
 };
 
@@ -153,7 +157,8 @@ void segment_note_fresh(struct segment *segment, uint64_t position,
  * since. UINT64_MAX: none. info: of the file, just now. */
 uint64_t segment_fresh_from(const struct segment *segment,
                             const struct file_info *info, int64_t wall_ms);
-/* A checksum of the length and the last entry of both indexes; never 0. */
+/* A checksum of the length and the last entry of both indexes, and of all
+ * aborts; never 0. */
 uint32_t segment_indexes_crc(const struct segment *segment);
 
 /* The same damage, as the log lists it. */

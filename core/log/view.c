@@ -9,7 +9,8 @@ void view_init(struct view *view)
 {
     *view = (struct view){.list = NULL};
     for (int i = 0; i < VIEW_HINTS; i++) {
-        atomic_init(&view->hints[i].offset, -1);
+        atomic_init(&view->visible.hints[i].offset, -1);
+        atomic_init(&view->stable.hints[i].offset, -1);
     }
     must(pthread_mutex_init(&view->lock, NULL) == 0);
 }
@@ -110,38 +111,52 @@ static bool view_cell_read(struct view_cell *cell, struct view_mark *mark)
                atomic_load_explicit(&cell->sequence, memory_order_relaxed);
 }
 
-void view_set_visible(struct view *view, struct view_mark mark)
-{
-    struct view_mark none = {.offset = -1};
-    struct view_mark old = view_visible(view);
-
-    if (mark.offset > old.offset) {
-        view_cell_write(&view->hints[view->hint], old);
-        view->hint = (view->hint + 1) % VIEW_HINTS;
-    } else {
-        for (int i = 0; i < VIEW_HINTS; i++) {
-            view_cell_write(&view->hints[i], none);
-        }
-    }
-    view_cell_write(&view->visible, mark);
-}
-
-struct view_mark view_visible(struct view *view)
+struct view_mark view_end_get(struct view_end *end)
 {
     struct view_mark mark;
 
-    while (!view_cell_read(&view->visible, &mark)) {
+    while (!view_cell_read(&end->now, &mark)) {
     }
     return mark;
 }
 
-struct view_list *view_list_at(struct view *view, struct view_mark *visible)
+void view_end_set(struct view_end *end, struct view_mark mark)
+{
+    struct view_mark none = {.offset = -1};
+    struct view_mark old = view_end_get(end);
+
+    if (mark.offset > old.offset) {
+        view_cell_write(&end->hints[end->hint], old);
+        end->hint = (end->hint + 1) % VIEW_HINTS;
+    } else {
+        for (int i = 0; i < VIEW_HINTS; i++) {
+            view_cell_write(&end->hints[i], none);
+        }
+    }
+    view_cell_write(&end->now, mark);
+}
+
+void view_set_visible(struct view *view, struct view_mark mark)
+{
+    if (mark.offset <= view_end_offset(&view->stable)) {
+        view_end_set(&view->stable, mark);
+    }
+    view_end_set(&view->visible, mark);
+}
+
+struct view_mark view_visible(struct view *view)
+{
+    return view_end_get(&view->visible);
+}
+
+struct view_list *view_list_at(struct view *view, struct view_end *end,
+                               struct view_mark *mark)
 {
     struct view_list *list;
 
     do {
         list = view_list(view);
-        *visible = view_visible(view);
+        *mark = view_end_get(end);
     } while (list != view_list(view));
     return list;
 }
@@ -159,12 +174,12 @@ struct view_list *view_take_at(struct view *view, struct view_mark *visible)
     }
 }
 
-bool view_hint(struct view *view, int64_t offset, struct view_mark *out)
+bool view_hint(struct view_end *end, int64_t offset, struct view_mark *out)
 {
     for (int i = 0; i < VIEW_HINTS; i++) {
-        if (atomic_load_explicit(&view->hints[i].offset,
-                                 memory_order_relaxed) == offset &&
-            view_cell_read(&view->hints[i], out) && out->offset == offset) {
+        if (atomic_load_explicit(&end->hints[i].offset, memory_order_relaxed) ==
+                offset &&
+            view_cell_read(&end->hints[i], out) && out->offset == offset) {
             return true;
         }
     }

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "log/log_rebuild.h"
 #include "log/names.h"
+#include "log/segment_aborts.h"
 #include <stdio.h>
 
 #define REBUILD_TAIL ".rebuilt.tmp"
@@ -256,6 +257,7 @@ static void rebuild_publish(struct verify_job *job, struct segment *fresh)
     while (log->segments[at] != job->segment) {
         at++;
     }
+    segment_aborts_copy(fresh, job->segment);
     fresh->created_ms = job->segment->created_ms;
     fresh->is_rebuilt = !job->verify->checks_files;
     atomic_store(&job->segment->is_retired, true);

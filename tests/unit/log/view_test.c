@@ -127,14 +127,14 @@ static void view_remembers_the_last_visible_ends(void **state)
     }
     assert_int_equal(view_visible(&view).offset, 60);
     assert_int_equal(view_visible_offset(&view), 60);
-    assert_true(view_hint(&view, 50, &mark));
+    assert_true(view_hint(&view.visible, 50, &mark));
     assert_int_equal(mark.position, 500);
-    assert_true(view_hint(&view, 20, &mark));
-    assert_false(view_hint(&view, 10, &mark)); /* too long ago */
-    assert_false(view_hint(&view, 55, &mark));
+    assert_true(view_hint(&view.visible, 20, &mark));
+    assert_false(view_hint(&view.visible, 10, &mark)); /* too long ago */
+    assert_false(view_hint(&view.visible, 55, &mark));
     /* A truncation: what lay above is no more. */
     view_set_visible(&view, (struct view_mark){.offset = 30, .base = 7});
-    assert_false(view_hint(&view, 50, &mark));
+    assert_false(view_hint(&view.visible, 50, &mark));
     view_fini(&view);
 }
 
@@ -152,7 +152,8 @@ static void *look(void *arg)
 
         must(mark.base == mark.offset * 2);
         must(mark.position == (uint64_t)mark.offset * 3);
-        if (mark.offset > 0 && view_hint(&busy, mark.offset - 1, &hint)) {
+        if (mark.offset > 0 &&
+            view_hint(&busy.visible, mark.offset - 1, &hint)) {
             must(hint.position == (uint64_t)hint.offset * 3);
         }
         atomic_fetch_add(&looked, 1);
