@@ -5,7 +5,8 @@
  * with flush = "commit"); answer. Partitions fail one by one: an error of one
  * is a field of the answer. With acks=0 there is no answer, and an error closes
  * the connection: the only way to say so. The error of a batch can depend on
- * the connection's earlier answers (produce_order.c).
+ * the connection's earlier answers (produce_order.c). A transactional batch
+ * waits for its gate (produce_txn.c), and is stored as with acks=all.
  *
  * Source: protocol guide, "Produce"; KIP-98 (idempotence), KIP-467 (record
  *         errors), KIP-516 (topic ids). */
@@ -100,6 +101,35 @@ static bool produce_may_retry_late(const struct api_request *r)
     return conn_mark(r->request->conn) == API_CLIENT_JAVA;
 }
 
+static bool produce_is_transactional(const struct produce_part *part)
+{
+    return (part->checked.header.attributes & BATCH_TRANSACTIONAL) != 0;
+}
+
+static struct gate_request *
+produce_gate_request(const struct produce_part *part)
+{
+    return produce_is_transactional(part) ? part->produce->gate_request : NULL;
+}
+
+/* The batch goes straight to the partition's log. */
+static void produce_take_replica(struct produce_part *part,
+                                 struct replica *replica)
+{
+    const struct produce *p = part->produce;
+
+    part->append = (struct replica_append){
+        .replica = replica,
+        .batch = part->checked.batch,
+        .bytes = (uint32_t)part->checked.header.bytes,
+        .client = (uint64_t)(uintptr_t)p->r->request->conn,
+        .acks = produce_is_transactional(part) ? -1 : p->body.acks,
+        .timeout_ms = p->body.timeout_ms,
+        .may_retry_late = produce_may_retry_late(p->r),
+        .follows_refusal = produce_order_follows_refusal(part),
+        .gate_request = produce_gate_request(part)};
+}
+
 /* The batch goes through the partition's lane. */
 static void produce_take_lane(struct produce_part *part,
                               const struct lookup_partition *found,
@@ -128,6 +158,7 @@ static void produce_take_lane(struct produce_part *part,
         .rules = *rules,
         .needs_check = part->lane->needs_check,
         .may_retry_late = produce_may_retry_late(r),
+        .gate_request = produce_gate_request(part),
         .context = api_plugin_context(r, found->topic->name),
         .software = arena_str(r->arena, conn_software(r->request->conn)),
         .budget = r->arena->budget,
@@ -215,26 +246,20 @@ static enum err produce_check_part(struct produce *p,
     if (err != ERR_NONE) {
         return err;
     }
-    if ((part->checked.header.attributes & BATCH_TRANSACTIONAL) != 0) {
-        part->checked.text = "this broker does not support transactions yet: "
-                             "remove transactional.id from the producer";
-        return ERR_INVALID_TXN_STATE;
+    if (produce_is_transactional(part)) {
+        err = produce_txn_check(part, found.topic);
+    }
+    if (err != ERR_NONE) {
+        return err;
     }
     if (rules.log_append_time) {
         part->append_time_ms = rules.now_ms;
     }
     if (part->lane != NULL) {
         produce_take_lane(part, &found, &rules, in->index);
-        return ERR_NONE;
+    } else {
+        produce_take_replica(part, found.replica);
     }
-    part->append.replica = found.replica;
-    part->append.batch = part->checked.batch;
-    part->append.bytes = (uint32_t)part->checked.header.bytes;
-    part->append.client = (uint64_t)(uintptr_t)p->r->request->conn;
-    part->append.acks = p->body.acks;
-    part->append.timeout_ms = p->body.timeout_ms;
-    part->append.may_retry_late = produce_may_retry_late(p->r);
-    part->append.follows_refusal = produce_order_follows_refusal(part);
     return ERR_NONE;
 }
 
@@ -301,6 +326,9 @@ static void produce_part_done(struct produce_part *part, enum err err)
 
     part->is_late_retry = err == ERR_DUPLICATE_SEQUENCE_NUMBER;
     part->err = part->is_late_retry ? ERR_NONE : err;
+    if (part->err != ERR_NONE && produce_is_transactional(part)) {
+        produce_txn_explain(part);
+    }
     if (part->err != ERR_NONE) {
         produce_order_note(part);
     }
@@ -513,6 +541,7 @@ static enum flow_verdict produce_respond(struct flow *flow)
     struct produce *p = api_own(flow);
 
     produce_order_end(p);
+    gate_request_unref(p->gate_request);
     for (uint32_t i = 0; i < p->part_count; i++) {
         if (p->parts[i].lane != NULL) {
             arena_reset(&p->parts[i].lane->unpacked);

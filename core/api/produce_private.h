@@ -3,7 +3,7 @@
 #define API_PRODUCE_PRIVATE_H
 
 #include "api/dispatch.h"
-#include "replica/replica.h"
+#include "replica/gate.h"
 #include "route/route.h"
 #include "wire/produce.h"
 #include "wire/validate.h"
@@ -38,6 +38,9 @@ struct produce {
     uint32_t pending;
     int32_t throttle_ms;
     bool has_refused_first; /* a producer's batch with sequence 0 */
+    /* Of its transactional batches; NULL: none has passed the checks. */
+    struct gate_request *gate_request;
+    const struct batch_header *txn_batch; /* the first of them */
 };
 
 /* produce.c */
@@ -45,6 +48,15 @@ struct produce {
 int16_t produce_wire_err(enum err err);
 /* Whether any partition of the request has an error. */
 bool produce_has_failed(const struct produce *p);
+
+/* produce_txn.c */
+/* Checks a valid transactional batch, and adds its partition to the request's
+ * Join. Sets the part's text on an error. */
+MUST_USE enum err produce_txn_check(struct produce_part *part,
+                                    const struct topic *topic);
+/* Gives a transactional batch that its partition has refused the code and the
+ * text for the client. */
+void produce_txn_explain(struct produce_part *part);
 
 /* produce_order.c */
 /* Call it whenever a part fails. Remembers a refused first batch. */

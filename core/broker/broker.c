@@ -333,6 +333,8 @@ static void broker_metadata_ready(void *arg,
         repair_open(&(struct repair_options){.controller = server->controller,
                                              .manager = server->replica_manager,
                                              .replicas = server->replicas});
+    server->txn_link =
+        txn_link_open(server->controller, server->replica_manager);
     broker_tell_old_partitions(server);
     server->coordinator = coordinator_open(&options);
     server->plugin_errors = plugin_errors_open(server->controller);
@@ -568,6 +570,7 @@ int broker_serve(const struct settings *settings,
     signals_block();
     loops_close(server.loops);
     route_close(server.route);
+    txn_link_free(server.txn_link);
     notify_free(server.notify);
     reserve_close(server.reserve);
     folder_close(server.folder);

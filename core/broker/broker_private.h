@@ -16,6 +16,7 @@
 #include "coord/coordinator.h"
 #include "net/net.h"
 #include "repair/repair.h"
+#include "txn_link/txn_link.h"
 #include "replica/replica_manager.h"
 #include "scrub/scrub.h"
 #include "route/route.h"
@@ -41,6 +42,7 @@ struct server {
     struct controller_task *internal_topics;
     struct controller_task *digest_check;
     struct repair *repair;
+    struct txn_link *txn_link;
     struct controller_task *auto_balance;
     struct scrub *scrub;
     struct coordinator *coordinator;

@@ -91,6 +91,7 @@ static void broker_plugins_stopped(void *arg)
     struct server *server = arg;
 
     plugin_errors_stop(server->plugin_errors);
+    txn_link_stop(server->txn_link);
     repair_close(server->repair, broker_repair_closed, server);
 }
 

@@ -28,7 +28,8 @@ struct gate_request {
 /* With one reference, and room for so many partitions. The id is copied. */
 struct gate_request *gate_request_new(struct str transactional_id, bool may_add,
                                       uint32_t partitions_max);
-/* NULL is accepted. */
+/* Both accept NULL. */
+struct gate_request *gate_request_ref(struct gate_request *request);
 void gate_request_unref(struct gate_request *request);
 
 /* A client's batch at the gate. Caller's memory, in use until done. */
@@ -91,7 +92,7 @@ struct gate_join {
 struct gate_joiner {
     struct loop *loop; /* the control loop */
     const struct replicas *replicas;
-    /* Control loop. gate_join_end() is due once. NULL: joins fail. */
+    /* Control loop. gate_join_end() is due once. NULL: the broker stops. */
     void (*join)(void *arg, struct gate_join *join);
     void *arg;
 };

@@ -69,8 +69,8 @@ enum gate_effect_kind {
     /* batch, ticket: call Join for it, and report gates_joined(). */
     GATE_JOIN,
     GATE_CLOSED, /* txn: its gate was open, and is not any more */
-    /* txn: write one marker for each open producer id of this client, or one
-     * under the client's id if none is open. Report gates_marked(). */
+    /* txn, ticket: write one marker for each open producer id of this client,
+     * or one under the client's id if none is open. Report gates_marked(). */
     GATE_MARK,
     GATE_CONFIRM, /* question, err */
 };
@@ -87,10 +87,8 @@ struct gate_effect {
 /* The gates of one partition. All fields are private. */
 struct gates {
     struct map by_client;
-    struct list holding; /* gates with held batches */
-    struct list failed;  /* gates whose markers could not be written */
+    struct list busy;    /* gates that a tick has to look at */
     struct list written; /* gates whose markers await the high watermark */
-    struct list questions;
     uint32_t held_count;
     uint64_t tickets;
     int64_t high_watermark;

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "replica/copy.h"
+#include "replica/gate_private.h"
 
 /* An idempotent producer that was silent for so long is forgotten (Kafka's
  * producer.id.expiration.ms). */
@@ -19,6 +20,8 @@ static struct replica *replica_new(const struct replica_options *options)
     replica->loop = options->loop;
     replica->env = loop_env(options->loop);
     replica->replication = options->replication;
+    replica->joiner = options->joiner;
+    replica->gates_epoch = -1;
     replica->topic_name = str_dup(options->topic);
     replica->topic_id = options->topic_id;
     replica->partition = options->partition;
@@ -122,6 +125,7 @@ static void replica_free(struct env_fence *fence)
     void (*closed)(void *) = replica->closed;
     void *arg = replica->closed_arg;
 
+    gate_free(replica);
     mem_free(replica->copy);
     mem_free(replica->marker);
     mem_free(replica->records_marker);

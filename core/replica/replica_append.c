@@ -4,11 +4,18 @@
  * replica_append_written() -> waits for the flushed end, then with acks=all for
  * the high watermark -> call_return() -> (mail) -> append->done.
  *
+ * A transactional batch first waits for its gate (gate.h).
+ *
  * A wait that takes too long is given up within a second of its deadline. The
  * clock ticks only while something is in flight. */
 #include "replica/replica_private.h"
 
+#include "base/bytes.h"
+#include "base/mem.h"
+#include "base/must.h"
 #include "replica/copy.h"
+#include "replica/gate_private.h"
+#include "wire/lane_id.h"
 
 enum {
     APPEND_TICK_MS = 1000,
@@ -95,14 +102,17 @@ static void replica_append_woken(struct waiter *waiter)
         container_of(waiter, struct replica_append, waiter));
 }
 
-static void replica_append_refused(struct replica_append *append, enum err err)
+void replica_note_write_error(struct replica *replica, enum err err)
 {
-    struct replica *replica = append->replica;
-
     if (file_err_passes(err) && replica->copy != NULL) {
         isr_core_fault(&replica->core);
         replica_advance(replica);
     }
+}
+
+static void replica_append_refused(struct replica_append *append, enum err err)
+{
+    replica_note_write_error(append->replica, err);
     if (err == ERR_CANCELLED) {
         append->base_offset = -1;
         err = ERR_NOT_LEADER_OR_FOLLOWER;
@@ -218,21 +228,16 @@ static enum err replica_append_check(const struct replica_append *append)
     return ERR_NONE;
 }
 
-/* On the owner loop. */
-static void replica_append_run(struct call *call)
+static void replica_append_write(struct replica_append *append)
 {
-    struct replica_append *append =
-        container_of(call, struct replica_append, call);
     struct replica *replica = append->replica;
     enum err err = replica_append_check(append);
 
-    list_push(&replica->appends, &append->node);
-    append->base_offset = -1;
-    append->waits = false;
     if (err != ERR_NONE) {
         replica_append_finish(append, err);
         return;
     }
+    list_push(&replica->appends, &append->node);
     append->deadline_ms =
         env_now_ms(replica->env) + MAX(append->timeout_ms, APPEND_TICK_MS);
     if (!replica->ticking) {
@@ -248,6 +253,109 @@ static void replica_append_run(struct call *call)
                             .is_in_order = append->is_in_order,
                             .done = replica_append_written};
     log_append(replica->log, &append->log_append);
+}
+
+/* A transactional batch at its gate. */
+struct replica_append_held {
+    struct gate_admission admission;
+    struct replica_append *append;
+    struct batch_header batch;
+};
+
+/* With KIP-890 each transaction has its own epoch, so a producer that the log
+ * does not know must begin with sequence 0. */
+static enum err replica_append_check_gate(const struct replica_append *append,
+                                          const struct batch_header *batch,
+                                          int64_t serial)
+{
+    struct replica *replica = append->replica;
+    enum err err = replica_refusal(replica);
+
+    if (err == ERR_NONE) {
+        err = gate_check(replica, batch, serial);
+    }
+    if (err == ERR_NONE && !append->through_guest &&
+        append->gate_request != NULL && append->gate_request->may_add &&
+        batch->base_sequence != 0 &&
+        producer_state_find(&replica->producers, batch->producer_id) == NULL) {
+        err = ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    }
+    return err;
+}
+
+static void replica_append_pass_gate(struct replica_append *append,
+                                     const struct batch_header *batch,
+                                     int64_t serial)
+{
+    enum err err = replica_append_check_gate(append, batch, serial);
+
+    if (err != ERR_NONE) {
+        replica_append_finish(append, err);
+    } else {
+        replica_append_write(append);
+    }
+}
+
+static void replica_append_admitted(struct gate_admission *admission)
+{
+    struct replica_append_held *held =
+        container_of(admission, struct replica_append_held, admission);
+    struct replica *replica = admission->replica;
+
+    if (admission->err == ERR_NONE) {
+        replica_append_pass_gate(held->append, &held->batch, admission->serial);
+    } else {
+        /* The producer's next batch must not overtake the retry. */
+        if (err_is_retriable(admission->err) && replica_leads(replica) &&
+            !held->append->through_guest) {
+            producer_state_refuse(&replica->producers, &held->batch,
+                                  env_wall_ms(replica->env));
+        }
+        replica_append_finish(held->append, admission->err);
+    }
+    mem_free(held);
+}
+
+static void replica_append_transactional(struct replica_append *append)
+{
+    struct replica_append_held *held;
+    struct batch_header batch;
+    enum err err = batch_header_parse(append->batch, append->bytes, &batch);
+    bool is_part = append->serial > 0 && lane_id_is(batch.producer_id);
+
+    must(err == ERR_NONE);
+    if (!is_part && (append->serial != 0 || append->gate_request == NULL)) {
+        replica_append_pass_gate(append, &batch, append->serial);
+        return;
+    }
+    held = MEM_NEW(struct replica_append_held);
+    *held = (struct replica_append_held){
+        .admission = {.replica = append->replica,
+                      .request = is_part ? NULL : append->gate_request,
+                      .producer_id = batch.producer_id,
+                      .epoch = batch.producer_epoch,
+                      .timeout_ms = append->timeout_ms,
+                      .serial = append->serial,
+                      .done = replica_append_admitted},
+        .append = append,
+        .batch = batch};
+    gate_admit(&held->admission);
+}
+
+/* On the owner loop. */
+static void replica_append_run(struct call *call)
+{
+    struct replica_append *append =
+        container_of(call, struct replica_append, call);
+
+    append->base_offset = -1;
+    append->waits = false;
+    if ((bytes_get_u16(append->batch + BATCH_ATTRIBUTES_AT) &
+         BATCH_TRANSACTIONAL) != 0) {
+        replica_append_transactional(append);
+    } else {
+        replica_append_write(append);
+    }
 }
 
 static void replica_append_returned(struct call *call)

@@ -100,6 +100,9 @@ static void replica_manager_follow(struct controller_replicas *calls,
         replica_manager_note(manager, change->after != NULL ? change->after
                                                             : change->before);
     }
+    if (result->txn_changes_count > 0) {
+        replica_manager_change_gates(manager, result);
+    }
 }
 
 static void replica_manager_follow_all(struct controller_replicas *calls)
@@ -117,6 +120,12 @@ static void replica_manager_follow_all(struct controller_replicas *calls)
     for (size_t at = 0; topics_next(topics, &at, &topic);) {
         replica_manager_note(manager, topic);
     }
+}
+
+static void replica_manager_installed(struct controller_replicas *calls)
+{
+    replica_manager_follow_all(calls);
+    replica_manager_rebuild_gates(replica_manager_of(calls));
 }
 
 /* A leader that is cut off resigns, so that its clients look for another. */
@@ -138,6 +147,7 @@ static void replica_manager_free(struct controller_replicas *calls)
     map_fini(&manager->topics);
     map_fini(&manager->known_ids);
     replica_manager_free_losses(manager);
+    replica_manager_free_joined(manager);
     wall_close(manager->wall);
     mem_free(manager);
 }
@@ -230,7 +240,7 @@ replica_manager_open(struct controller *controller,
     manager->calls = (struct controller_replicas){
         .start = replica_manager_start,
         .follow = replica_manager_follow,
-        .follow_all = replica_manager_follow_all,
+        .follow_all = replica_manager_installed,
         .wait = replica_manager_wait,
         .hear_orphans = replica_manager_hear_orphans,
         .close = replica_manager_close,
@@ -241,7 +251,9 @@ replica_manager_open(struct controller *controller,
     list_init(&manager->touched);
     list_init(&manager->openings);
     list_init(&manager->droppings);
-    replica_manager_follow_all(&manager->calls);
+    manager->joiner = (struct gate_joiner){.loop = controller_loop(controller),
+                                           .replicas = options->replicas};
+    replica_manager_installed(&manager->calls);
     return manager;
 }
 
@@ -249,6 +261,11 @@ struct controller_replicas *
 replica_manager_calls(struct replica_manager *manager)
 {
     return &manager->calls;
+}
+
+struct gate_joiner *replica_manager_joiner(struct replica_manager *manager)
+{
+    return &manager->joiner;
 }
 
 int32_t replica_manager_open_count(const struct replica_manager *manager)

@@ -10,6 +10,7 @@
 struct role_update_item {
     struct replica *replica;
     bool takes_role;
+    struct local_gates gates;
 };
 
 struct role_update {
@@ -59,12 +60,13 @@ static void assign_run(struct call *call)
         replica_manager_log_config(update->manager, &update->topic->settings);
 
     for (int32_t i = 0; i < update->count; i++) {
-        const struct role_update_item *item = &update->items[i];
+        struct role_update_item *item = &update->items[i];
 
         if (update->has_new_settings) {
             replica_configure(item->replica, &config);
         }
         replica_assign(item->replica, item->takes_role ? update->topic : NULL);
+        replica_manager_load_gates(item->replica, &item->gates);
     }
     call_return(call);
 }
@@ -106,7 +108,8 @@ static struct role_update *assign_gather(const struct local_topic *local,
                            (size_t)count * sizeof(struct role_update_item));
         }
         update->items[update->count++] = (struct role_update_item){
-            replica, replica_manager_takes_role(local, i)};
+            replica, replica_manager_takes_role(local, i),
+            replica_manager_list_gates(local, i)};
     }
     return update;
 }

@@ -29,6 +29,8 @@ struct opening {
     int32_t partition;
     bool takes_role;
     bool is_new;
+    struct local_gates gates;
+    uint64_t txn_commands; /* of the manager, when the gates were listed */
     char *folder;
     struct replica *replica;
     enum err err;
@@ -101,6 +103,7 @@ static void load_run(struct call *call)
         .marker = marker,
         .records_marker = records_marker,
         .replication = part->manager->replication,
+        .joiner = &part->manager->joiner,
         .node_id = part->manager->node_id,
         .loops = options->loops,
         .loop = loop_current(),
@@ -130,6 +133,8 @@ static void load_run(struct call *call)
     if (part->err == ERR_NONE) {
         replica_assign(part->replica, part->takes_role ? part->topic : NULL);
     }
+    replica_manager_load_gates(part->err == ERR_NONE ? part->replica : NULL,
+                               &part->gates);
     mem_free(marker);
     mem_free(records_marker);
     call_return(call);
@@ -206,6 +211,8 @@ static void load_done(struct call *call)
         part->takes_role !=
             replica_manager_takes_role(local, part->partition)) {
         replica_manager_assign(local, part->topic, part->partition, 1);
+    } else if (part->txn_commands != local->manager->txn_commands) {
+        replica_manager_resend_gates(local, part->partition);
     }
     topic_unref(part->topic);
     mem_free(part->folder);
@@ -229,6 +236,8 @@ static void load_start(struct local_topic *local, int32_t partition)
     part->partition = partition;
     part->takes_role = replica_manager_takes_role(local, partition);
     part->is_new = !local->is_from_start;
+    part->gates = replica_manager_list_gates(local, partition);
+    part->txn_commands = local->manager->txn_commands;
     part->folder = replica_manager_folder(local, partition);
     part->err =
         replica_manager_check_lost(local, partition, part->folder, &part->why);

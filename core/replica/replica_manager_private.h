@@ -3,6 +3,7 @@
 #ifndef REPLICA_REPLICA_MANAGER_PRIVATE_H
 #define REPLICA_REPLICA_MANAGER_PRIVATE_H
 
+#include "replica/gate.h"
 #include "replica/replica_manager.h"
 #include "wal/wals.h"
 
@@ -17,6 +18,7 @@ struct replica_manager {
     struct wals *wals;
     struct replication *replication;
     int32_t node_id;
+    struct gate_joiner joiner; /* its function belongs to the control loop */
 
     struct controller_report report;
     struct controller_replicas calls;
@@ -51,6 +53,9 @@ struct replica_manager {
     _Atomic bool is_damage_mailed;
 
     struct map losses; /* of folders; see replica_manager_lost.c */
+
+    struct map joined;     /* see replica_manager_gates.c */
+    uint64_t txn_commands; /* rises whenever transactions may have changed */
 
     struct list droppings;   /* topics with partitions left to close */
     uint32_t dropping_count; /* partitions that are being closed */
@@ -180,6 +185,30 @@ bool replica_manager_takes_role(const struct local_topic *local,
 struct log_config
 replica_manager_log_config(const struct replica_manager *manager,
                            const struct topic_settings *settings);
+
+/* replica_manager_gates.c */
+/* The transactions that have joined a partition. */
+struct local_gates {
+    int32_t leader_epoch; /* -1: this node does not lead it */
+    uint32_t count;
+    struct gate_txn *txns;
+};
+
+struct local_gates replica_manager_list_gates(const struct local_topic *local,
+                                              int32_t partition);
+/* On the replica's loop, after replica_assign(). Hands the gates over, and
+ * frees the list. replica: NULL is accepted. */
+void replica_manager_load_gates(struct replica *replica,
+                                struct local_gates *gates);
+/* For a replica that has missed changes while it was being opened. */
+void replica_manager_resend_gates(const struct local_topic *local,
+                                  int32_t partition);
+/* After a command that has changed transactions. */
+void replica_manager_change_gates(struct replica_manager *manager,
+                                  const struct state_result *result);
+/* After the whole state may have changed. */
+void replica_manager_rebuild_gates(struct replica_manager *manager);
+void replica_manager_free_joined(struct replica_manager *manager);
 
 /* replica_manager_strays.c */
 /* Removes the folders of partitions that were deleted or moved away, and sets

@@ -8,6 +8,7 @@
  *   replica_damage.c  questions about damage in the log
  *   replica_folder.c  notices a deleted folder
  *   replica_retain.c  retention, compaction, idle files
+ *   gate.c            transactions; gate_private.h has its calls
  *
  * copy.h has the part that only replicas with copies need. */
 #ifndef REPLICA_REPLICA_PRIVATE_H
@@ -86,6 +87,9 @@ struct replica {
     struct list appends; /* in flight */
     struct list trims;   /* the first one is under way */
     struct list trimmed; /* stored here; they wait for the followers */
+    struct gate_joiner *joiner;
+    struct replica_gates *gates; /* NULL: it has led no transaction yet */
+    int32_t gates_epoch; /* the leader epoch of the gates; -1: not loaded */
     struct replica_guest *guest;
     /* Its topic has serializers. A batch that was checked just before they were
      * attached must not be stored unencoded under a codec's leader epoch. */
@@ -122,6 +126,8 @@ enum err replica_refusal(const struct replica *replica);
 
 /* replica_append.c */
 void replica_appends_tick(struct env_timer *timer);
+/* A leader whose disk refuses writes lets another replica lead. */
+void replica_note_write_error(struct replica *replica, enum err err);
 /* Fails the appends that are written and wait. */
 void replica_appends_fail(struct replica *replica, enum err err);
 

@@ -6,6 +6,7 @@
 
 #include "base/must.h"
 #include "replica/copy.h"
+#include "replica/gate_private.h"
 
 struct replica_ends replica_ends(const struct replica *replica)
 {
@@ -66,6 +67,9 @@ void replica_advance(struct replica *replica)
     }
     watch_advance(&replica->committed, replica->core.high_watermark);
     replica_trims_answer(replica);
+    if (replica->gates != NULL) {
+        gate_advance(replica);
+    }
 }
 
 static void replica_flushed(struct waiter *waiter)
@@ -110,6 +114,7 @@ void replica_dismiss(struct replica *replica)
     atomic_store(&replica->leads, false);
     atomic_store(&replica->is_settled, false);
     replica_end_guest(replica, replica_refusal(replica));
+    gate_end(replica, replica_refusal(replica));
     replica_appends_fail(replica, replica_refusal(replica));
     replica_trims_answer(replica);
     replica_tell(replica);
@@ -128,6 +133,7 @@ static void replica_begin_epoch(struct replica *replica)
     atomic_store(&replica->is_settled, replica_core_is_settled(&replica->core));
     atomic_store(&replica->leader_epoch, epoch);
     replica_end_guest(replica, ERR_NOT_LEADER_OR_FOLLOWER);
+    gate_end(replica, ERR_NOT_LEADER_OR_FOLLOWER);
     replica_tell(replica);
 }
 

@@ -120,6 +120,12 @@ static enum err validate_check_header(const uint8_t *batch, size_t bytes,
         return validate_refuse(out, ERR_INVALID_RECORD,
                                "a producer id needs a sequence");
     }
+    if ((h->attributes & BATCH_TRANSACTIONAL) != 0 &&
+        (h->producer_id < 0 || h->producer_epoch < 0)) {
+        return validate_refuse(out, ERR_INVALID_RECORD,
+                               "a transactional batch needs a producer id and "
+                               "an epoch: ask for them with InitProducerId");
+    }
     if (lane_id_is(h->producer_id)) {
         return validate_refuse(out, ERR_INVALID_RECORD,
                                "brokers do not give clients such a producer "
