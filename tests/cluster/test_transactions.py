@@ -1,0 +1,269 @@
+"""Transactions end in every partition, whichever broker fails meanwhile."""
+import uuid
+
+import pytest
+
+import calls
+import network
+import records
+import txn
+from cluster import RETRIABLE, Cluster, until
+from placing import create_on, moves, reassign
+
+BOTH_COPIES = {"min.insync.replicas": 2}
+
+
+class Producer(txn.Producer):
+    """Looks for the running brokers again whenever a request fails."""
+
+    def __init__(self, cluster, **options):
+        super().__init__(None, uuid.uuid4().hex, timeout_ms=600000, **options)
+        self.cluster = cluster
+        self.init()
+
+    def settled(self, request, *args, **fields):
+        def attempt():
+            self.close()
+            self.bootstrap = self.cluster.running()[0].bootstrap
+            result = request(*args, **fields)
+            if result == txn.CONCURRENT_TRANSACTIONS:  # a new connection
+                result = request(*args, **fields)
+            errors = result if isinstance(result, list) else [result]
+            return not {*RETRIABLE, txn.CONCURRENT_TRANSACTIONS} & {
+                *errors} and [result]
+        return until(f"an answer to {request.__name__}", attempt)[0]
+
+    def state(self):
+        self.close()
+        self.bootstrap = self.cluster.running()[0].bootstrap
+        return self.describe()["TransactionState"]
+
+    def end(self, commit):
+        return self.commit() if commit else self.abort()
+
+    def await_markers(self):
+        until("the transaction is complete",
+              lambda: self.state().startswith("Complete"))
+        return self
+
+
+@pytest.fixture(scope="module")
+def running():
+    with Cluster(network=network.cuttable) as one:
+        yield one.start()
+
+
+@pytest.fixture
+def three(running):
+    """The brokers of this file, all running and connected."""
+    running.network.heal()
+    for node in running:
+        if node.paused:
+            node.resume()
+    return running.start()
+
+
+def create(cluster, nodes, **configs):
+    topic = uuid.uuid4().hex
+    create_on(nodes[0], topic, [n.id for n in nodes], **configs)
+    cluster.wait_in_sync(topic)
+    return topic
+
+
+def committed(cluster, topic, index=0):
+    """What a committed reader sees, once nothing is open in the partition."""
+    def settled():
+        part = cluster.at_leader(topic, index, lambda c: txn.fetch(
+            c, topic, partition=index))
+        return part["LastStableOffset"] == part["HighWatermark"] and part
+    part = until(f"nothing is open in {topic}-{index}", settled)
+    return [value for _, _, value in txn.visible(part)]
+
+
+def await_committed(cluster, topic, values):
+    """A new leader's high watermark can be behind for a moment."""
+    until(f"{topic} shows {values}", lambda: committed(cluster, topic) == values)
+
+
+def markers(node, topic, index=0):
+    return [txn.marker(b) for b in records.on_disk(
+        node.data / "log", topic, index) if txn.marker(b)]
+
+
+def case(*values):
+    """Two kills are quick enough for every run."""
+    quick = values in [("leader", "kill", "written"),
+                       ("controller", "kill", "decided")]
+    return pytest.param(*values, marks=[] if quick else [pytest.mark.slow])
+
+
+CASES = [case(victim, fault, phase) for victim in ("leader", "controller")
+         for fault in ("kill", "cut")
+         for phase in ("joined", "written", "decided")]
+
+
+@pytest.mark.parametrize("new, commit", [
+    (False, True), pytest.param(True, False, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("victim, fault, phase", CASES)
+def test_a_broker_fails_in_each_phase(three, victim, fault, phase, new, commit):
+    controller = three.controller()
+    leader, follower = three.others(controller)
+    topic = create(three, [leader, follower, controller])
+    brake = create(three, [leader, follower], **BOTH_COPIES)
+    with Producer(three, new=new) as p:
+        p.send(topic, b"before").commit()
+        p.succeed(p.add_partitions, (topic, 0))
+        if phase != "joined":
+            p.send(topic, b"a")
+        if phase == "decided":
+            p.send(topic, b"b").send(brake, b"c")
+            three.network.cut(leader, follower)
+            assert p.end(commit).state().startswith("Prepare")
+
+        failed = {"leader": leader, "controller": controller}[victim]
+        if fault == "kill":
+            failed.kill()
+        else:
+            three.network.isolate(failed)
+        if phase == "decided" and failed is controller:
+            three.network.mend(leader, follower)
+            three.network.mend(follower, leader)
+        three.wait_brokers()
+
+        if phase == "joined":
+            p.send(topic, b"a")
+        if phase != "decided":
+            p.send(topic, b"b").end(commit).await_markers()
+        values = [b"before", b"a", b"b"] if commit else [b"before"]
+        await_committed(three, topic, values)
+
+        three.network.heal()
+        three.start()
+        p.send(topic, b"after").commit().await_markers()
+    await_committed(three, topic, [*values, b"after"])
+    await_committed(three, brake, [b"c"] * (commit and phase == "decided"))
+    until("the copies are equal", lambda: leader.on_disk(topic) ==
+          follower.on_disk(topic) == controller.on_disk(topic))
+
+
+@txn.protocols
+def test_one_request_writes_to_100_partitions(three, new):
+    topic = "wide"
+    if not three.partition(topic):
+        three.create(topic, 100, factor=1)
+    led = {n: [p["PartitionIndex"] for p in n.metadata(topic)["Topics"][0][
+        "Partitions"] if p["LeaderId"] == n.id] for n in three}
+    before = [committed(three, topic, i) for i in range(100)]
+    with Producer(three, new=new) as p:
+        for value in b"aborted", b"committed":
+            if not new:
+                p.succeed(p.add_partitions, *((topic, i) for i in range(100)))
+            for node, indexes in led.items():
+                p.succeed(produce_to_all, p, node, topic, indexes, value)
+                p.sequences.update((topic, i) for i in indexes)
+            assert len(p.describe()["Topics"][0]["Partitions"]) == 100
+            p.end(value == b"committed")
+        p.await_markers()
+    for node, indexes in led.items():
+        for i in indexes:
+            assert committed(three, topic, i) == [*before[i], b"committed"]
+            assert markers(node, topic, i)[-2:] == ["abort", "commit"]
+
+
+def produce_to_all(p, node, topic, indexes, value):
+    answer = node.call(
+        "Produce", 12 if p.new else 9, TransactionalId=p.transactional_id,
+        Acks=-1, TimeoutMs=30000, TopicData=[{"Name": topic, "PartitionData": [
+            {"Index": i, "Records": p.batch(topic, value, partition=i)}
+            for i in indexes]}])
+    return [part["ErrorCode"]
+            for part in answer["Responses"][0]["PartitionResponses"]]
+
+
+def test_a_partition_moves_inside_a_transaction(three):
+    old, target = three.others(three.controller())
+    topic = create(three, [old])
+    with Producer(three, new=True) as p, Producer(three) as other:
+        p.send(topic, b"a")
+        other.send(topic, b"aborted")
+        assert reassign(old, topic, [target.id]) == 0
+        until("the move is complete", lambda: not moves(target) and
+              three.leader(topic) is target)
+        other.abort().await_markers()
+        p.send(topic, b"b").commit().await_markers()
+    assert committed(three, topic) == [b"a", b"b"]
+    assert markers(target, topic) == ["abort", "commit"]
+
+
+def test_a_deleted_topic_does_not_hold_a_transaction_back(three):
+    node = three.others(three.controller())[0]
+    kept, deleted = create(three, [node]), create(three, [node])
+    with Producer(three) as p:
+        p.send(kept, b"a").send(deleted, b"b")
+        calls.delete(node, deleted)
+        create_on(node, deleted, [node.id])
+        assert p.settled(p.produce, deleted, b"c") == txn.INVALID_TXN_STATE
+        p.commit().await_markers()
+    assert committed(three, kept) == [b"a"]
+    assert node.on_disk(deleted) == []
+
+
+@pytest.mark.slow
+def test_markers_wait_for_replicas_and_block_only_their_producer(three):
+    controller = three.controller()
+    leader, follower = three.others(controller)
+    short = create(three, [leader, follower], **BOTH_COPIES)
+    offline, fine = create(three, [follower]), create(three, [leader])
+    with Producer(three) as p, Producer(three) as other:
+        p.send(short, b"a").send(offline, b"b")
+        follower.kill()
+        until("the follower is out",
+              lambda: three.partition(short)["IsrNodes"] == [leader.id])
+        p.commit()
+        other.send(fine, b"c").commit().await_markers()
+        assert p.state() == "PrepareCommit"
+        three.start()
+        p.await_markers()
+    await_committed(three, short, [b"a"])
+    await_committed(three, offline, [b"b"])
+
+
+@pytest.mark.slow
+def test_a_batch_is_refused_while_no_controller_answers(three):
+    node = three.others(three.controller())[0]
+    topic = create(three, [node])
+    with Producer(three, new=True) as p:
+        p.leader(topic)
+        for other in three.others(node):
+            other.pause()
+        assert p.produce(topic, b"a") in (
+            txn.NOT_ENOUGH_REPLICAS, txn.NOT_LEADER_OR_FOLLOWER)
+        assert node.on_disk(topic) == []
+        for other in three:
+            other.resume()
+        p.send(topic, b"a").commit().await_markers()
+    await_committed(three, topic, [b"a"])
+
+
+@pytest.mark.slow
+def test_a_snapshot_brings_the_decision_to_a_leader(three):
+    late = three.others(three.controller())[0]
+    decided, still_open = create(three, [late]), create(three, [late])
+    with Producer(three) as p, Producer(three) as other:
+        p.send(decided, b"a")
+        late.pause()
+        three.wait_brokers()
+        p.commit()
+        other.succeed(other.add_partitions, (still_open, 0))
+        megabyte = [{"Name": decided, "Partitions": [
+            {"PartitionIndex": 0, "CommittedMetadata": "x" * 4000}] * 260}]
+        for _ in range(100):  # the quorum keeps 64 MiB below a checkpoint
+            until("a commit", lambda: three.controller().call(
+                "OffsetCommit", 7, GroupId="g", Topics=megabyte)[
+                    "Topics"][0]["Partitions"][0]["ErrorCode"] == 0)
+        late.resume()
+        late.wait_says("installed a snapshot")
+        p.await_markers()
+        other.send(still_open, b"b").commit().await_markers()
+    await_committed(three, decided, [b"a"])
+    await_committed(three, still_open, [b"b"])
