@@ -199,7 +199,7 @@ void gate_run(struct replica *replica)
     struct replica_gates *gates = replica->gates;
     struct gate_effect effect;
 
-    if (gates->is_running) {
+    if (gates == NULL || gates->is_running) {
         return;
     }
     gates->is_running = true;
@@ -289,10 +289,15 @@ void gate_change(struct replica *replica, int32_t leader_epoch,
     }
 }
 
-static void gate_abort_orphans(struct replica *replica)
+void gate_abort_orphans(struct replica *replica)
 {
     struct open_txns open = {0};
 
+    /* The marker may be in the damaged range, and return with the repair. */
+    if (replica->gates_epoch < 0 ||
+        (!replica->is_only_copy && replica_needs_repair(replica))) {
+        return;
+    }
     log_open_txns(replica->log, LOG_ALL_CLIENTS, &open);
     for (uint32_t i = 0; i < open.count; i++) {
         const struct open_txn *txn = &open.items[i];
@@ -310,6 +315,7 @@ static void gate_abort_orphans(struct replica *replica)
         }
     }
     open_txns_fini(&open);
+    gate_run(replica);
 }
 
 void gate_load(struct replica *replica, int32_t leader_epoch,
@@ -325,9 +331,7 @@ void gate_load(struct replica *replica, int32_t leader_epoch,
         replica->gates_epoch = leader_epoch;
         gate_abort_orphans(replica);
     }
-    if (replica->gates != NULL) {
-        gate_run(replica);
-    }
+    gate_run(replica);
 }
 
 void gate_advance(struct replica *replica)

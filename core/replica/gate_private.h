@@ -21,6 +21,8 @@ void gate_run(struct replica *replica);
 /* gates_check() for a transactional batch. */
 MUST_USE enum err gate_check(struct replica *replica,
                              const struct batch_header *batch, int64_t serial);
+/* Aborts the open transactions of a leader's log that have no gate. */
+void gate_abort_orphans(struct replica *replica);
 /* The high watermark may have moved. Only for a replica that has gates. */
 void gate_advance(struct replica *replica);
 /* The leader epoch has ended; all that waits gets err. */

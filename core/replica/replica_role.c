@@ -157,6 +157,7 @@ void replica_damage_changed(void *arg)
     }
     replica_check_folder(replica);
     replica_review_damage(replica);
+    gate_abort_orphans(replica);
     replica_advance(replica);
     replica_want_retention(replica);
     if (replica->damage_changed != NULL) {

@@ -14,6 +14,7 @@
 #include "wire/members.h"
 #include "wire/parts.h"
 #include "wire/repair.h"
+#include "wire/txn_link.h"
 
 enum { LEADER = 1, IN_SYNC = 2, BEHIND = 3, EPOCH = 4, LAG_MS = 500 };
 
@@ -205,6 +206,28 @@ static void take_piece(struct world *w)
     must(!DECODES(w, repair_reply, &reply) || reply.batches.len < UINT8_MAX);
 }
 
+static void take_join(struct world *w)
+{
+    struct join_call join;
+
+    must(!DECODES(w, join_call, &join) ||
+         (join.partitions_count >= 0 && join.transactional_id.len < UINT8_MAX));
+}
+
+static void take_ended(struct world *w)
+{
+    struct ended_call ended;
+
+    must(!DECODES(w, ended_call, &ended) || ended.partitions_count >= 0);
+}
+
+static void take_ended_reply(struct world *w)
+{
+    struct ended_call_reply reply;
+
+    must(!DECODES(w, ended_call_reply, &reply) || reply.errors_count >= 0);
+}
+
 /* Time passes, and the leader writes a record. */
 static void take_tick(struct world *w)
 {
@@ -248,9 +271,10 @@ static void world_init(struct world *w)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     static void (*const events[])(struct world *) = {
-        take_reports, take_updates, take_heartbeat, take_proposal,
-        take_answer,  take_orphans, take_chunk,     take_part,
-        take_tick,    take_repair,  take_piece,     take_bundle};
+        take_reports, take_updates, take_heartbeat,  take_proposal,
+        take_answer,  take_orphans, take_chunk,      take_part,
+        take_tick,    take_repair,  take_piece,      take_bundle,
+        take_join,    take_ended,   take_ended_reply};
     struct world w;
 
     world_init(&w);
