@@ -129,12 +129,13 @@ select * from (
     from main.partitions)
 natural join main.partitions;
 
--- "next" is the offset from which lag counts. Brokers below feature level 8
--- cannot be asked for rates.
+-- Lag counts from "next" to "records_end", which leaves out the markers and
+-- aborted records at the end. Brokers below feature level 8 cannot be asked for
+-- rates.
 create temp view lag as
 select group_id, topic, partition, "offset", end_offset,
-    cast(max(end_offset - next, 0) as integer) as lag,
-    cast(case when end_offset <= next then 0
+    cast(max(records_end - next, 0) as integer) as lag,
+    cast(case when records_end <= next then 0
         else max(now() - record_time(topic, partition, next), 0)
     end as integer) as behind_ms,
     committed_at,
@@ -142,15 +143,20 @@ select group_id, topic, partition, "offset", end_offset,
     cast(produced as real) as produced_per_second,
     cast(consumed as real) as consumed_per_second,
     cast(round(produced - consumed, 3) as real) as growth_per_second,
-    cast(case when end_offset <= max(next, log_start) then 0
+    cast(case when records_end <= max(next, log_start) then 0
         when consumed > produced then
-            (end_offset - max(next, log_start)) * 1000 / (consumed - produced)
+            (records_end - max(next, log_start)) * 1000 / (consumed - produced)
     end as integer) as catch_up_ms
 from (
     select *,
         ifnull("offset", live_log_start(topic, partition)) as next,
         live_log_start(topic, partition) as log_start,
         cast(live_high_watermark(topic, partition) as integer) as end_offset,
+        case when live_high_watermark(topic, partition) > ifnull("offset", 0)
+            then min(live_high_watermark(topic, partition),
+                coalesce(live_records_end(topic, partition),
+                    live_high_watermark(topic, partition)))
+            else live_high_watermark(topic, partition) end as records_end,
         case when (select max(version) from main.migrations) >= 8
             then live_produced(group_id, topic, partition) end as produced,
         case when (select max(version) from main.migrations) >= 8

@@ -34,6 +34,7 @@ static struct group_listed *listing_add(struct group_listing *o,
         .committed = committed == NULL ? -1 : committed->offset,
         .first = -1,
         .end = -1,
+        .stable = -1,
         .found = -1,
         .before = -1};
     if (replica != NULL && replica_is_settled(replica)) {
@@ -41,6 +42,7 @@ static struct group_listed *listing_add(struct group_listing *o,
 
         item->first = stats.log_start;
         item->end = stats.high_watermark;
+        item->stable = stats.last_stable_offset;
         if (o->time != NULL) {
             item->log = replica_log(replica);
             log_pin(item->log);

@@ -58,6 +58,9 @@ static bool listing_row(struct admin_call *call)
     listing_number(o, ",\"committed\":", item->committed);
     listing_number(o, ",\"first\":", item->first);
     listing_number(o, ",\"end\":", item->end);
+    if (item->stable < item->end) {
+        listing_number(o, ",\"stable\":", item->stable);
+    }
     if (o->time != NULL) {
         listing_number(o, ",\"found\":", item->found);
     }

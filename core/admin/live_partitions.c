@@ -13,20 +13,26 @@ struct live_partitions {
 
 static void live_partitions_write(struct admin_call *call,
                                   const struct topic *topic, int32_t partition,
-                                  const struct replica *replica)
+                                  struct replica *replica)
 {
     struct replica_stats stats = {.log_start = -1,
                                   .high_watermark = -1,
+                                  .last_stable_offset = -1,
                                   .bytes = -1,
                                   .newest_at_ms = -1,
                                   .last_read_at_ms = -1,
                                   .opened_end = -1,
                                   .lowest_read = -1};
     const char *role = "none";
+    int64_t records_end = -1;
 
     if (replica != NULL) {
         role = replica_leads(replica) ? "leader" : "follower";
         stats = replica_stats(replica);
+        records_end =
+            jsontree_member(call->request, "records_end")->whole != 0
+                ? replica_records_end(replica, stats.high_watermark)
+                : replica_known_records_end(replica, stats.high_watermark);
     } else if (call->is_relayed) {
         return; /* the asking broker lists every partition */
     }
@@ -39,6 +45,8 @@ static void live_partitions_write(struct admin_call *call,
     live_number(call, ",\"last_read_at\":", stats.last_read_at_ms);
     live_number(call, ",\"opened_end\":", stats.opened_end);
     live_number(call, ",\"lowest_read\":", stats.lowest_read);
+    live_number(call, ",\"last_stable_offset\":", stats.last_stable_offset);
+    live_number(call, ",\"records_end\":", records_end);
     if (call->names_broker) {
         fprintf(call->out, ",\"role\":\"%s\",\"local\":%s", role,
                 call->is_relayed ? "false" : "true");

@@ -4,7 +4,9 @@
  * work, as for a fetch, because it has the loaded plugins and their secrets. */
 #include "admin/live.h"
 
+#include "aborts/aborted_set_core.h"
 #include "attach/plugin_manager.h"
+#include "log/log_txn.h"
 #include "route/render.h"
 
 enum {
@@ -62,13 +64,19 @@ static void log_render_run(struct work *work)
     render_run(&container_of(work, struct log_render, work)->render);
 }
 
+static void log_render_release(struct log_render *job)
+{
+    log_range_unpin(&job->range);
+    aborted_list_fini(&job->render.aborted);
+}
+
 static void log_render_done(struct work *work)
 {
     struct log_render *job = container_of(work, struct log_render, work);
 
     job->render.absent = arena_str(&job->call->arena, job->render.absent);
     plugin_set_unref(job->render.plugins);
-    log_range_unpin(&job->range);
+    log_render_release(job);
     admin_rows(job->call, log_render_row, log_render_end);
 }
 
@@ -106,7 +114,7 @@ static void log_render_start(struct log_render *job, struct str name)
     if (plugins == NULL || plugins->lineup == NULL ||
         !plugin_set_fits(plugins, topic)) {
         plugin_set_unref(plugins);
-        log_range_unpin(&job->range);
+        log_render_release(job);
         admin_fail(job->call, "its plugins are being loaded: try again");
         return;
     }
@@ -148,8 +156,16 @@ static void log_render_read(struct admin_call *call, const struct topic *topic)
     err = log_read(replica_log(replica), offset, (uint32_t)bytes, true,
                    &job->range);
     if (!err && job->range.bytes > 0) {
+        err = log_find_aborted(replica_log(replica), offset,
+                               job->range.end_offset, &job->render.aborted);
+        aborted_set_sort(&job->render.aborted);
+    }
+    if (!err && job->range.bytes > 0) {
         log_render_start(job, topic->name);
-    } else if (!err || err == ERR_OFFSET_OUT_OF_RANGE) {
+        return;
+    }
+    log_render_release(job);
+    if (!err || err == ERR_OFFSET_OUT_OF_RANGE) {
         admin_done(call);
     } else {
         job->render.err = err;

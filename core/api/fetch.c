@@ -6,6 +6,9 @@
  * more than max_bytes; answer with these ranges, which leave by sendfile.
  * fetch_read.c has the exception: topics whose plugins change values.
  *
+ * With read_committed, the last stable offset takes the place of the high
+ * watermark, and the answer lists aborted transactions (fetch_aborted.c).
+ *
  * An error of a partition is a field of the answer and ends the wait. None
  * begins while memory is over its limit: the answer may be empty. What a
  * session's client knows already is left out of the answer.
@@ -25,6 +28,7 @@
 #include "api/hints.h"
 #include "api/session.h"
 #include "api/throttle.h"
+#include "log/log_txn.h"
 
 enum {
     /* No answer is larger, whatever a client asks for (but for one batch). */
@@ -286,6 +290,13 @@ static enum err fetch_check_leader(struct fetch_item *item,
     return item->is_unsettled ? ERR_NOT_LEADER_OR_FOLLOWER : err;
 }
 
+void fetch_note_ends(struct fetch_item *item)
+{
+    /* In this order, the first is not above the second. */
+    item->stable_offset = replica_last_stable_offset(item->replica);
+    item->high_watermark = replica_high_watermark(item->replica);
+}
+
 uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
 {
     struct fetch *f = item->fetch;
@@ -295,6 +306,7 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     struct log *log;
 
     item->high_watermark = -1;
+    item->stable_offset = -1;
     item->log_start = -1;
     item->diverging_epoch = -1;
     item->is_unsettled = false;
@@ -323,13 +335,15 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     if (item->err != ERR_NONE) {
         return 0;
     }
-    item->high_watermark = log_visible_end(log);
+    fetch_note_ends(item);
     item->log_start = replica_start_offset(found.replica);
     if (item->diverging_epoch != -1) {
         return 0;
     }
-    return log_readable_bytes(log, wish->fetch_offset,
-                              MIN(limit, (uint64_t)MAX(wish->max_bytes, 1)));
+    limit = MIN(limit, (uint64_t)MAX(wish->max_bytes, 1));
+    return fetch_is_committed(f)
+               ? log_stable_bytes(log, wish->fetch_offset, limit)
+               : log_readable_bytes(log, wish->fetch_offset, limit);
 }
 
 uint32_t fetch_limit(const struct fetch *f, int32_t bytes)
@@ -392,21 +406,30 @@ static void fetch_wait_cancel(struct flow *flow)
     fetch_unregister(api_own(flow));
 }
 
-/* Asks every partition to wake this request when its high watermark moves;
- * false when one has moved already. */
+/* False: the partition has news already. */
+static bool fetch_watch(struct fetch_item *item)
+{
+    struct replica_waiter *waiter = &item->waiter;
+
+    waiter->wake = fetch_wake;
+    if (item->is_unsettled) {
+        return replica_wait_settled(item->replica, waiter);
+    }
+    return fetch_is_committed(item->fetch)
+               ? replica_wait_stable(item->replica, waiter,
+                                     item->stable_offset + 1)
+               : replica_wait(item->replica, waiter, item->high_watermark + 1);
+}
+
+/* Asks every partition to wake this request when it has more to read; false
+ * when one has more already. */
 static bool fetch_register(struct fetch *f, int64_t wait_ms)
 {
     f->registered = true;
     f->timer.fire = fetch_time_over;
     env_timer_set(fetch_env(f), &f->timer, wait_ms);
     for (uint32_t i = 0; i < f->item_count; i++) {
-        struct fetch_item *item = &f->items[i];
-
-        item->waiter.wake = fetch_wake;
-        if (item->is_unsettled
-                ? !replica_wait_settled(item->replica, &item->waiter)
-                : !replica_wait(item->replica, &item->waiter,
-                                item->high_watermark + 1)) {
+        if (!fetch_watch(&f->items[i])) {
             fetch_unregister(f);
             return false;
         }
@@ -478,9 +501,11 @@ static bool fetch_is_news(struct fetch_item *item)
     bool news = item->err != ERR_NONE || item->range.bytes > 0 ||
                 item->diverging_epoch != -1 ||
                 wish->told_high_watermark != item->high_watermark ||
+                wish->told_stable_offset != item->stable_offset ||
                 wish->told_log_start != item->log_start;
 
     wish->told_high_watermark = item->high_watermark;
+    wish->told_stable_offset = item->stable_offset;
     wish->told_log_start = item->log_start;
     return news;
 }
@@ -503,9 +528,13 @@ static void fetch_answer_item(const struct fetch *f, struct fetch_item *item,
     out->partition_index = item->wish->partition;
     out->error_code = fetch_wire_err(f, item->err);
     out->high_watermark = item->high_watermark;
-    out->last_stable_offset = item->high_watermark; /* no transactions */
+    out->last_stable_offset = item->stable_offset;
     out->log_start_offset = item->log_start;
-    out->aborted_transactions_count = f->body.isolation_level == 1 ? 0 : -1;
+    out->aborted_transactions_count = fetch_is_committed(f) ? 0 : -1;
+    if (item->listed_count > 0 && item->range.bytes > 0) {
+        out->aborted_transactions = item->listed;
+        out->aborted_transactions_count = item->listed_count;
+    }
     if (item->diverging_epoch != -1) {
         out->diverging_epoch.epoch = item->diverging_epoch;
         out->diverging_epoch.end_offset = item->diverging_end;

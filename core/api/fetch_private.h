@@ -1,7 +1,8 @@
-/* fetch_private.h - a Fetch request, as fetch.c and fetch_read.c share it. */
+/* fetch_private.h - a Fetch request, as the files fetch*.c share it. */
 #ifndef API_FETCH_PRIVATE_H
 #define API_FETCH_PRIVATE_H
 
+#include "aborts/aborted_core.h"
 #include "api/fetch_sessions.h"
 #include "api/lookup.h"
 #include "replica/replica.h"
@@ -22,11 +23,15 @@ struct fetch_item {
     enum err err;
     bool is_unsettled; /* err is only given if the wait ends first */
     int64_t high_watermark;
+    int64_t stable_offset;
     int64_t log_start;
     int32_t diverging_epoch; /* -1: the client's log is a prefix of ours */
     int64_t diverging_end;
     struct log_range range;
     const char *rendered; /* not NULL: range.bytes are here, not in a file */
+    struct aborted_list aborted; /* in the range; sorted; while it is read */
+    struct fetch_response_aborted_transaction *listed; /* in the arena */
+    int32_t listed_count;
 };
 
 struct fetch {
@@ -63,6 +68,12 @@ static inline bool fetch_is_by_id(const struct fetch *f)
     return f->r->version >= 13;
 }
 
+/* Whether the client reads only up to the last stable offset. */
+static inline bool fetch_is_committed(const struct fetch *f)
+{
+    return f->body.isolation_level == 1;
+}
+
 /* The topic as the request names it. */
 static inline struct lookup_topic fetch_topic(const struct fetch_item *item)
 {
@@ -79,6 +90,11 @@ void fetch_authorize(struct fetch *f);
 uint64_t fetch_look(struct fetch_item *item, uint64_t limit);
 /* `bytes`, but at most the size limit of the answer. */
 uint32_t fetch_limit(const struct fetch *f, int32_t bytes);
+/* Takes the last stable offset and the high watermark from the replica. */
+void fetch_note_ends(struct fetch_item *item);
+/* Fills `aborted` and `listed` for the item's range. The caller frees
+ * `aborted`, also after an error. Errors: ERR_DAMAGED, ERR_DISK. */
+MUST_USE enum err fetch_aborted_find(struct fetch_item *item, struct log *log);
 /* The step "read". */
 enum flow_verdict fetch_read(struct flow *flow);
 

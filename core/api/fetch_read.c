@@ -7,6 +7,7 @@
 #include "api/fetch_private.h"
 
 #include "attach/plugin_manager.h"
+#include "log/log_txn.h"
 #include "route/render.h"
 #include "route/route.h"
 
@@ -30,12 +31,14 @@ static void fetch_read_fail(struct fetch_item *item, enum err err)
 {
     item->err = err;
     item->high_watermark = -1;
+    item->stable_offset = -1;
     item->log_start = -1;
 }
 
 static void fetch_read_drop(struct fetch_item *item)
 {
     log_range_unpin(&item->range);
+    aborted_list_fini(&item->aborted);
     item->range.bytes = 0;
 }
 
@@ -64,6 +67,7 @@ static void fetch_read_render_done(struct work *work)
 
     plugin_set_unref(render->plugins);
     log_range_unpin(&item->range);
+    aborted_list_fini(&item->aborted);
     item->rendered = render->batches.ptr;
     item->range.bytes = (uint32_t)render->batches.len;
     item->range.end_offset = render->end_offset;
@@ -108,6 +112,7 @@ static void fetch_read_start_render(struct fetch *f, struct fetch_item *item,
         .context = api_plugin_context(f->r, plugins->lineup->topic),
         .partition = item->wish->partition,
         .range = &item->range,
+        .aborted = item->aborted,
         .max_bytes = MIN(fetch_read_room(f, item),
                          (uint32_t)(FETCH_RENDER_BYTES_MAX - state->bytes)),
         .whole_first = f->read_bytes == 0,
@@ -149,11 +154,30 @@ static enum flow_verdict fetch_read_render(struct fetch *f,
     return FLOW_AGAIN;
 }
 
+static enum err fetch_read_log(struct fetch_item *item, bool is_first)
+{
+    struct log *log = replica_log(item->replica);
+    int64_t offset = item->wish->fetch_offset;
+    uint32_t room = fetch_read_room(item->fetch, item);
+    enum err err;
+
+    if (!fetch_is_committed(item->fetch)) {
+        return log_read(log, offset, room, is_first, &item->range);
+    }
+    err = log_read_stable(log, offset, room, is_first, &item->range);
+    if (!err && item->range.bytes > 0) {
+        err = fetch_aborted_find(item, log);
+    }
+    if (err) {
+        fetch_read_drop(item);
+    }
+    return err;
+}
+
 /* Pins the partition's next batches. False: there are none to send. */
 static bool fetch_read_range(struct fetch *f, struct fetch_item *item)
 {
     bool is_first = f->read_bytes == 0;
-    struct log *log;
     enum err err;
 
     if (!is_first && f->read_bytes >= fetch_limit(f, f->body.max_bytes)) {
@@ -165,15 +189,13 @@ static bool fetch_read_range(struct fetch *f, struct fetch_item *item)
     if (item->err != ERR_NONE || item->diverging_epoch != -1) {
         return false;
     }
-    log = replica_log(item->replica);
-    err = log_read(log, item->wish->fetch_offset, fetch_read_room(f, item),
-                   is_first, &item->range);
+    err = fetch_read_log(item, is_first);
     if (err) {
         fetch_read_fail(item, err);
         return false;
     }
-    /* It may have moved since the look: no record lies above it. */
-    item->high_watermark = log_visible_end(log);
+    /* They may have moved since the look: no record lies above them. */
+    fetch_note_ends(item);
     return item->range.bytes > 0;
 }
 
@@ -196,6 +218,7 @@ static enum flow_verdict fetch_read_item(struct fetch *f,
         replica_note_fetch(item->replica, item->wish->fetch_offset,
                            &item->range);
         f->read_bytes += item->range.bytes;
+        aborted_list_fini(&item->aborted);
     }
     return FLOW_NEXT;
 }

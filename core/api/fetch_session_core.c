@@ -209,6 +209,7 @@ fetch_session_new_partition(const struct fetch_session_wish *wish)
         partition->topic = str_sub(topic, wish->topic.len);
     }
     partition->told_high_watermark = -1;
+    partition->told_stable_offset = -1;
     partition->told_log_start = -1;
     return partition;
 }

@@ -30,6 +30,7 @@ struct fetch_session_partition {
     int64_t fetch_offset;
 
     int64_t told_high_watermark; /* -1: never, or an error was told */
+    int64_t told_stable_offset;
     int64_t told_log_start;
 
     struct list node; /* in the session, in the order of serving */

@@ -6,12 +6,16 @@
  * that a long list does not stand in the way of those who wait for a sync;
  * answer. A partition that is named twice is answered once, with an error.
  *
+ * With read_committed, the latest offset is the last stable one, and a search
+ * that ends at or above it finds nothing.
+ *
  * Source: KIP-79, KIP-101, KIP-734 (-3), KIP-405 (-4, -5), KIP-1023 (-6);
  *         protocol/api-versions 5. */
 #include "api/dispatch.h"
 #include "api/lookup.h"
 #include "replica/replica.h"
 #include "wire/list_offsets.h"
+#include "wire/records_end.h"
 
 enum list_offsets_timestamp {
     LIST_LATEST = -1,
@@ -25,6 +29,8 @@ enum list_offsets_timestamp {
 struct list_offsets_item {
     struct list_offsets_response_partition *out;
     int64_t timestamp;
+    bool is_committed;
+    int64_t limit;   /* a search finds only offsets below it */
     struct log *log; /* pinned while the search runs; NULL: none is needed */
     enum err err;
     struct log_found found;
@@ -69,6 +75,7 @@ static int16_t list_offsets_version_of(int64_t timestamp)
 {
     switch (timestamp) {
     case LIST_MAX_TIMESTAMP:
+    case RECORDS_END_TIMESTAMP:
         return 7;
     case LIST_EARLIEST_LOCAL:
         return 8;
@@ -86,12 +93,18 @@ static enum err list_offsets_answer(struct list_offsets_item *item,
                                     struct replica *replica)
 {
     struct log *log = replica_log(replica);
+    int64_t end = item->is_committed ? replica_last_stable_offset(replica)
+                                     : replica_high_watermark(replica);
 
     item->found = (struct log_found){-1, -1, -1};
     switch (item->timestamp) {
     case LIST_LATEST:
-        item->found.offset = log_visible_end(log);
+        item->found.offset = end;
         item->found.leader_epoch = replica_leader_epoch(replica);
+        return ERR_NONE;
+    case RECORDS_END_TIMESTAMP:
+        item->found.offset = replica_records_end(replica, end);
+        item->found.timestamp_ms = RECORDS_END_TIMESTAMP;
         return ERR_NONE;
     case LIST_EARLIEST:
     case LIST_EARLIEST_LOCAL:
@@ -104,6 +117,7 @@ static enum err list_offsets_answer(struct list_offsets_item *item,
     default:
         log_pin(log);
         item->log = log;
+        item->limit = item->is_committed ? end : INT64_MAX;
         return ERR_NONE;
     }
 }
@@ -210,6 +224,7 @@ static enum flow_verdict list_offsets_look(struct flow *flow)
                 item->err = denied;
             } else if (is_new) {
                 item->timestamp = in->timestamp;
+                item->is_committed = list->body.isolation_level == 1;
                 item->err = list_offsets_look_at(list, topic->name, in, item);
             } else {
                 list_offsets_drop_search(item);
@@ -234,6 +249,9 @@ static void list_offsets_run(struct work *work)
         } else if (item->log != NULL) {
             item->err =
                 log_find_time(item->log, item->timestamp, &item->found, NULL);
+        }
+        if (item->log != NULL && item->found.offset >= item->limit) {
+            item->found = (struct log_found){-1, -1, -1};
         }
     }
 }

@@ -107,6 +107,8 @@ static const struct args_option cli_consume_options[] = {
      "join a consumer group: share the partitions, commit\n"
      "offsets, continue at them; --from is for partitions\n"
      "without committed offsets"},
+    {"uncommitted", NULL,
+     "also print the records of open and aborted transactions"},
     {"keys", NULL, "print the key and a tab before the value"},
     {"headers", NULL, "print the headers before that"},
     {"offsets", NULL, "print partition and offset before that"},
@@ -291,7 +293,8 @@ static const struct args_command cli_table[] = {
      .operands = "TOPIC",
      .operands_min = 1,
      .operands_max = 1,
-     .about = "Prints the records of a topic and waits for more.\n\n"
+     .about = "Prints the records of a topic and waits for more. Records of a "
+              "transaction\nare printed when it commits.\n\n"
               "WHERE is one of\n"
               "  first, end              the oldest record, the next one\n"
               "  1234                    this offset\n"

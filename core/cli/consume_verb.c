@@ -271,6 +271,32 @@ static enum err consume_from(struct consume_job *job,
     return err;
 }
 
+/* Lowers the ends to the oldest open transaction, so that --to does not wait
+ * for its outcome. Says which records that leaves out. */
+static enum err consume_stop_early(const struct consume_job *job,
+                                   const struct metadata_response_topic *topic,
+                                   int64_t *to, struct arena *arena,
+                                   struct why *why)
+{
+    int64_t *stable =
+        arena_array(arena, (size_t)topic->partitions_count, sizeof(*stable));
+    enum err err =
+        place_find(job->client, topic, PLACE_STABLE_END, stable, arena, why);
+
+    for (int32_t i = 0; !err && i < topic->partitions_count; i++) {
+        if (stable[i] < to[i]) {
+            fprintf(stderr,
+                    "tidemark: \"%.*s-%" PRId32 "\" is read up to offset "
+                    "%" PRId64 ", where an open transaction begins; "
+                    "--uncommitted also prints the rest\n",
+                    STR_ARG(topic->name), topic->partitions[i].partition_index,
+                    stable[i]);
+            to[i] = stable[i];
+        }
+    }
+    return err;
+}
+
 /* Makes the receiver's partitions from the topic's. */
 static enum err consume_begin(struct consume_job *job,
                               const struct metadata_response_topic *topic,
@@ -283,6 +309,10 @@ static enum err consume_begin(struct consume_job *job,
     if (job->has_to) {
         err =
             place_offsets(job->client, topic, &job->to, false, to, arena, why);
+    }
+    if (!err && job->has_to && job->to.kind == PLACE_TIME &&
+        !job->receiver.reads_uncommitted) {
+        err = consume_stop_early(job, topic, to, arena, why);
     }
     if (err || count == 0) {
         return err;
@@ -497,6 +527,9 @@ static bool consume_options(struct consume_job *job)
         args_misused(args->command, "--to: %s", why.text);
         return false;
     }
+    job->receiver.reads_uncommitted = args_has(args, "uncommitted");
+    job->from.is_committed = !job->receiver.reads_uncommitted;
+    job->to.is_committed = job->from.is_committed && job->to.kind == PLACE_LAST;
     if (args_has(args, "group") && job->partition >= 0) {
         args_misused(args->command, "a group assigns the partitions: use "
                                     "--group or --partition, not both");

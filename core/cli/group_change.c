@@ -85,6 +85,7 @@ static void group_change_take(void *arg, const struct jsontree *row,
         .committed = jsontree_number(row, "committed"),
         .first = jsontree_number(row, "first"),
         .end = jsontree_number(row, "end"),
+        .stable = jsontree_number(row, "stable"),
         .found = jsontree_number(row, "found"),
         .before = jsontree_number(row, "before"),
         .wanted = -1};
@@ -116,6 +117,7 @@ static void group_change_take_end(void *arg, const struct jsontree *row,
     if (offset != NULL && end > offset->end) {
         offset->first = jsontree_number(row, "first");
         offset->end = end;
+        offset->stable = jsontree_number(row, "stable");
         offset->found = jsontree_number(row, "found");
     }
 }

@@ -17,6 +17,7 @@ struct group_offset {
     int64_t committed;
     int64_t first;
     int64_t end;
+    int64_t stable; /* where an open transaction begins; -1: none is open */
     int64_t found;  /* the first record from the time on; -1: none is so late */
     int64_t before; /* the last change of the group's offsets */
     int64_t wanted; /* for the verb to set */

@@ -116,11 +116,25 @@ static bool reset_is_time(const struct place *to,
     return to->number >= PLACE_TIME_MIN;
 }
 
+/* The end as committed readers see it. Behind it, the group would get only a
+ * part of an open transaction. */
+static int64_t reset_end(const struct group_offset *offset)
+{
+    if (offset->stable < 0) {
+        return offset->end;
+    }
+    fprintf(stderr,
+            "note: \"%.*s-%" PRId32 "\" ends at offset %" PRId64 " for now, "
+            "where an open transaction begins; its records are not skipped\n",
+            STR_ARG(offset->topic), offset->partition, offset->stable);
+    return offset->stable;
+}
+
 static int64_t reset_target(const struct place *to,
                             const struct group_offset *offset, bool is_time)
 {
     if (to->kind == PLACE_LAST) {
-        return offset->end - to->number;
+        return reset_end(offset) - to->number;
     }
     if (to->kind == PLACE_OFFSET && !is_time) {
         return to->number;
@@ -128,7 +142,7 @@ static int64_t reset_target(const struct place *to,
     if (to->number == PLACE_FIRST) {
         return offset->first;
     }
-    return to->number == PLACE_END || offset->found < 0 ? offset->end
+    return to->number == PLACE_END || offset->found < 0 ? reset_end(offset)
                                                         : offset->found;
 }
 

@@ -182,7 +182,18 @@ static bool dlq_hold_note_record(void *arg, const struct receiver_record *in)
     return true;
 }
 
-/* Gives each partition the range that is still unread. */
+/* The receiver's skip(). */
+static void dlq_hold_note_hidden(void *arg, int32_t partition,
+                                 const struct batch_header *batch)
+{
+    struct dlq_hold *hold = arg;
+
+    dlq_log_note_hidden(&hold->topic.logs[partition], batch->base_offset,
+                        batch_last_offset(batch) + 1, batch->max_timestamp);
+}
+
+/* Gives each partition the range that is still unread. The receiver waits for
+ * transactions that are open in it, because they may commit a later value. */
 static enum err dlq_hold_find_unread(struct dlq_hold *hold,
                                      struct receiver *receiver,
                                      struct arena *arena, struct why *why)
@@ -227,6 +238,7 @@ static enum err dlq_hold_catch_up(struct dlq_hold *hold, struct why *why)
     struct receiver receiver = {.client = hold->options.queue->client,
                                 .topic = hold->options.queue->topic,
                                 .take = dlq_hold_note_record,
+                                .skip = dlq_hold_note_hidden,
                                 .arg = hold};
     struct arena arena = {0};
     enum err err = dlq_hold_find_unread(hold, &receiver, &arena, why);

@@ -36,6 +36,13 @@ void dlq_log_note(struct dlq_log *log, int64_t offset, int64_t timestamp,
     }
 }
 
+void dlq_log_note_hidden(struct dlq_log *log, int64_t from, int64_t end,
+                         int64_t timestamp)
+{
+    dlq_log_skip(log, from, timestamp);
+    log->next = MAX(log->next, end);
+}
+
 void dlq_log_end(struct dlq_log *log, int64_t end)
 {
     dlq_log_skip(log, end, INT64_MAX);

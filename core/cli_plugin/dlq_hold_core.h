@@ -50,6 +50,10 @@ struct dlq_topic {
 /* Notes a record; offsets must grow. is_replayed: this replay has sent it. */
 void dlq_log_note(struct dlq_log *log, int64_t offset, int64_t timestamp,
                   bool is_replayed);
+/* Notes a marker or an aborted batch, with the offsets [from, end). These were
+ * not compacted away. */
+void dlq_log_note_hidden(struct dlq_log *log, int64_t from, int64_t end,
+                         int64_t timestamp);
 /* Notes that the log has no more records below `end`. */
 void dlq_log_end(struct dlq_log *log, int64_t end);
 void dlq_key_note(struct dlq_key *key, int32_t partition, int64_t offset,

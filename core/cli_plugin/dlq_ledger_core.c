@@ -107,16 +107,3 @@ bool dlq_ledger_find_gap(const struct dlq_ledger *ledger,
     }
     return out->from < out->end;
 }
-
-int64_t dlq_ledger_count_waiting(const struct dlq_ledger *ledger,
-                                 struct dlq_range within)
-{
-    struct dlq_range gap;
-    int64_t count = 0;
-
-    while (dlq_ledger_find_gap(ledger, within, &gap)) {
-        count += gap.end - gap.from;
-        within.from = gap.end;
-    }
-    return count;
-}

@@ -38,7 +38,5 @@ bool dlq_ledger_add(struct dlq_ledger *ledger, struct dlq_range range);
 MUST_USE bool dlq_ledger_find_gap(const struct dlq_ledger *ledger,
                                   struct dlq_range within,
                                   struct dlq_range *out);
-int64_t dlq_ledger_count_waiting(const struct dlq_ledger *ledger,
-                                 struct dlq_range within);
 
 #endif

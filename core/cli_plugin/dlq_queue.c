@@ -8,7 +8,11 @@
 #include "meta/topic_config_core.h"
 #include <time.h>
 
-enum { DLQ_WAIT_MS = 200, DLQ_PATIENCE_MS = 60000 };
+enum {
+    DLQ_WAIT_MS = 200,
+    DLQ_PATIENCE_MS = 60000,
+    DLQ_COUNTED_IN_A_ROW = 1000, /* without a gap: the rest is not read */
+};
 
 bool dlq_queue_read_since(const struct args *args, int64_t *since_ms)
 {
@@ -56,6 +60,7 @@ enum err dlq_queue_read(struct dlq_queue *queue, int32_t partition,
                                 .topic = queue->name,
                                 .partitions = &part,
                                 .partition_count = 1,
+                                .reads_uncommitted = visitor->reads_uncommitted,
                                 .take = dlq_queue_restore_timestamp,
                                 .arg = visitor};
     enum err err = ERR_NONE;
@@ -91,11 +96,16 @@ static enum err dlq_queue_find_bounds(struct dlq_queue *queue, struct why *why)
     queue->first = arena_array(arena, count, sizeof(int64_t));
     queue->from = arena_array(arena, count, sizeof(int64_t));
     queue->end = arena_array(arena, count, sizeof(int64_t));
+    queue->records_end = arena_array(arena, count, sizeof(int64_t));
     err = place_find(queue->client, queue->metadata, PLACE_FIRST, queue->first,
                      arena, why);
     err = err ? err
-              : place_find(queue->client, queue->metadata, PLACE_END,
+              : place_find(queue->client, queue->metadata, PLACE_STABLE_END,
                            queue->end, arena, why);
+    err = err ? err
+              : place_find(queue->client, queue->metadata,
+                           PLACE_STABLE_RECORDS_END, queue->records_end, arena,
+                           why);
     for (int32_t p = 0; !err && p < queue->partitions; p++) {
         struct dlq_range all = {queue->first[p], queue->end[p]};
 
@@ -210,15 +220,73 @@ enum err dlq_queue_commit(struct dlq_queue *queue, int32_t partition,
     return err;
 }
 
-int64_t dlq_queue_count_waiting(const struct dlq_queue *queue)
+/* The dead letters of a range, as far as it was read. */
+struct dlq_count {
+    int64_t from;
+    int64_t next;
+    int64_t letters;
+    bool may_guess; /* the partition does not end with a marker */
+};
+
+/* receiver_cb */
+static bool dlq_queue_count_one(void *arg, const struct receiver_record *in)
+{
+    struct dlq_count *count = arg;
+
+    count->next = in->offset + 1;
+    count->letters++;
+    return !count->may_guess || count->letters < DLQ_COUNTED_IN_A_ROW ||
+           count->next - count->from > count->letters;
+}
+
+static int64_t dlq_queue_count(struct dlq_queue *queue, int32_t partition,
+                               struct dlq_range range)
+{
+    int64_t end = queue->records_end[partition];
+    struct dlq_count count = {.from = range.from,
+                              .next = range.from,
+                              .may_guess = end >= queue->end[partition]};
+    struct dlq_visitor visitor = {.take = dlq_queue_count_one, .arg = &count};
+    struct why why;
+
+    range.end = MIN(range.end, MIN(end, queue->end[partition]));
+    if (dlq_queue_read(queue, partition, range, &visitor, &why) ||
+        visitor.has_enough) {
+        count.letters += range.end - count.next;
+    }
+    return count.letters;
+}
+
+int64_t dlq_queue_count_waiting(struct dlq_queue *queue)
+{
+    struct dlq_ledger ledger;
+    int64_t count = 0;
+
+    for (int32_t p = 0; p < queue->partitions; p++) {
+        struct dlq_range rest = {queue->from[p], queue->end[p]};
+        struct dlq_range gap;
+
+        dlq_queue_ledger(queue, p, &ledger);
+        for (; dlq_ledger_find_gap(&ledger, rest, &gap); rest.from = gap.end) {
+            count += dlq_queue_count(queue, p, gap);
+        }
+    }
+    return count;
+}
+
+int64_t dlq_queue_count_replayed(struct dlq_queue *queue)
 {
     struct dlq_ledger ledger;
     int64_t count = 0;
 
     for (int32_t p = 0; p < queue->partitions; p++) {
         dlq_queue_ledger(queue, p, &ledger);
-        count += dlq_ledger_count_waiting(
-            &ledger, (struct dlq_range){queue->from[p], queue->end[p]});
+        for (int32_t i = 0; i < ledger.count; i++) {
+            struct dlq_range done = ledger.done[i];
+
+            done.from = MAX(done.from, queue->from[p]);
+            count += dlq_queue_count(queue, p, done);
+        }
     }
     return count;
 }

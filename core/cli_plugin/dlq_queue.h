@@ -2,7 +2,8 @@
  *
  * Replays delete nothing. The group "tidemark.dlq.TOPIC" has a ledger for each
  * partition (dlq_ledger_core.h). A queue ends where its partitions ended when
- * it was opened. */
+ * it was opened, or at the oldest open transaction. It has no aborted letters.
+ */
 #ifndef CLI_PLUGIN_DLQ_QUEUE_H
 #define CLI_PLUGIN_DLQ_QUEUE_H
 
@@ -24,6 +25,7 @@ struct dlq_queue {
     int64_t *first; /* of the log */
     int64_t *from;  /* the first dead letter since since_ms */
     int64_t *end;
+    int64_t *records_end; /* `end` without markers and aborted letters */
     struct member *member;
     struct member_offset *commits;
     struct arena arena;
@@ -46,11 +48,17 @@ void dlq_queue_ledger(const struct dlq_queue *queue, int32_t partition,
 MUST_USE enum err dlq_queue_commit(struct dlq_queue *queue, int32_t partition,
                                    const struct dlq_ledger *ledger,
                                    struct why *why);
-int64_t dlq_queue_count_waiting(const struct dlq_queue *queue);
+
+/* Counts the waiting dead letters, or the replayed ones. It reads them, because
+ * markers and aborted letters have offsets too. If it cannot read them, or if
+ * many in a row show no sign of transactions, it counts offsets. */
+int64_t dlq_queue_count_waiting(struct dlq_queue *queue);
+int64_t dlq_queue_count_replayed(struct dlq_queue *queue);
 
 struct dlq_visitor {
     receiver_cb take;
     void *arg;
+    bool reads_uncommitted;
     bool has_enough; /* out: take() returned false */
 };
 

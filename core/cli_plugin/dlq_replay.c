@@ -445,11 +445,13 @@ static bool dlq_replay_note_return(void *arg, const struct receiver_record *in)
     return true;
 }
 
-/* Counts the sent records that the broker has set aside again. */
+/* Counts the sent records that the broker has set aside again. They are not in
+ * a transaction, but may lie behind an open one. */
 static enum err dlq_replay_count_returns(struct dlq_run *run, struct why *why)
 {
     struct dlq_queue *queue = run->queue;
-    struct dlq_visitor visitor = {.take = dlq_replay_note_return, .arg = run};
+    struct dlq_visitor visitor = {
+        .take = dlq_replay_note_return, .arg = run, .reads_uncommitted = true};
     int64_t *end =
         arena_array(&queue->arena, (size_t)queue->partitions, sizeof(*end));
     enum err err = place_find(queue->client, queue->metadata, PLACE_END, end,

@@ -47,16 +47,12 @@ static enum err dlq_verb_find_names(const struct args *args,
     return ERR_NONE;
 }
 
-static void dlq_verb_add_row(const struct args *args,
-                             const struct dlq_queue *queue,
+static void dlq_verb_add_row(const struct args *args, struct dlq_queue *queue,
                              struct print_table *table)
 {
     int64_t waiting = dlq_queue_count_waiting(queue);
-    int64_t replayed = -waiting;
+    int64_t replayed = dlq_queue_count_replayed(queue);
 
-    for (int32_t p = 0; p < queue->partitions; p++) {
-        replayed += queue->end[p] - queue->from[p];
-    }
     if (args_has(args, "json")) {
         fputs("{\"topic\":", stdout);
         print_json_text(stdout, queue->topic);
@@ -206,11 +202,13 @@ int dlq_verb_show(const struct args *args)
     err = dlq_queue_open(&queue, str_of(args->operands[0]), &why);
     err = err ? err : dlq_queue_walk(&queue, &visitor, &why);
     if (!err && !show.is_json) {
-        int64_t more = dlq_queue_count_waiting(&queue) - show.shown;
+        int64_t more = visitor.has_enough
+                           ? dlq_queue_count_waiting(&queue) - show.shown
+                           : 0;
 
         if (show.shown == 0) {
             puts("No dead letters are waiting.");
-        } else if (visitor.has_enough && more > 0) {
+        } else if (more > 0) {
             printf("%s more; raise --count to see them.\n",
                    print_number(args->arena, more).ptr);
         }

@@ -97,9 +97,10 @@ static enum err live_group_measure(struct client *client,
                                    struct arena *arena, struct why *why)
 {
     size_t count = (size_t)topic->partitions_count;
-    int64_t *first = arena_array(arena, count * 3, sizeof(*first));
+    int64_t *first = arena_array(arena, count * 4, sizeof(*first));
     int64_t *recent = first + count;
     int64_t *end = recent + count;
+    int64_t *records_end = end + count;
     int64_t since_ms = ((int64_t)time(NULL) - LIVE_GROUP_RATE_SECONDS) * 1000;
     enum err err =
         place_find_known(client, topic, PLACE_FIRST, first, arena, why);
@@ -112,14 +113,17 @@ static enum err live_group_measure(struct client *client,
         has_rates && !place_find(client, topic, since_ms, recent, arena, why);
     err =
         err ? err : place_find_known(client, topic, PLACE_END, end, arena, why);
+    err = err ? err
+              : place_find_known(client, topic, PLACE_RECORDS_END, records_end,
+                                 arena, why);
     for (size_t i = 0; !err && i < count; i++) {
         struct seating_partition *p = &partitions[i];
 
-        if (first[i] >= 0 && end[i] >= 0) {
+        if (first[i] >= 0 && end[i] >= 0 && records_end[i] >= 0) {
             int64_t next = MAX(p->committed, first[i]);
 
             p->end_offset = end[i];
-            p->lag = MAX(end[i] - next, (int64_t)0);
+            p->lag = MAX(MIN(records_end[i], end[i]) - next, (int64_t)0);
             p->rate = has_rates ? (double)(end[i] - recent[i]) /
                                       LIVE_GROUP_RATE_SECONDS
                                 : -1;

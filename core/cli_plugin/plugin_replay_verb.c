@@ -96,9 +96,9 @@ static enum err replay_place(struct replay_job *job,
         place_find(job->client, topic, PLACE_FIRST, first, &job->arena, why);
     double all = 0;
 
-    err =
-        err ? err
-            : place_find(job->client, topic, PLACE_END, end, &job->arena, why);
+    err = err ? err
+              : place_find(job->client, topic, PLACE_STABLE_RECORDS_END, end,
+                           &job->arena, why);
     for (size_t i = 0; !err && i < count; i++) {
         all += (double)(end[i] - first[i]);
     }

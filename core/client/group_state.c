@@ -46,7 +46,9 @@ int64_t group_partition_lag(const struct group_partition *partition)
     int64_t next =
         partition->committed >= 0 ? partition->committed : partition->first;
 
-    return next < 0 || partition->end < 0 ? -1 : MAX(partition->end - next, 0);
+    return next < 0 || partition->end < 0
+               ? -1
+               : MAX(partition->records_end - next, 0);
 }
 
 int64_t group_state_lag(const struct group_state *state)
@@ -72,6 +74,7 @@ void group_topics_fini(struct group_topics *topics)
 {
     map_fini(&topics->ends);
     map_fini(&topics->firsts);
+    map_fini(&topics->records_ends);
     arena_reset(&topics->arena);
 }
 
@@ -311,10 +314,19 @@ static void group_complete(struct group_finds *finds, struct why *why)
     }
 }
 
-/* The names of the topics in the batch that `known` does not have, each once.
- * is_uncommitted: only those with a partition that has no commit. */
+/* Whether the partition's lag depends on the offset at this place. */
+static bool group_needs(const struct group_partition *part, int64_t place)
+{
+    if (place == PLACE_RECORDS_END) {
+        return group_partition_lag(part) > 0;
+    }
+    return place == PLACE_END || part->committed < 0;
+}
+
+/* The names of the topics in the batch whose offsets at this place are needed,
+ * and which `known` does not have, each once. */
 static size_t group_new_topics(const struct group_batch *batch,
-                               const struct map *known, bool is_uncommitted,
+                               const struct map *known, int64_t place,
                                struct str **out)
 {
     struct map seen = {0};
@@ -328,7 +340,7 @@ static size_t group_new_topics(const struct group_batch *batch,
         for (size_t i = 0; i < state->partitions_count; i++) {
             struct group_partition *part = &state->partitions[i];
 
-            if ((!is_uncommitted || part->committed < 0) &&
+            if (group_needs(part, place) &&
                 map_find(known, part->topic) == NULL) {
                 (void)map_put(&seen, part->topic, &part->topic);
             }
@@ -343,14 +355,14 @@ static size_t group_new_topics(const struct group_batch *batch,
 }
 
 /* Adds the topics that the batch needs to `known`, with their offsets at this
- * place: PLACE_FIRST or PLACE_END. */
+ * place: PLACE_FIRST, PLACE_END or PLACE_RECORDS_END. */
 static enum err group_ask_place(struct group_batch *batch, int64_t place,
                                 struct map *known, struct why *why)
 {
     static struct place_topic gone;
     struct arena *kept = &batch->topics->arena;
     struct str *names;
-    size_t count = group_new_topics(batch, known, place == PLACE_FIRST, &names);
+    size_t count = group_new_topics(batch, known, place, &names);
     struct metadata_response_topic **topics =
         arena_array(batch->arena, count, sizeof(topics[0]));
     struct place_topic *places = arena_array(kept, count, sizeof(*places));
@@ -402,6 +414,22 @@ static void group_take_ranges(const struct group_topics *topics,
         part->is_gone = end == NULL;
         part->end = end == NULL ? -1 : *end;
         part->first = first == NULL || part->end < 0 ? -1 : *first;
+        part->records_end = part->end;
+    }
+}
+
+static void group_take_records_ends(const struct group_topics *topics,
+                                    struct group_state *state)
+{
+    for (size_t i = 0; i < state->partitions_count; i++) {
+        struct group_partition *part = &state->partitions[i];
+        const int64_t *end = group_needs(part, PLACE_RECORDS_END)
+                                 ? group_offset(&topics->records_ends, part)
+                                 : NULL;
+
+        if (end != NULL && *end >= 0) {
+            part->records_end = MIN(part->end, *end);
+        }
     }
 }
 
@@ -421,6 +449,12 @@ static enum err group_ask_batch(struct group_batch *batch, struct why *why)
     err = err ? err : group_ask_place(batch, PLACE_FIRST, &topics->firsts, why);
     for (size_t i = 0; !err && i < batch->count; i++) {
         group_take_ranges(topics, &batch->groups[i].query->state);
+    }
+    err = err ? err
+              : group_ask_place(batch, PLACE_RECORDS_END, &topics->records_ends,
+                                why);
+    for (size_t i = 0; !err && i < batch->count; i++) {
+        group_take_records_ends(topics, &batch->groups[i].query->state);
     }
     return err;
 }

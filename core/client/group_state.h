@@ -12,10 +12,11 @@
 struct group_partition {
     struct str topic;
     int32_t index;
-    int64_t committed; /* -1: nothing */
-    int64_t first;     /* known only without a commit; otherwise -1 */
-    int64_t end;       /* -1: it is gone, or has no leader */
-    bool is_gone;      /* it does not exist, although a member has it */
+    int64_t committed;   /* -1: nothing */
+    int64_t first;       /* known only without a commit; otherwise -1 */
+    int64_t end;         /* -1: it is gone, or has no leader */
+    int64_t records_end; /* `end` without the markers and aborted records */
+    bool is_gone;        /* it does not exist, although a member has it */
     /* NULL: nobody has it. */
     const struct describe_groups_response_described_group_member *member;
 };
@@ -33,8 +34,8 @@ struct group_query {
     struct group_state state;
 };
 
-/* The end minus the committed offset. Without a commit, all stored records
- * count. -1: the end is not known. */
+/* The end of the records minus the committed offset. Without a commit, all
+ * stored records count. -1: the end is not known. */
 int64_t group_partition_lag(const struct group_partition *partition);
 
 /* The lag of all partitions. -1: there is none, or one has no known end. */
@@ -46,6 +47,7 @@ struct group_topics {
     struct arena arena; /* private, all */
     struct map ends;    /* name -> struct place_topic */
     struct map firsts;
+    struct map records_ends;
 };
 
 /* Frees all that it holds. */

@@ -15,6 +15,7 @@
 #include "client/client_topic.h"
 #include "client/place.h"
 #include "wire/list_offsets.h"
+#include "wire/records_end.h"
 #include <inttypes.h>
 #include <time.h>
 
@@ -63,6 +64,38 @@ enum err place_parse(const char *text, int64_t now_ms, struct place *out,
                    "partition), a duration such as 10m (ago) or a time such as "
                    "2026-11-25T10:00:00Z, got \"%s\"",
                    text);
+}
+
+static bool place_is_stable(int64_t place)
+{
+    return place == PLACE_STABLE_END || place == PLACE_STABLE_RECORDS_END;
+}
+
+/* The timestamp that ListOffsets needs for a place. */
+static int64_t place_timestamp(int64_t place)
+{
+    if (place == PLACE_RECORDS_END || place == PLACE_STABLE_RECORDS_END) {
+        return RECORDS_END_TIMESTAMP;
+    }
+    return place == PLACE_STABLE_END ? PLACE_END : place;
+}
+
+/* Whether the broker does not know RECORDS_END_TIMESTAMP. */
+static bool place_is_unknown(const struct list_offsets_response *response)
+{
+    for (int32_t t = 0; t < response->topics_count; t++) {
+        for (int32_t p = 0; p < response->topics[t].partitions_count; p++) {
+            const struct list_offsets_response_partition *part =
+                &response->topics[t].partitions[p];
+
+            if (part->error_code == 0
+                    ? part->timestamp != RECORDS_END_TIMESTAMP
+                    : part->error_code == ERR_UNSUPPORTED_VERSION) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 /* Puts the partitions that a node leads into a request; gives their number. */
@@ -122,7 +155,7 @@ struct place_search {
 
 /* Asks one leader for its partitions. */
 static enum err place_ask(const struct place_search *search, int32_t node,
-                          struct why *why)
+                          int64_t timestamp, struct why *why)
 {
     struct arena *arena = search->arena;
     struct list_offsets_response response;
@@ -138,6 +171,7 @@ static enum err place_ask(const struct place_search *search, int32_t node,
     }
     list_offsets_request_init(&request);
     request.replica_id = -1;
+    request.isolation_level = place_is_stable(search->timestamp_ms) ? 1 : 0;
     request.topics = arena_array(arena, search->count, sizeof(*request.topics));
     for (size_t i = 0; i < search->count; i++) {
         const struct metadata_response_topic *topic = search->topics[i].topic;
@@ -149,11 +183,16 @@ static enum err place_ask(const struct place_search *search, int32_t node,
         asked->partitions = arena_array(arena, (size_t)topic->partitions_count,
                                         sizeof(*asked->partitions));
         asked->partitions_count =
-            place_request(topic, node, search->timestamp_ms, asked->partitions);
+            place_request(topic, node, timestamp, asked->partitions);
         request.topics_count += asked->partitions_count > 0;
         (void)map_put(&by_name, topic->name, &search->topics[i]);
     }
     err = EXCHANGE_ASK(list_offsets, &x, &request, &response, why);
+    if (!err && timestamp == RECORDS_END_TIMESTAMP &&
+        place_is_unknown(&response)) {
+        map_fini(&by_name);
+        return place_ask(search, node, PLACE_END, why);
+    }
     for (int32_t i = 0; !err && i < response.topics_count; i++) {
         const struct place_topic *into =
             map_find(&by_name, response.topics[i].name);
@@ -181,7 +220,8 @@ static enum err place_ask_leaders(const struct place_search *search,
             struct str key = str_sub((const char *)&node, sizeof(node));
 
             if (node >= 0 && map_put(&asked, key, &asked) == NULL) {
-                enum err err = place_ask(search, node, why);
+                enum err err = place_ask(
+                    search, node, place_timestamp(search->timestamp_ms), why);
 
                 failed = err ? err : failed;
             }
@@ -277,7 +317,7 @@ enum err place_find(struct client *client,
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         late = late || out[i] < 0;
     }
-    if (!err && late && timestamp_ms != PLACE_END) {
+    if (!err && late && (timestamp_ms >= 0 || timestamp_ms == PLACE_FIRST)) {
         int64_t *end =
             arena_array(arena, (size_t)topic->partitions_count, sizeof(*end));
 
@@ -334,11 +374,19 @@ enum err place_offsets(struct client *client,
     enum err err;
 
     if (place->kind == PLACE_TIME) {
-        return place_find(client, topic, place->number, out, arena, why);
+        bool is_stable = place->is_committed && place->number == PLACE_END;
+
+        return place_find(client, topic,
+                          is_stable ? PLACE_STABLE_END : place->number, out,
+                          arena, why);
     }
     err = place_find(client, topic, PLACE_FIRST, first, arena, why);
     if (!err) {
-        err = place_find(client, topic, PLACE_END, end, arena, why);
+        err = place_find(client, topic,
+                         place->is_committed && place->kind == PLACE_LAST
+                             ? PLACE_STABLE_RECORDS_END
+                             : PLACE_END,
+                         end, arena, why);
     }
     if (err) {
         return err;

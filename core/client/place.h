@@ -4,8 +4,16 @@
 
 #include "client/client.h"
 
-/* ListOffsets' special timestamps. */
-enum { PLACE_FIRST = -2, PLACE_END = -1 };
+enum {
+    PLACE_END = -1, /* ListOffsets' special timestamps */
+    PLACE_FIRST = -2,
+    /* The end for committed readers: before the oldest open transaction. */
+    PLACE_STABLE_END = -101,
+    /* The two ends without the markers and aborted records right before them.
+     * Kafka and older brokers give the ends themselves. */
+    PLACE_RECORDS_END = -102,
+    PLACE_STABLE_RECORDS_END = -103,
+};
 
 /* Asks the leaders for the offset of a time (milliseconds since 1970, or one of
  * the above) in each partition of the topic, into out, in its order. A time
@@ -16,7 +24,7 @@ MUST_USE enum err place_find(struct client *client,
                              int64_t timestamp_ms, int64_t *out,
                              struct arena *arena, struct why *why);
 
-/* The same for PLACE_FIRST or PLACE_END, in a cluster that may be in trouble: a
+/* The same for one of the above, in a cluster that may be in trouble: a
  * partition whose leader does not answer gets -1. */
 MUST_USE enum err place_find_known(struct client *client,
                                    const struct metadata_response_topic *topic,
@@ -48,6 +56,9 @@ enum place_kind {
 struct place {
     enum place_kind kind;
     int64_t number;
+    /* "end" is PLACE_STABLE_END; "-100" counts from PLACE_STABLE_RECORDS_END.
+     */
+    bool is_committed;
 };
 
 /* now_ms: since 1970.

@@ -5,8 +5,8 @@
  * 2. Every leader of partitions that want something is asked once, without a
  *    fetch session: a tool reads few partitions. With several leaders none may
  *    keep the others waiting long.
- * 3. Batches are checked (CRC), unpacked and walked; control batches are
- * stepped over, records before the position too.
+ * 3. Batches are checked (CRC), unpacked and walked; markers and aborted
+ *    batches are skipped, records before the position too.
  * 4. take() gets each record, in order within a partition; the position moves
  *    behind it first, so that what was taken counts.
  *
@@ -16,6 +16,7 @@
  * - Records were deleted meanwhile: reported; it continues at the first offset.
  * - An offset beyond the end, a damaged batch: final, and told. */
 #include "client/client_topic.h"
+#include "client/isolation_core.h"
 #include "client/place.h"
 #include "client/receiver.h"
 #include "wire/fetch.h"
@@ -115,11 +116,22 @@ static enum err receiver_batch(struct receiver *receiver,
     return ERR_NONE;
 }
 
+/* Moves the position behind a batch that take() does not get. */
+static void receiver_skip(struct receiver *receiver,
+                          struct receiver_partition *part,
+                          const struct batch_header *header)
+{
+    part->position = MAX(part->position, batch_last_offset(header) + 1);
+    if (receiver->skip != NULL) {
+        receiver->skip(receiver->arg, part->index, header);
+    }
+}
+
 /* All batches of a partition's answer; the last one may be cut off. */
 static enum err receiver_records(struct receiver *receiver,
                                  struct receiver_partition *part,
                                  const struct wire_records *records,
-                                 struct why *why)
+                                 struct isolation *isolation, struct why *why)
 {
     const uint8_t *at = records->ptr;
     size_t left = (size_t)MAX(records->bytes, 0);
@@ -143,9 +155,8 @@ static enum err receiver_records(struct receiver *receiver,
                           err_text(err));
             break;
         }
-        if ((header.attributes & BATCH_CONTROL) != 0) {
-            part->position =
-                MAX(part->position, batch_last_offset(&header) + 1);
+        if (isolation_hides(isolation, at, &header)) {
+            receiver_skip(receiver, part, &header);
         } else {
             err = batch_payload(at, &header, RECEIVER_PAYLOAD_BYTES_MAX, &arena,
                                 &payload);
@@ -229,7 +240,12 @@ static enum err receiver_partition(struct receiver *receiver,
     enum err err = client_error(in->error_code);
 
     if (err == ERR_NONE) {
-        return receiver_records(receiver, part, &in->records, why);
+        struct isolation isolation;
+
+        isolation_init(&isolation, in);
+        err = receiver_records(receiver, part, &in->records, &isolation, why);
+        isolation_fini(&isolation);
+        return err;
     }
     if (err == ERR_OFFSET_OUT_OF_RANGE) {
         return receiver_out_of_range(receiver, part, why);
@@ -257,6 +273,7 @@ static void receiver_request(const struct receiver *receiver, int32_t node,
     request->max_wait_ms = wait_ms;
     request->min_bytes = 1;
     request->max_bytes = RECEIVER_BYTES_MAX;
+    request->isolation_level = receiver->reads_uncommitted ? 0 : 1;
     request->session_id = 0;
     request->session_epoch = -1;
     request->topics = topic;

@@ -2,7 +2,10 @@
  *
  * A list of partitions, each with a position and perhaps an end; every poll
  * asks their leaders once and hands the records on, in order within a
- * partition. Leaders that move are followed. */
+ * partition. Leaders that move are followed.
+ *
+ * It reads committed records only, and waits at an open transaction. So an end
+ * that must not wait comes from PLACE_STABLE_END. */
 #ifndef CLIENT_RECEIVER_H
 #define CLIENT_RECEIVER_H
 
@@ -34,7 +37,11 @@ struct receiver {
     struct str topic;
     struct receiver_partition *partitions;
     int32_t partition_count;
+    bool reads_uncommitted; /* also open and aborted transactions */
     receiver_cb take;
+    /* Gets the header of each marker and aborted batch. May be NULL. */
+    void (*skip)(void *arg, int32_t partition,
+                 const struct batch_header *batch);
     void *arg;
     /* private from here on */
     bool enough;

@@ -19,9 +19,9 @@ struct lag_place {
 
 /* A place, as it is in this turn. */
 struct lag_partition {
-    const struct topic *topic;     /* NULL: the group reads it no more */
-    const struct offset *offset;   /* NULL: nothing is committed */
-    const struct replica *replica; /* NULL: this broker does not lead it */
+    const struct topic *topic;   /* NULL: the group reads it no more */
+    const struct offset *offset; /* NULL: nothing is committed */
+    struct replica *replica;     /* NULL: this broker does not lead it */
 };
 
 static const struct state *lag_state(const struct lag_walk *walk)
@@ -225,8 +225,9 @@ static void lag_add(struct lag *lag, const struct lag_partition *p)
     if (p->replica != NULL) {
         int64_t next = p->offset != NULL ? p->offset->offset
                                          : replica_start_offset(p->replica);
+        int64_t end = replica_high_watermark(p->replica);
 
-        records = replica_high_watermark(p->replica) - next;
+        records = next < end ? replica_records_end(p->replica, end) - next : 0;
     }
     lag->topic = p->topic->name;
     lag->partitions++;

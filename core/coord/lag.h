@@ -27,7 +27,8 @@ struct lag_walk {
 };
 
 /* A group and a topic. Lag: the records between the committed offsets and the
- * high watermarks. Without a commit, all stored records count. */
+ * high watermarks, without the markers and aborted records at the end. Without
+ * a commit, all stored records count. */
 struct lag {
     struct str group_id;
     struct str topic;     /* borrowed for this turn */

@@ -1,11 +1,14 @@
 /* survey.c - finds the partitions of a seating, with leader, lag and rate.
  *
  * A call has a topic id and a partition for each question. The reply has the
- * start, the end and the rate for each, in the same order. */
+ * start, the end and the rate for each, in the same order. Then it has the end
+ * of the records for each, which older brokers neither send nor read. */
 #include "coord/survey.h"
 
 #include "rpc/mesh.h"
 #include <math.h>
+
+enum { SURVEY_BYTES = 24 }; /* of one start, end and rate */
 
 /* The call to one broker; parallel to the brokers of the state. */
 struct survey_broker {
@@ -19,13 +22,14 @@ struct survey_figures {
     int64_t start;
     int64_t end; /* -1: the broker does not lead the partition */
     double rate;
+    int64_t records_end;
 };
 
 static struct survey_figures
 survey_measure(const struct coordinator_options *node, struct uuid topic_id,
                int32_t partition)
 {
-    const struct replica *replica =
+    struct replica *replica =
         replicas_find(node->replicas, topic_id, partition);
     struct env *env = loop_env(controller_loop(node->controller));
     struct replica_stats stats;
@@ -34,15 +38,21 @@ survey_measure(const struct coordinator_options *node, struct uuid topic_id,
         return (struct survey_figures){.end = -1};
     }
     stats = replica_stats(replica);
-    return (struct survey_figures){stats.log_start, stats.high_watermark,
-                                   replica_rate(replica, env_now_ms(env))};
+    return (struct survey_figures){
+        stats.log_start, stats.high_watermark,
+        replica_rate(replica, env_now_ms(env)),
+        replica_records_end(replica, stats.high_watermark)};
 }
 
 static void survey_answer(void *arg, struct mesh_request *request)
 {
     struct writer *w = mesh_reply_begin(request);
+    struct arena arena = {0};
+    struct writer records_ends;
+    struct str tail;
     struct reader r;
 
+    writer_init(&records_ends, &arena, request->body.len);
     reader_init(&r, request->body.ptr, request->body.len);
     for (int32_t i = 0; i < SEATING_ITEMS_MAX && reader_left(&r) > 0; i++) {
         struct uuid topic_id = reader_uuid(&r);
@@ -52,7 +62,11 @@ static void survey_answer(void *arg, struct mesh_request *request)
         writer_i64(w, found.start);
         writer_i64(w, found.end);
         writer_f64(w, found.rate);
+        writer_i64(&records_ends, found.records_end);
     }
+    tail = writer_output(&records_ends);
+    writer_raw(w, tail.ptr, tail.len);
+    arena_reset(&arena);
     mesh_reply(request);
 }
 
@@ -75,7 +89,7 @@ static void survey_note(struct seating_partition *p,
         int64_t next = MAX(p->committed, found.start);
 
         p->end_offset = found.end;
-        p->lag = MAX(found.end - next, (int64_t)0);
+        p->lag = MAX(found.records_end - next, (int64_t)0);
         p->rate = found.rate;
     }
 }
@@ -83,9 +97,16 @@ static void survey_note(struct seating_partition *p,
 static void survey_read_reply(struct seating *seating,
                               const struct mesh_call *call)
 {
+    size_t head = 0;
+    struct reader tail;
     struct reader r;
 
-    reader_init(&r, call->reply.ptr, call->reply.len);
+    for (int32_t i = 0; i < seating->partitions_count; i++) {
+        head += seating->partitions[i].leader == call->to ? SURVEY_BYTES : 0;
+    }
+    head = MIN(head, call->reply.len);
+    reader_init(&r, call->reply.ptr, head);
+    reader_init(&tail, call->reply.ptr + head, call->reply.len - head);
     for (int32_t i = 0; i < seating->partitions_count; i++) {
         struct survey_figures found;
 
@@ -95,6 +116,10 @@ static void survey_read_reply(struct seating *seating,
         found.start = reader_i64(&r);
         found.end = reader_i64(&r);
         found.rate = reader_f64(&r);
+        found.records_end = reader_i64(&tail);
+        if (tail.failed || found.records_end < 0) {
+            found.records_end = found.end;
+        }
         if (!r.failed) {
             survey_note(&seating->partitions[i], found);
         }

@@ -4,6 +4,7 @@
  * wanted offset are skipped by their headers. */
 #include "inspect/peek.h"
 
+#include "aborts/aborted_set.h"
 #include "base/mem.h"
 #include "log/index.h"
 #include "log/names.h"
@@ -29,6 +30,7 @@ struct peek_bases {
 struct peek_job {
     struct disk *disk;
     struct peek *peek;
+    struct aborted_list aborted;
     uint64_t bytes;
     bool is_over;
 };
@@ -186,7 +188,9 @@ static enum err peek_segment(struct peek_job *job, int64_t base,
             job->is_over = true;
             job->peek->is_cut = batch.header.base_offset < peek->to;
         } else if (batch_last_offset(&batch.header) >= peek->from &&
-                   (batch.header.attributes & BATCH_CONTROL) == 0) {
+                   (batch.header.attributes & BATCH_CONTROL) == 0 &&
+                   aborted_set_find(&job->aborted, batch.header.producer_id,
+                                    batch.header.base_offset) == NULL) {
             job->bytes += (uint32_t)batch.header.bytes;
             peek_batch(job, &scan, &batch);
         }
@@ -202,6 +206,9 @@ enum err peek_records(struct disk *disk, struct peek *peek, struct why *why)
     struct peek_job job = {.disk = disk, .peek = peek};
     enum err err = peek_list_bases(disk, peek->folder, &segments, why);
 
+    if (!err && peek->skips_aborted) {
+        err = aborted_set_load(disk, peek->folder, &job.aborted, why);
+    }
     peek->is_cut = false;
     for (size_t i = 0; !err && !job.is_over && i < segments.count; i++) {
         bool is_before =
@@ -211,6 +218,7 @@ enum err peek_records(struct disk *disk, struct peek *peek, struct why *why)
             err = peek_segment(&job, segments.bases[i], why);
         }
     }
+    aborted_list_fini(&job.aborted);
     mem_free(segments.bases);
     return err;
 }

@@ -14,6 +14,7 @@ struct peek {
     int64_t from;       /* the first offset ... */
     int64_t to;         /* ... and the one behind the last */
     uint64_t bytes_max; /* of batches; what lies behind is left out */
+    bool skips_aborted; /* `to` must be at most the last stable offset */
     /* Each record, in their order; false: that is enough. */
     bool (*each)(void *arg, const struct batch_header *batch,
                  const struct record *record);
@@ -35,7 +36,8 @@ static inline bool peek_wants(const struct peek *peek,
 }
 
 /* What is damaged, or being written, ends the search.
- * Errors: ERR_NOT_FOUND (no such folder), ERR_DISK. */
+ * Errors: ERR_NOT_FOUND (no such folder), ERR_CORRUPT (a .txnindex), ERR_DISK.
+ */
 MUST_USE enum err peek_records(struct disk *disk, struct peek *peek,
                                struct why *why);
 

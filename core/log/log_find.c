@@ -1,8 +1,12 @@
-/* log_find.c - searches by time, on any thread. */
+/* log_find.c - searches by time, and for the last record that consumers get.
+ *
+ * As in Kafka, a search by time can find a marker. */
 #include "log/log_private.h"
 
+#include "aborts/aborted_set_core.h"
 #include "base/arena.h"
 #include "base/mem.h"
+#include "log/log_txn.h"
 #include "log/scan.h"
 
 enum { LOG_FIND_PAYLOAD_MAX = 256 << 20 };
@@ -113,7 +117,6 @@ static enum err log_find_in(struct log_find *find, struct segment *segment,
             break;
         }
         if (batch.header.max_timestamp >= find->time &&
-            (batch.header.attributes & BATCH_CONTROL) == 0 &&
             batch_last_offset(&batch.header) >= find->start_offset) {
             *found = log_find_record(find, &scan, &batch);
         }
@@ -240,4 +243,114 @@ enum err log_find_max_timestamp(struct log *log, struct log_found *out,
         err = why_set(why, ERR_DAMAGED, "the newest record is damaged");
     }
     return err == ERR_LIMIT ? ERR_DISK : err;
+}
+
+/* ---- the last record ---- */
+
+/* A search backwards, from one index entry to the one before. */
+struct log_back {
+    struct log *log;
+    const struct view_list *list;
+    struct log_hidden hidden;
+    int32_t batches_left;
+};
+
+static bool log_is_hidden(const struct aborted_list *aborted,
+                          const struct batch_header *batch)
+{
+    return batch->record_count == 0 ||
+           (batch->attributes & BATCH_CONTROL) != 0 ||
+           aborted_set_find(aborted, batch->producer_id, batch->base_offset);
+}
+
+/* Reads the headers from the scan's position up to the hidden offsets, and adds
+ * those that are hidden too. low: the scan has all batches from there on. */
+static enum err log_back_scan(struct log_back *back, struct scan *scan,
+                              int64_t low)
+{
+    int64_t end = back->hidden.from;
+    int64_t from = low;
+    struct aborted_list aborted = {0};
+    enum err err = log_find_aborted(back->log, low, end, &aborted);
+
+    aborted_set_sort(&aborted);
+    for (int64_t next = 0; !err && next < end; back->batches_left--) {
+        struct scan_batch batch;
+
+        err = scan_next(scan, &batch, NULL);
+        next = err ? end : batch_last_offset(&batch.header) + 1;
+        if (!err && batch.header.base_offset < end && next > low &&
+            !log_is_hidden(&aborted, &batch.header)) {
+            from = MIN(next, end);
+            back->hidden.is_whole = true;
+        }
+    }
+    aborted_list_fini(&aborted);
+    if (err && err != ERR_NOT_FOUND) {
+        back->hidden.is_whole = false;
+        return err;
+    }
+    back->hidden.from = from;
+    return ERR_NONE;
+}
+
+static enum err log_back_step(struct log_back *back)
+{
+    int64_t last = back->hidden.from - 1;
+    struct segment *segment =
+        back->list->segments[view_list_floor(back->list, last)];
+    uint64_t bytes = segment_bytes(segment);
+    struct lazy_handle *handle = NULL;
+    struct index_entry entry = {0};
+    struct scan scan;
+    enum err err = segment->base > last
+                       ? ERR_DAMAGED
+                       : segment_floor(segment, last, bytes, &entry);
+
+    err = err ? err : segment_take(segment, &handle, NULL);
+    if (err) {
+        return err;
+    }
+    log_scan_init(back->log, &scan, handle, (uint64_t)entry.value, bytes);
+    scan.headers_only = true;
+    scan.skims = true;
+    err = log_back_scan(back, &scan,
+                        entry.value == 0 ? segment->base : entry.key);
+    scan_fini(&scan);
+    lazy_handle_unref(handle);
+    return err;
+}
+
+struct log_hidden log_find_hidden(struct log *log, int64_t end,
+                                  struct log_hidden known, int32_t batches_max)
+{
+    int64_t start = log_start_offset(log);
+    struct log_back back = {.log = log,
+                            .list = view_list(&log->view),
+                            .hidden = {.from = end, .to = end},
+                            .batches_left = batches_max};
+    struct log_hidden *hidden = &back.hidden;
+
+    while (back.list != NULL && !hidden->is_whole && back.batches_left > 0) {
+        if (hidden->from > known.from && hidden->from <= known.to) {
+            hidden->from = known.from;
+        }
+        if (hidden->from <= start) {
+            hidden->is_whole = true;
+        } else if (log_damage_in(log, hidden->from - 1, hidden->from, NULL) ||
+                   log_back_step(&back)) {
+            break;
+        }
+    }
+    hidden->from = MIN(MAX(hidden->from, start), end);
+    return *hidden;
+}
+
+bool log_ends_with_record(struct log *log, int64_t end)
+{
+    const struct view_list *list = view_list(&log->view);
+
+    /* Without a later marker, its transaction cannot be aborted yet. */
+    return list != NULL &&
+           atomic_load(&list->segments[list->count - 1]->unmarked_from) < end;
 }

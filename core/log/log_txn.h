@@ -47,6 +47,21 @@ uint64_t log_stable_bytes(struct log *log, int64_t offset, uint64_t limit);
 MUST_USE enum err log_find_aborted(struct log *log, int64_t from, int64_t to,
                                    struct aborted_list *out);
 
+/* The offsets [from, to) have only markers and aborted records. */
+struct log_hidden {
+    int64_t from;
+    int64_t to;
+    bool is_whole; /* the offset before `from` is not hidden */
+};
+
+/* Any loop, within one turn. The hidden offsets right before `end`, which is at
+ * most the visible end. It skips those that are `known`, and reads about
+ * batches_max headers at most. An error ends the search early. */
+struct log_hidden log_find_hidden(struct log *log, int64_t end,
+                                  struct log_hidden known, int32_t batches_max);
+/* The same threads. True if memory alone tells that nothing is hidden there. */
+bool log_ends_with_record(struct log *log, int64_t end);
+
 struct segment;
 
 /* For compaction and repair, on the thread that writes a new segment: adds an

@@ -48,6 +48,8 @@ struct segment {
      * report no damage. */
     _Atomic bool is_retired;
     _Atomic int64_t end_offset; /* of the last batch; base if there is none */
+    /* No batch from this offset on is a marker; INT64_MAX: that is unknown. */
+    _Atomic int64_t unmarked_from;
     _Atomic int64_t end_checked_ns; /* the file's time when that was checked */
     /* The owner's: */
     uint64_t next_fresh_from; /* and since when: */

@@ -294,8 +294,9 @@ static void keys_read(struct keys_job *job, int64_t all, int64_t records,
         job->partition = i;
         job->peek = (struct peek){
             .folder = plan_look_folder(job->look, topic, i, &arena),
-            .from = MAX(p->end - wanted, p->start),
-            .to = p->end,
+            .from = MAX(p->stable_end - wanted, p->start),
+            .to = p->stable_end,
+            .skips_aborted = true,
             .bytes_max = (uint64_t)(part * (double)bytes),
             .each_batch = keys_take_batch,
             .arg = job};

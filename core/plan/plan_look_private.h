@@ -10,8 +10,9 @@ struct look_partition {
     /* For reading records: the asked broker's disk if it has the same records
      * as the leader, because that needs no requests. */
     struct disk *nearest;
-    int64_t start; /* the first offset ... */
-    int64_t end;   /* ... and the one behind the last */
+    int64_t start;      /* the first offset ... */
+    int64_t end;        /* ... and the one behind the last */
+    int64_t stable_end; /* the last stable offset */
 };
 
 /* An existing topic whose records or readers matter for the plan. */

@@ -157,7 +157,11 @@ static void usage_take_partition(void *arg, const struct jsontree *row)
     used->partitions[index] = (struct look_partition){
         .disk = usage_find_disk(usage, jsontree_number(row, "broker")),
         .start = jsontree_number(row, "log_start"),
-        .end = jsontree_number(row, "high_watermark")};
+        .end = jsontree_number(row, "high_watermark"),
+        .stable_end = jsontree_number(row, "last_stable_offset")};
+    if (used->partitions[index].stable_end < 0) { /* an older broker */
+        used->partitions[index].stable_end = used->partitions[index].end;
+    }
     used->partitions[index].nearest =
         usage_has_own_copy(usage, used->topic, index)
             ? usage_find_disk(usage, usage->look->broker_id)

@@ -39,6 +39,7 @@ static struct replica *replica_new(const struct replica_options *options)
     replica->loops_count = count;
     replica_retain_init(replica);
     watch_init(&replica->committed, 0);
+    must(pthread_mutex_init(&replica->hidden_lock, NULL) == 0);
     list_init(&replica->appends);
     list_init(&replica->trims);
     list_init(&replica->trimmed);
@@ -130,6 +131,7 @@ static void replica_free(struct env_fence *fence)
     mem_free(replica->marker);
     mem_free(replica->records_marker);
     mem_free(replica->topic_name);
+    (void)pthread_mutex_destroy(&replica->hidden_lock);
     replica_core_fini(&replica->core);
     producer_state_fini(&replica->producers);
     mem_free(replica);
@@ -215,6 +217,11 @@ const struct producer_state *replica_producers(const struct replica *replica)
 int64_t replica_high_watermark(const struct replica *replica)
 {
     return log_visible_end(replica->log);
+}
+
+int64_t replica_last_stable_offset(const struct replica *replica)
+{
+    return log_stable_end(replica->log);
 }
 
 uint64_t replica_bytes(const struct replica *replica)

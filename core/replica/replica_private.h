@@ -5,6 +5,7 @@
  *   replica_append.c  a client's batch, until it is answered
  *   replica_trim.c    raising the start of the log
  *   replica_read.c    readers on any loop: their waits and their counters
+ *   replica_records_end.c  the last record for consumers, for their lag
  *   replica_damage.c  questions about damage in the log
  *   replica_folder.c  notices a deleted folder
  *   replica_retain.c  retention, compaction, idle files
@@ -16,10 +17,12 @@
 
 #include "base/counter.h"
 #include "base/meter.h"
+#include "log/log_txn.h"
 #include "log/producer_state_core.h"
 #include "replica/replica.h"
 #include "replica/replica_core.h"
 
+#include <pthread.h>
 #include <stdatomic.h>
 
 /* What one loop has of a replica.
@@ -101,7 +104,14 @@ struct replica {
     struct counter records_in; /* the owner loop counts */
     struct counter bytes_in;
     struct meter rate; /* of records_in */
+    /* A bit for each loop that waits for the high watermark, or for the last
+     * stable offset. */
     _Atomic uint32_t interest;
+    _Atomic uint32_t stable_interest;
+    int64_t told_stable;         /* the owner loop's */
+    pthread_mutex_t hidden_lock; /* guards the next two */
+    struct log_hidden hidden;
+    int32_t hidden_epoch;
     _Atomic bool open;
     unsigned loops_count;
     struct replica_news news[];
@@ -139,6 +149,9 @@ void replica_trims_answer(struct replica *replica);
 void replica_deliver_news(struct mail *mail);
 /* Wakes the waiters of all loops. */
 void replica_tell(struct replica *replica);
+/* The high watermark has moved. Readers of committed records are woken only if
+ * the last stable offset has moved too. */
+void replica_tell_progress(struct replica *replica);
 
 /* replica_damage.c */
 /* Publishes skipped_end, after a change of the damage or of the replicas. */

@@ -4,7 +4,8 @@
  * waiter is queued, then the bit set, then the high watermark read again; the
  * owner publishes the high watermark, then takes the bits. Setting and taking
  * change the same word, so one comes first: the owner sees the bit, or the
- * waiter sees what was published. No wake-up is lost. */
+ * waiter sees what was published. No wake-up is lost. The same holds for the
+ * last stable offset and `stable_interest`. */
 #include "replica/replica_private.h"
 
 /* On the loop that waits: everybody looks again. */
@@ -30,10 +31,15 @@ void replica_deliver_news(struct mail *mail)
     replica_wake(news);
 }
 
-void replica_tell(struct replica *replica)
+/* with_stable: also the loops that wait for the last stable offset. */
+static void replica_tell_loops(struct replica *replica, bool with_stable)
 {
     uint32_t interest = atomic_exchange(&replica->interest, 0);
 
+    if (with_stable) {
+        replica->told_stable = log_stable_end(replica->log);
+        interest |= atomic_exchange(&replica->stable_interest, 0);
+    }
     for (unsigned i = 0; interest >> i != 0; i++) {
         struct replica_news *news = &replica->news[i];
 
@@ -44,21 +50,44 @@ void replica_tell(struct replica *replica)
     }
 }
 
+void replica_tell(struct replica *replica)
+{
+    replica_tell_loops(replica, true);
+}
+
+void replica_tell_progress(struct replica *replica)
+{
+    replica_tell_loops(replica,
+                       log_stable_end(replica->log) != replica->told_stable);
+}
+
 static void replica_queue_waiter(struct replica *replica,
-                                 struct replica_waiter *waiter)
+                                 struct replica_waiter *waiter,
+                                 _Atomic uint32_t *interest)
 {
     unsigned index = loop_index(loop_current());
 
     waiter->replica = replica;
     list_push(&replica->news[index].waiters, &waiter->node);
-    atomic_fetch_or(&replica->interest, 1u << index);
+    atomic_fetch_or(interest, 1u << index);
 }
 
 bool replica_wait(struct replica *replica, struct replica_waiter *waiter,
                   int64_t at_least)
 {
-    replica_queue_waiter(replica, waiter);
+    replica_queue_waiter(replica, waiter, &replica->interest);
     if (log_visible_end(replica->log) >= at_least || !replica_leads(replica)) {
+        list_remove(&waiter->node);
+        return false;
+    }
+    return true;
+}
+
+bool replica_wait_stable(struct replica *replica, struct replica_waiter *waiter,
+                         int64_t at_least)
+{
+    replica_queue_waiter(replica, waiter, &replica->stable_interest);
+    if (log_stable_end(replica->log) >= at_least || !replica_leads(replica)) {
         list_remove(&waiter->node);
         return false;
     }
@@ -68,7 +97,7 @@ bool replica_wait(struct replica *replica, struct replica_waiter *waiter,
 bool replica_wait_settled(struct replica *replica,
                           struct replica_waiter *waiter)
 {
-    replica_queue_waiter(replica, waiter);
+    replica_queue_waiter(replica, waiter, &replica->interest);
     if (replica_is_settled(replica) || !replica_leads(replica)) {
         list_remove(&waiter->node);
         return false;
@@ -83,7 +112,9 @@ void replica_wait_cancel(struct replica_waiter *waiter)
 
 struct replica_stats replica_stats(const struct replica *replica)
 {
+    int64_t stable = log_stable_end(replica->log);
     struct replica_stats stats = {.log_start = replica_start_offset(replica),
+                                  .last_stable_offset = stable,
                                   .high_watermark =
                                       log_visible_end(replica->log),
                                   .bytes = (int64_t)log_bytes(replica->log),

@@ -28,7 +28,8 @@ static void replica_publish(struct replica *replica)
     const struct replica_core *core = &replica->core;
     bool is_settled = replica_core_is_settled(core);
     int32_t reconciled_epoch = core->is_reconciled ? core->leader_epoch : -1;
-    bool is_news = core->high_watermark > log_visible_end(replica->log);
+    bool has_moved = core->high_watermark > log_visible_end(replica->log);
+    bool is_news = false;
 
     log_set_visible_end(replica->log, core->high_watermark);
     if (is_settled != replica_is_settled(replica)) {
@@ -44,6 +45,8 @@ static void replica_publish(struct replica *replica)
     }
     if (is_news) {
         replica_tell(replica);
+    } else if (has_moved) {
+        replica_tell_progress(replica);
     }
 }
 

@@ -67,6 +67,7 @@ static void replica_trim_stored(struct work *work)
 
     if (!trim->err && atomic_load(&replica->open)) {
         trim->err = log_raise_start(replica->log, trim->offset, &trim->why);
+        replica_tell(replica); /* the last stable offset may have risen */
     }
     /* Of a log that closes, the start is on disk and not in memory. */
     trim->start_offset = MAX(log_start_offset(replica->log), trim->offset);

@@ -1,6 +1,7 @@
 /* render.c - turns stored batches into the batches that a consumer gets. */
 #include "route/render.h"
 
+#include "aborts/aborted_set_core.h"
 #include "attach/policy.h"
 #include "route/render_batch.h"
 #include "script/watchdog.h"
@@ -79,6 +80,15 @@ static enum err render_one(struct render *render, struct str stored,
                                 .partition = render->partition};
     enum err err;
 
+    if ((header->attributes & BATCH_CONTROL) != 0 ||
+        header->record_count == 0) {
+        *out = stored;
+        return ERR_NONE;
+    }
+    if (aborted_set_find(&render->aborted, header->producer_id,
+                         header->base_offset) != NULL) {
+        return render_batch_placeholder(header, arena, out);
+    }
     for (int32_t i = 0; i < plugins->lineup->count; i++) {
         if ((plugins->lineup->items[i].flags & ATTACHMENT_HAS_ON_FETCH) != 0 &&
             !runner_skips(plugins->items[i], render->now_ms,

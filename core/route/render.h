@@ -1,11 +1,13 @@
 /* render.h - turns stored batches into the batches that a consumer gets:
- * decode() of the codec of each batch's leader epoch, then on_fetch().
+ * decode() of the codec of each batch's leader epoch, then on_fetch(). Markers
+ * pass unchanged.
  *
  * It renders whole batches from the start of a range, and stops early at a
  * limit of bytes, memory or time. The consumer's next fetch continues there. */
 #ifndef ROUTE_RENDER_H
 #define ROUTE_RENDER_H
 
+#include "aborts/aborted_core.h"
 #include "attach/plugin_set.h"
 #include "log/log.h"
 
@@ -14,6 +16,9 @@ struct render {
     struct plugin_context context;
     int32_t partition;
     const struct log_range *range; /* pinned, not empty */
+    /* Borrowed and sorted: transactions whose records the reader will skip.
+     * Plugins do not see these, and the reader gets placeholders. */
+    struct aborted_list aborted;
     uint32_t max_bytes;
     bool whole_first;    /* the first batch may exceed max_bytes */
     int64_t now_ms;      /* monotonic */

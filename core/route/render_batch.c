@@ -63,3 +63,21 @@ enum err render_batch(struct str stored, struct chain_input *input,
     return codec == CODEC_NONE ? ERR_NONE
                                : render_batch_pack(&result, codec, arena, out);
 }
+
+enum err render_batch_placeholder(const struct batch_header *header,
+                                  struct arena *arena, struct str *out)
+{
+    struct batch_options options = BATCH_OPTIONS;
+    struct batch_record record = {.timestamp = header->max_timestamp};
+    struct batch_builder builder;
+
+    options.base_offset = header->base_offset;
+    options.leader_epoch = header->leader_epoch;
+    options.attributes = BATCH_TRANSACTIONAL;
+    options.producer_id = header->producer_id;
+    options.producer_epoch = header->producer_epoch;
+    options.base_sequence = header->base_sequence;
+    batch_builder_init(&builder, arena, &options, 2 * BATCH_HEADER_BYTES);
+    batch_builder_add_at(&builder, header->last_offset_delta, &record);
+    return batch_builder_finish(&builder, out);
+}

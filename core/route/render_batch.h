@@ -11,5 +11,11 @@
  * batch_payload() and chain_fetch(). */
 MUST_USE enum err render_batch(struct str stored, struct chain_input *input,
                                struct arena *arena, struct str *out);
+/* Stands for an aborted batch: the same producer and offsets, with one record
+ * that has no key and no value. The stored bytes would bypass a mask, and some
+ * clients stall at batches without records. out: in the arena. */
+MUST_USE enum err render_batch_placeholder(const struct batch_header *header,
+                                           struct arena *arena,
+                                           struct str *out);
 
 #endif

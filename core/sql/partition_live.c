@@ -14,6 +14,8 @@
 enum {
     LIVE_LOG_START, /* places in live_names */
     LIVE_HIGH_WATERMARK,
+    LIVE_STABLE_OFFSET,
+    LIVE_RECORDS_END,
     LIVE_BYTES,
     LIVE_NEWEST_AT,
     LIVE_LAST_READ_AT,
@@ -25,8 +27,8 @@ enum {
 };
 
 static const char *const live_names[LIVE_COLUMNS] = {
-    "log_start",    "high_watermark", "bytes",      "newest_at",
-    "last_read_at", "opened_end",     "lowest_read"};
+    "log_start", "high_watermark", "last_stable_offset", "records_end", "bytes",
+    "newest_at", "last_read_at",   "opened_end",         "lowest_read"};
 
 /* What live_cells of an unknown value hold. */
 #define LIVE_UNKNOWN INT64_MIN
@@ -60,6 +62,10 @@ struct partition_live {
     struct live_topic *last; /* rows of a topic come one after the other */
     struct map disks;        /* node id -> struct remote_disk, in disks_arena */
     struct arena disks_arena;
+    /* Asks again for topics whose records_end needs a look at the files. That
+     * costs the broker more, so only queries that use the column do it. */
+    struct partition_live *searching;
+    bool searches; /* this is such a one */
     size_t asked;
     bool has_all;
 };
@@ -158,14 +164,19 @@ static void live_row(void *arg, const struct jsontree *row)
     if (str_is_null(topic) || index < 0 || index >= LIVE_PARTITIONS_MAX) {
         return;
     }
+    if (cells[LIVE_STABLE_OFFSET] == LIVE_UNKNOWN) { /* an older broker */
+        cells[LIVE_STABLE_OFFSET] = cells[LIVE_HIGH_WATERMARK];
+        cells[LIVE_RECORDS_END] = cells[LIVE_HIGH_WATERMARK];
+    }
     of = live_add_topic(live, topic);
     if (!of->is_whole) {
         live_merge(live_add_partition(live, of, index), cells, row);
     }
 }
 
-/* The request for one topic, whose name may be anything that a query has. */
-static struct str live_request(struct arena *arena, struct str topic)
+/* The request for one topic, whose name may be anything that a query has; null:
+ * for all. */
+static struct str live_request(struct partition_live *live, struct str topic)
 {
     char *text = NULL;
     size_t bytes = 0;
@@ -173,11 +184,14 @@ static struct str live_request(struct arena *arena, struct str topic)
     struct str request;
 
     must(out != NULL);
-    fputs("{\"verb\":\"live.partitions\",\"topic\":", out);
-    jsonwrite_text(out, topic);
-    fputc('}', out);
+    fputs("{\"verb\":\"live.partitions\"", out);
+    if (!str_is_null(topic)) {
+        fputs(",\"topic\":", out);
+        jsonwrite_text(out, topic);
+    }
+    fputs(live->searches ? ",\"records_end\":true}" : "}", out);
     must(fclose(out) == 0);
-    request = arena_str(arena, str_sub(text, bytes));
+    request = arena_str(&live->arena, str_sub(text, bytes));
     free(text); /* open_memstream()'s */
     return request;
 }
@@ -192,13 +206,12 @@ static enum err live_ask(struct partition_live *live, struct str name,
 
     if (live->asked == LIVE_TOPICS_SINGLY) {
         live->has_all = true;
-        return source->ask(source->arg,
-                           STR_LIT("{\"verb\":\"live.partitions\"}"), live_row,
+        return source->ask(source->arg, live_request(live, STR_NULL), live_row,
                            live, why);
     }
     live->asked++;
-    err = source->ask(source->arg, live_request(&live->arena, name), live_row,
-                      live, why);
+    err =
+        source->ask(source->arg, live_request(live, name), live_row, live, why);
     topic = live_add_topic(live, name);
     topic->is_whole = true;
     return err;
@@ -221,6 +234,29 @@ static enum err live_find(struct partition_live *live, struct str name,
     return err;
 }
 
+/* *out: LIVE_UNKNOWN if the broker has not told it. */
+static enum err live_cell(struct partition_live *live, struct str name,
+                          int64_t index, size_t column, int64_t *out,
+                          struct why *why)
+{
+    struct live_topic *topic = NULL;
+    enum err err = live_find(live, name, &topic, why);
+
+    *out = !err && topic != NULL && index >= 0 && index < topic->count
+               ? topic->partitions[index].cells[column]
+               : LIVE_UNKNOWN;
+    if (err || column != LIVE_RECORDS_END || *out != LIVE_UNKNOWN ||
+        live->searches) {
+        return err;
+    }
+    if (live->searching == NULL) {
+        live->searching = MEM_NEW(struct partition_live);
+        live->searching->source = live->source;
+        live->searching->searches = true;
+    }
+    return live_cell(live->searching, name, index, column, out, why);
+}
+
 /* sqlite3_create_function()'s function */
 static void live_call(sqlite3_context *context, int count,
                       sqlite3_value **values)
@@ -229,21 +265,19 @@ static void live_call(sqlite3_context *context, int count,
     const unsigned char *text = sqlite3_value_text(values[0]);
     struct str name = str_sub(text, (size_t)sqlite3_value_bytes(values[0]));
     int64_t index = sqlite3_value_int64(values[1]);
-    struct live_topic *topic;
+    int64_t cell = LIVE_UNKNOWN;
     struct why why = {{0}};
 
     (void)count;
     if (text == NULL) {
         return; /* NULL */
     }
-    if (live_find(function->live, name, &topic, &why) != ERR_NONE) {
+    if (live_cell(function->live, name, index, function->column, &cell, &why)) {
         sqlite3_result_error(context, why.text, -1);
         return;
     }
-    if (topic != NULL && index >= 0 && index < topic->count &&
-        topic->partitions[index].cells[function->column] != LIVE_UNKNOWN) {
-        sqlite3_result_int64(context,
-                             topic->partitions[index].cells[function->column]);
+    if (cell != LIVE_UNKNOWN) {
+        sqlite3_result_int64(context, cell);
     }
 }
 
@@ -277,6 +311,7 @@ enum err partition_live_range(struct partition_live *live, struct str topic,
     p = &of->partitions[partition];
     out->log_start = MAX(p->cells[LIVE_LOG_START], -1);
     out->high_watermark = MAX(p->cells[LIVE_HIGH_WATERMARK], -1);
+    out->stable_offset = MAX(p->cells[LIVE_STABLE_OFFSET], -1);
     out->remote = p->is_remote ? live_disk(live, p->leader) : NULL;
     out->remote_id = p->is_remote ? p->leader : -1;
     return ERR_NONE;
@@ -302,6 +337,8 @@ struct partition_live *partition_live_open(struct sqlite3 *db,
 
 void partition_live_forget(struct partition_live *live)
 {
+    partition_live_close(live->searching);
+    live->searching = NULL;
     map_fini(&live->topics);
     arena_reset(&live->arena);
     live->topics = (struct map){0};

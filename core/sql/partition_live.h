@@ -1,11 +1,11 @@
 /* partition_live.h - SQL functions for what partitions are like now.
  *
  * live_high_watermark(topic, partition), live_log_start, live_bytes,
- * live_newest_at, live_last_read_at, live_opened_end and live_lowest_read give
- * the member of that name of the broker's row, or NULL where it has none. They
- * ask the broker when they are first called, so a query that does not need them
- * costs nothing: first for the one topic, and for all topics at once when a
- * query needs many. */
+ * live_last_stable_offset, live_records_end, live_newest_at, live_last_read_at,
+ * live_opened_end and live_lowest_read give the member of that name of the
+ * broker's row, or NULL where it has none. They ask the broker when they are
+ * first called, so a query that does not need them costs nothing: first for the
+ * one topic, and for all topics at once when a query needs many. */
 #ifndef SQL_PARTITION_LIVE_H
 #define SQL_PARTITION_LIVE_H
 
@@ -22,6 +22,7 @@ struct partition_live *partition_live_open(struct sqlite3 *db,
 struct partition_range {
     int64_t log_start;
     int64_t high_watermark; /* -1: no leader has answered for it */
+    int64_t stable_offset;  /* no transaction below it is open */
     /* The leader's disk, valid until partition_live_close(). NULL: the local
      * copy has all these records. */
     struct disk *remote;

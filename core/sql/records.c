@@ -149,7 +149,7 @@ static enum err records_enter(struct records_cursor *cursor,
                        cursor->topic, cursor->partition);
     }
     range.first = MAX(range.first, log->log_start);
-    range.last = MIN(range.last, log->high_watermark - 1);
+    range.last = MIN(range.last, log->stable_offset - 1);
     if (range.first > range.last || range.since > range.until) {
         return ERR_NONE;
     }

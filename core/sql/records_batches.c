@@ -6,6 +6,7 @@
  * its start. */
 #include "sql/records_batches.h"
 
+#include "aborts/aborted_set_core.h"
 #include "log/index.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -32,7 +33,6 @@ static void batches_close(struct records_batches *batches)
 void records_batches_fini(struct records_batches *batches)
 {
     batches_close(batches);
-    records_aborted_fini(&batches->aborted);
 }
 
 /* ---- where to begin ---- */
@@ -122,9 +122,12 @@ static enum err batches_open(struct records_batches *batches, struct why *why)
     struct records_folder *folder = batches->folder;
     uint64_t end = 0;
     int64_t base = 0;
-    enum err err =
-        records_folder_open(folder, batches->from, &batches->file, &base, why);
+    enum err err = records_folder_load_aborted(folder, batches->to, why);
 
+    if (!err) {
+        err = records_folder_open(folder, batches->from, &batches->file, &base,
+                                  why);
+    }
     if (err == ERR_NOT_FOUND) {
         return why_wrap(why, ERR_UNKNOWN_TOPIC_OR_PARTITION,
                         "the files are gone; was the topic deleted?");
@@ -138,10 +141,6 @@ static enum err batches_open(struct records_batches *batches, struct why *why)
     scan_init(&batches->scan, batches->file, 0, end);
     batches->scan.headers_only = true;
     batches->scan.skims = true;
-    if (!err && folder->has_aborted && batches->aborted.list == NULL) {
-        err = records_aborted_load(&batches->aborted, folder->disk,
-                                   folder->path, why);
-    }
     if (!err) {
         batches_seek(batches, base);
     }
@@ -236,7 +235,8 @@ static bool batches_wants(const struct records_batches *batches,
            batch_last_offset(batch) >= batches->from &&
            batch->max_timestamp >= batches->since &&
            (batch->attributes & BATCH_CONTROL) == 0 &&
-           !records_aborted_has(&batches->aborted, batch);
+           aborted_set_find(&batches->folder->aborted, batch->producer_id,
+                            batch->base_offset) == NULL;
 }
 
 /* The next batch of the open file, wanted or not. Errors: ERR_NOT_FOUND (the

@@ -7,7 +7,6 @@
 #define SQL_RECORDS_BATCHES_H
 
 #include "log/scan.h"
-#include "sql/records_aborted.h"
 #include "sql/records_folder.h"
 
 struct records_batches {
@@ -21,7 +20,6 @@ struct records_batches {
     int64_t opened_at; /* from, when the file was opened */
     int64_t
         low; /* the lowest offset that the next batch of the file may have */
-    struct records_aborted aborted;
     bool has_gap; /* no file has from, as far as one look can tell */
 };
 

@@ -1,9 +1,9 @@
 /* records_folder.c - the names of a partition's segments. */
 #include "sql/records_folder.h"
 
+#include "aborts/aborted_set.h"
 #include "base/mem.h"
 #include "log/names.h"
-#include "sql/records_aborted.h"
 #include <inttypes.h>
 
 /* Each time a file has gone, the folder is listed again: so often that only a
@@ -29,6 +29,7 @@ void records_folder_fini(struct records_folder *folder)
 {
     mem_free(folder->path);
     mem_free(folder->names);
+    aborted_list_fini(&folder->aborted);
     *folder = (struct records_folder){0};
 }
 
@@ -37,7 +38,7 @@ static void folder_name(void *arg, const char *name, bool is_folder)
     struct records_folder *folder = arg;
     struct records_name it = {0};
 
-    folder->has_aborted |= names_ends_with(name, RECORDS_ABORTED_SUFFIX);
+    folder->has_index |= aborted_set_reads(name);
     if (is_folder || (!names_parse(name, NAMES_LOG, &it.base) &&
                       !names_parse(name, NAMES_LOG NAMES_SWAP, &it.base))) {
         return;
@@ -56,6 +57,31 @@ enum err records_folder_list(struct records_folder *folder, struct why *why)
     folder->count = 0;
     folder->is_listed = true;
     return disk_list(folder->disk, folder->path, folder_name, folder, why);
+}
+
+enum err records_folder_load_aborted(struct records_folder *folder, int64_t end,
+                                     struct why *why)
+{
+    enum err err = ERR_NONE;
+
+    if (end <= folder->aborted_until) {
+        return ERR_NONE;
+    }
+    /* A list from the time of an earlier end may lack a new index. */
+    if (!folder->is_listed || folder->aborted_until > 0) {
+        err = records_folder_list(folder, why);
+    }
+    if (!err && folder->has_index) {
+        err =
+            aborted_set_load(folder->disk, folder->path, &folder->aborted, why);
+    }
+    if (err == ERR_CORRUPT) {
+        return why_wrap(why, ERR_DAMAGED,
+                        "could not tell which records were aborted; see "
+                        "`tidemark log check`");
+    }
+    folder->aborted_until = err ? 0 : end;
+    return err;
 }
 
 /* The name of the .log that has the offset, or else the first one. Few folders

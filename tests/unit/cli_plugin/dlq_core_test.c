@@ -19,7 +19,7 @@ static void the_stored_ledger_agrees_with_a_list_of_flags(void **state)
         dlq_ledger_read(&ledger, -1, STR_NULL);
         for (int step = 0; step < 30; step++) {
             struct dlq_range range;
-            int64_t waiting = 0;
+            struct dlq_range gap;
 
             random = random * 1664525U + 1013904223U;
             range.from = (random >> 8) % (OFFSETS - 7);
@@ -29,10 +29,9 @@ static void the_stored_ledger_agrees_with_a_list_of_flags(void **state)
                             dlq_ledger_write(&ledger, text));
             for (int64_t i = 0; i < OFFSETS; i++) {
                 done[i] |= i >= range.from && i < range.end;
-                waiting += !done[i];
-                assert_int_equal(dlq_ledger_count_waiting(
-                                     &ledger, (struct dlq_range){0, i + 1}),
-                                 waiting);
+                assert_int_equal(dlq_ledger_find_gap(
+                                     &ledger, (struct dlq_range){i, i + 1}, &gap),
+                                 !done[i]);
             }
         }
     }

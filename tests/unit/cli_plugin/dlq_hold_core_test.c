@@ -28,6 +28,19 @@ static void compaction_counts_after_the_retention_of_tombstones(void **state)
     assert_false(is_held(&log, AT_MS + DELETE_RETENTION_MS, true));
 }
 
+static void markers_and_aborted_records_are_not_compacted_ones(void **state)
+{
+    struct dlq_log log = {0};
+
+    (void)state;
+    dlq_log_note(&log, 5, AT_MS, false);
+    dlq_log_note_hidden(&log, 6, 9, AT_MS);
+    dlq_log_end(&log, 9);
+    assert_false(is_held(&log, AT_MS + DELETE_RETENTION_MS, false));
+    dlq_log_note_hidden(&log, 10, 11, AT_MS);
+    assert_true(is_held(&log, AT_MS + DELETE_RETENTION_MS, false));
+}
+
 static void a_start_behind_the_letter_counts_at_once(void **state)
 {
     struct dlq_log log = {.start = 5};
@@ -44,6 +57,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(compaction_counts_after_the_retention_of_tombstones),
+        cmocka_unit_test(markers_and_aborted_records_are_not_compacted_ones),
         cmocka_unit_test(a_start_behind_the_letter_counts_at_once),
     };
 

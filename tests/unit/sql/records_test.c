@@ -253,58 +253,6 @@ static void records_name_damage_and_the_way_past_it(void **state)
     }
 }
 
-/* ---- transactions, as Kafka leaves them ---- */
-
-static struct str transactional(struct world *world, int64_t producer_id)
-{
-    struct batch_options options = BATCH_OPTIONS;
-    struct batch_builder builder;
-    struct str batch;
-
-    options.attributes = BATCH_TRANSACTIONAL;
-    options.producer_id = producer_id;
-    options.producer_epoch = 0;
-    options.base_sequence = 0;
-    batch_builder_init(&builder, &world->one.arena, &options, 256);
-    batch_builder_add(&builder, &(struct batch_record){.value = STR_LIT("v")});
-    assert_int_equal(batch_builder_finish(&builder, &batch), ERR_NONE);
-    return batch;
-}
-
-static void records_leave_markers_and_aborted_ones_out(void **state)
-{
-    struct batch_options options = BATCH_OPTIONS;
-    struct control_marker marker = {.type = CONTROL_ABORT};
-    uint8_t entry[34] = {0};
-    struct iovec part = {entry, sizeof(entry)};
-    struct file *file = NULL;
-    struct world *world = MEM_NEW(struct world);
-
-    world_open(world, 1);
-    one_open(&world->one, false);
-    (void)world_append(world, transactional(world, 1));
-    (void)world_append(world, transactional(world, 2));
-    options.producer_id = 1;
-    options.producer_epoch = 0;
-    (void)world_append(world,
-                       batch_control(&world->one.arena, &options, &marker));
-    world_show(world);
-    assert_string_equal(world_ask(world, "select offset" FROM_ORDERS), "0\n1");
-
-    bytes_put_i64(entry + 2, 1);  /* producer */
-    bytes_put_i64(entry + 10, 0); /* first offset */
-    bytes_put_i64(entry + 18, 2); /* last offset */
-    assert_int_equal(file_open(world->one.disk,
-                               ONE_FOLDER "/00000000000000000000.txnindex",
-                               FILE_WRITE, &file, NULL),
-                     ERR_NONE);
-    assert_int_equal(file_write(file, 0, &part, 1, NULL), ERR_NONE);
-    file_close(file);
-    assert_string_equal(world_ask(world, "select offset" FROM_ORDERS), "1");
-    world_close(world);
-    mem_free(world);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -314,7 +262,6 @@ int main(void)
         cmocka_unit_test(records_say_what_a_query_lacks),
         cmocka_unit_test(records_end_at_the_high_watermark),
         cmocka_unit_test(records_name_damage_and_the_way_past_it),
-        cmocka_unit_test(records_leave_markers_and_aborted_ones_out),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

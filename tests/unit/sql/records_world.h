@@ -4,6 +4,7 @@
 #define UNIT_SQL_RECORDS_WORLD_H
 
 #include "inspect/dump.h"
+#include "log/log_txn.h"
 #include "sql/records_time.h"
 #include "unit/log/one_log.h"
 #include <sqlite3.h>
@@ -19,6 +20,7 @@ struct world {
     struct one_log one; /* orders-3; the partitions before it are empty */
     int64_t log_start;
     int64_t high_watermark;
+    int64_t unstable; /* offsets from the last stable one to the log's end */
     int asked;
     sqlite3 *db;
     struct sql_source source;
@@ -43,9 +45,10 @@ static inline enum err world_answer(void *arg, struct str request,
         struct str text = arena_printf(
             &arena,
             "{\"topic\":\"orders\",\"partition\":%d,\"log_start\":%lld,"
-            "\"high_watermark\":%lld}",
+            "\"high_watermark\":%lld,\"last_stable_offset\":%lld}",
             i, i < 3 ? 0 : (long long)world->log_start,
-            i < 3 ? 0 : (long long)world->high_watermark);
+            i < 3 ? 0 : (long long)world->high_watermark,
+            i < 3 ? 0 : (long long)(world->high_watermark - world->unstable));
 
         assert_int_equal(jsontree_parse(text, &arena, &tree, why), ERR_NONE);
         row(row_arg, tree);
@@ -125,6 +128,7 @@ static inline void world_show(struct world *world)
     one_show(&world->one);
     world->log_start = log_start_offset(world->one.log);
     world->high_watermark = log_end_offset(world->one.log);
+    world->unstable = world->high_watermark - log_stable_end(world->one.log);
     partition_live_forget(world->options.partitions);
     world->count = 0;
     assert_int_equal(

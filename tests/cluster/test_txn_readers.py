@@ -1,0 +1,31 @@
+"""Committed readers on brokers that do not lead, and after a failover."""
+import txn
+from cluster import until
+from test_commands import QUICK, place, rows, sql
+
+
+def test_every_broker_hides_aborted_and_open_records(new_cluster):
+    cluster = new_cluster(**QUICK).start()
+    outside = cluster.controller()
+    leader, follower = cluster.others(outside)
+    place(cluster, "t", [leader.id, follower.id])
+    query = "select value from records where topic = 't'"
+    with txn.Producer(outside.bootstrap, "id", timeout_ms=600_000).init() as p:
+        p.send("t", b"yes").commit()
+        p.send("t", b"no").abort().await_markers()
+        outside.call("OffsetCommit", 7, GroupId="g", Topics=[{
+            "Name": "t", "Partitions": [
+                {"PartitionIndex": 0, "CommittedOffset": 1}]}])
+        for node in cluster:
+            until("the lag is 0", lambda node=node: sql(
+                node, "select lag from lag") == [(0,)])
+        p.send("t", b"open")
+        for node in cluster:
+            assert sql(node, query) == [("yes",)]
+    leader.stop()
+    until("the follower leads", lambda: sql(
+        follower, "select leader, high_watermark from partitions"
+        " where topic = 't'") == [(follower.id, 5)])
+    assert [r["value"] for r in rows(follower, "consume", "t", "--to", "end")
+            ] == ["yes"]
+    assert sql(follower, query) == [("yes",)]
