@@ -308,6 +308,24 @@ static void broker_open_admin(struct server *server)
     }
 }
 
+static void broker_open_txn(struct server *server)
+{
+    const struct settings *settings = server->settings;
+
+    server->txn = txn_open(&(struct txn_options){
+        .controller = server->controller,
+        .coordinator = server->coordinator,
+        .link = server->txn_link,
+        .limits = {
+            .ids = settings->limits.transactional_ids,
+            .timeout_ms_max = settings->coordinator.transaction_timeout_ms_max,
+            .id_expiry_ms = settings->coordinator.transactional_id_expiry_ms,
+            .id_bytes = settings->limits.transactional_id_bytes,
+            .partitions = settings->limits.transaction_partitions,
+            .offsets = settings->limits.transaction_offsets,
+            .requests = settings->limits.transaction_requests}});
+}
+
 /* The metadata is there, the logs are open. */
 static void broker_metadata_ready(void *arg,
                                   const struct controller_report *report)
@@ -337,6 +355,7 @@ static void broker_metadata_ready(void *arg,
         txn_link_open(server->controller, server->replica_manager);
     broker_tell_old_partitions(server);
     server->coordinator = coordinator_open(&options);
+    broker_open_txn(server);
     server->plugin_errors = plugin_errors_open(server->controller);
     server->plugins = plugin_manager_open(&(struct plugin_manager_options){
         .controller = server->controller,

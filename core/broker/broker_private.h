@@ -20,6 +20,7 @@
 #include "replica/replica_manager.h"
 #include "scrub/scrub.h"
 #include "route/route.h"
+#include "txn/txn.h"
 
 #include <time.h>
 
@@ -46,6 +47,7 @@ struct server {
     struct controller_task *auto_balance;
     struct scrub *scrub;
     struct coordinator *coordinator;
+    struct txn *txn;
     struct plugin_manager *plugins;
     struct plugin_errors *plugin_errors;
     struct route *route;

@@ -111,11 +111,16 @@ static void broker_coordinator_closed(void *arg)
     reload_close(server->reload, broker_reload_closed, server);
 }
 
-static void broker_scrub_closed(void *arg)
+static void broker_txn_closed(void *arg)
 {
     struct server *server = arg;
 
     coordinator_close(server->coordinator, broker_coordinator_closed, server);
+}
+
+static void broker_scrub_closed(void *arg)
+{
+    txn_close(((struct server *)arg)->txn, broker_txn_closed, arg);
 }
 
 static void broker_admin_closed(void *arg)
@@ -145,6 +150,7 @@ static void broker_net_closed(void *arg)
 void broker_stop_clients(struct server *server)
 {
     admin_http_stop(server->http);
+    txn_stop(server->txn);
     coordinator_stop(server->coordinator);
     net_close(server->net, STOP_GRACE_MS, broker_net_closed, server);
 }
