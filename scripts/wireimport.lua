@@ -228,7 +228,9 @@ local function import_api(path)
     if not ("," .. listeners .. ","):find(",broker,", 1, true) then
         return
     end
-    local range = served(request.releases)
+    -- Later versions of AddPartitionsToTxn are for Kafka's own brokers.
+    local range = name == "AddPartitionsToTxn" and "0-3"
+        or served(request.releases)
     local all = joined(request.head:match("versions=(%S+)"),
         request.head:match("legacy=(%S+)"))
     local head = ("api %s %s versions=%s served=%s%s flexible=%s"):format(

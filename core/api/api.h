@@ -32,6 +32,7 @@ struct route;
 struct sessions;
 struct settings;
 struct throttle;
+struct txn;
 
 /* What handlers need of the broker; made by broker/, constant while it runs. */
 struct api_options {
@@ -39,6 +40,7 @@ struct api_options {
     struct controller *controller;
     struct replicas *replicas;
     struct coordinator *coordinator;
+    struct txn *txn;
     struct route *route; /* of records that plugins distribute */
     int32_t node_id;
     const char *log_folder; /* of the partitions' folders; absolute */
@@ -65,7 +67,7 @@ struct api_options {
     /* Of this broker, sorted by name; see configs.h. */
     const struct api_setting *broker_settings;
     size_t broker_settings_count;
-    uint32_t producer_id_block;    /* ids that one command sets aside */
+    uint32_t producer_id_block; /* ids that one command sets aside */
     /* Read only inside api_open(). NULL: no token is accepted. */
     const struct issuer_options *oauth;
     int64_t reauth_ms;             /* a login lasts so long; 0: for ever */

@@ -6,7 +6,7 @@
  * listed is what dispatch.c serves, nothing else; Produce is listed from 0,
  * because librdkafka turns compression off without it, and 0-2 are closed.
  *
- * Source: KIP-35, KIP-511, KIP-584. */
+ * Source: KIP-35, KIP-511, KIP-584, KIP-890. */
 #include "api/dispatch.h"
 #include "cluster/features_core.h"
 #include "wire/api_versions.h"
@@ -52,32 +52,45 @@ static void api_versions_list(struct api_request *r, int16_t only_key,
     }
 }
 
-/* Clients act only on features whose names they know. The level never falls,
- * so it serves as the epoch too. */
-static void api_versions_add_level(struct api_request *r,
-                                   struct api_versions_response *response)
+/* level: the finalized one. */
+static void api_versions_add_feature(const struct api_request *r,
+                                     struct api_versions_response *response,
+                                     struct str name, int16_t min, int16_t max,
+                                     int16_t level)
 {
-    const struct str name = STR_LIT("tidemark.level");
-    const struct image *image = controller_image(r->api->options.controller);
-    int16_t level = (int16_t)image->feature_level;
-
-    response->supported_features =
-        ARENA_NEW(r->arena, struct api_versions_response_supported_feature);
-    response->supported_features[0] =
-        (struct api_versions_response_supported_feature){
-            .name = name,
-            .min_version = FEATURES_FIRST_LEVEL,
-            .max_version = STATE_SCHEMA_VERSION};
-    response->supported_features_count = 1;
-    response->finalized_features =
-        ARENA_NEW(r->arena, struct api_versions_response_finalized_feature);
-    response->finalized_features[0] =
+    /* Java clients that know only version 3 throw at a range from 0. */
+    if (min > 0 || r->version >= 4) {
+        response->supported_features[response->supported_features_count++] =
+            (struct api_versions_response_supported_feature){
+                .name = name, .min_version = min, .max_version = max};
+    }
+    response->finalized_features[response->finalized_features_count++] =
         (struct api_versions_response_finalized_feature){
             .name = name,
             .min_version_level = level,
             .max_version_level = level};
-    response->finalized_features_count = 1;
+}
+
+/* Clients act only on features whose names they know. The level never falls,
+ * so it serves as the epoch too. */
+static void api_versions_add_features(struct api_request *r,
+                                      struct api_versions_response *response)
+{
+    enum { FEATURES_MAX = 2, TRANSACTION_VERSION = 2 };
+    const struct image *image = controller_image(r->api->options.controller);
+    int16_t level = (int16_t)image->feature_level;
+
+    response->supported_features = arena_array(
+        r->arena, FEATURES_MAX, sizeof(*response->supported_features));
+    response->finalized_features = arena_array(
+        r->arena, FEATURES_MAX, sizeof(*response->finalized_features));
     response->finalized_features_epoch = level;
+    api_versions_add_feature(r, response, STR_LIT("tidemark.level"),
+                             FEATURES_FIRST_LEVEL, STATE_SCHEMA_VERSION, level);
+    if (level >= STATE_SCHEMA_OF_FEATURES) {
+        api_versions_add_feature(r, response, STR_LIT("transaction.version"), 0,
+                                 TRANSACTION_VERSION, TRANSACTION_VERSION);
+    }
 }
 
 /* "librdkafka", "confluent-kafka-python", "node-rdkafka" and others. Old
@@ -152,7 +165,7 @@ void handle_api_versions(struct api_request *r)
                                   body.client_software_version);
             }
             api_versions_list(r, -1, &response);
-            api_versions_add_level(r, &response);
+            api_versions_add_features(r, &response);
         }
     }
     w = api_answer_begin(r, 256);

@@ -36,6 +36,14 @@ void ask_authorize_topics(struct api_request *r, struct committed_topic *topics,
     }
 }
 
+int16_t ask_commit_code(const struct committed_topic *topic, int32_t at,
+                        enum err err)
+{
+    return err_wire(topic->denied != ERR_NONE ? topic->denied
+                    : err != ERR_NONE         ? err
+                                              : topic->partitions[at].err);
+}
+
 static void ask_gone(struct request *request)
 {
     struct api_request *r = request->context;

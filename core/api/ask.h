@@ -16,6 +16,10 @@ MUST_USE bool ask_authorize(struct api_request *r, struct coordinator_ask *ask);
 /* Checks the request's right on each topic, and sets its `denied`. */
 void ask_authorize_topics(struct api_request *r, struct committed_topic *topics,
                           int32_t count);
+/* The error code of a commit's partition, by its place in the topic. err: of
+ * the whole commit. */
+int16_t ask_commit_code(const struct committed_topic *topic, int32_t at,
+                        enum err err);
 /* The answer may be long in coming: a connection that goes away meanwhile does
  * not wait for it. Before the question is put; ask: in the request's arena. */
 void ask_may_park(struct api_request *r, struct coordinator_ask *ask);

@@ -1,8 +1,8 @@
 /* describe_producers.c - the DescribeProducers request (api key 61).
  *
- * Each partition's loop is asked for the idempotent producers that its log
- * knows (a call), all at the same time. A partition that is named twice is
- * answered once.
+ * Each partition's loop is asked for the producers that its log knows, with
+ * their open transactions (a call), all at the same time. A partition that is
+ * named twice is answered once.
  *
  * Source: KIP-664. */
 #include "api/dispatch.h"

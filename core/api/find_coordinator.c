@@ -1,9 +1,9 @@
 /* find_coordinator.c - the FindCoordinator request (api key 10).
  *
- * The controller coordinates all groups. Transactional ids are refused: there
- * are no transactions.
+ * The controller coordinates all groups and all transactional ids.
  *
  * Source: KIP-98 (types), KIP-699 (many keys). */
+#include "api/ask_txn.h"
 #include "api/dispatch.h"
 #include "wire/find_coordinator.h"
 
@@ -18,13 +18,13 @@ static enum err find_coordinator_no_transactions(const struct api_request *r)
                : ERR_UNSUPPORTED_VERSION;
 }
 
-/* NULL while no broker coordinates the group: the state names a controller that
+/* NULL while no broker coordinates the key: the state names a controller that
  * has gone until its successor has stored a command. */
-static const struct broker *
-find_coordinator_of_group(const struct api_request *r, struct str group_id)
+static const struct broker *find_coordinator_broker(const struct api_request *r,
+                                                    struct str key)
 {
     const struct image *image = controller_image(r->api->options.controller);
-    int32_t id = image->coordinators[coordinator_slot(group_id)].broker_id;
+    int32_t id = image->coordinators[coordinator_slot(key)].broker_id;
 
     return id == image->controller_id ? brokers_find(image->brokers, id) : NULL;
 }
@@ -49,12 +49,12 @@ find_coordinator_of(struct api_request *r, int8_t type, struct str key,
     if (out->error_code != 0) {
         return;
     }
-    if (type == COORDINATOR_GROUP) {
-        broker = find_coordinator_of_group(r, key);
-    } else if (type == COORDINATOR_TRANSACTION) {
+    if (type == COORDINATOR_TRANSACTION && !ask_txn_is_available(r)) {
         err = find_coordinator_no_transactions(r);
-        text = "this broker does not support transactions yet: remove "
-               "transactional.id from the producer's settings";
+        text = "this cluster does not support transactions until all its "
+               "brokers are upgraded: see `tidemark cluster status`";
+    } else if (type == COORDINATOR_GROUP || type == COORDINATOR_TRANSACTION) {
+        broker = find_coordinator_broker(r, key);
     } else {
         err = ERR_INVALID_REQUEST; /* share groups: not in this version */
     }

@@ -2,10 +2,13 @@
  *
  * An idempotent producer gets an id that nobody had, with epoch 0; one that
  * brings its id along (KIP-360, after a lost batch) gets a new one as well: a
- * fresh id fences nothing and needs nothing to be remembered. Transactional ids
- * are refused: this version has no transactions.
+ * fresh id fences nothing and needs nothing to be remembered.
  *
- * Source: KIP-98, KIP-360. */
+ * A transactional id keeps its producer id. Its coordinator raises the epoch,
+ * which fences earlier producers, and aborts their open transaction.
+ *
+ * Source: KIP-98, KIP-360, KIP-588. */
+#include "api/ask_txn.h"
 #include "api/dispatch.h"
 #include "api/producer_ids.h"
 #include "wire/init_producer_id.h"
@@ -13,17 +16,18 @@
 struct init_producer_id {
     struct api_request *r;
     struct producer_ids_take take;
+    struct txn_ask ask;
 };
 
 static void init_producer_id_answer(struct api_request *r, enum err err,
-                                    int64_t producer_id)
+                                    struct txn_producer given)
 {
     struct init_producer_id_response response;
 
     init_producer_id_response_init(&response);
-    response.error_code = err_wire(err);
-    response.producer_id = producer_id;
-    response.producer_epoch = err == ERR_NONE ? 0 : -1;
+    response.error_code = ask_txn_code(r, err, 4);
+    response.producer_id = err == ERR_NONE ? given.id : -1;
+    response.producer_epoch = (int16_t)(err == ERR_NONE ? given.epoch : -1);
     init_producer_id_response_encode(api_answer_begin(r, 32), r->version,
                                      &response);
     api_answer_end(r);
@@ -41,22 +45,27 @@ static void init_producer_id_taken(struct producer_ids_take *take)
     init_producer_id_answer(
         init->r,
         take->err == ERR_NONE ? ERR_NONE : ERR_COORDINATOR_LOAD_IN_PROGRESS,
-        take->producer_id);
+        (struct txn_producer){.id = take->producer_id, .epoch = 0});
 }
 
-/* Source: KIP-360. */
-static enum err
-init_producer_id_check(const struct init_producer_id_request *in)
+static void init_producer_id_asked(struct txn_ask *ask)
 {
-    if (!str_is_null(in->transactional_id)) {
-        return in->transactional_id.len == 0
-                   ? ERR_INVALID_REQUEST
-                   : ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-    }
-    if ((in->producer_id == -1) != (in->producer_epoch == -1)) {
-        return ERR_INVALID_REQUEST;
-    }
-    return ERR_NONE;
+    init_producer_id_answer(container_of(ask, struct init_producer_id, ask)->r,
+                            ask->request.err, ask->request.given);
+}
+
+static enum err
+init_producer_id_check(struct api_request *r,
+                       const struct init_producer_id_request *in)
+{
+    enum err err = str_is_null(in->transactional_id)
+                       ? authorize_idempotence(r)
+                       : ask_txn_check_id(r, in->transactional_id);
+
+    return err == ERR_NONE &&
+                   (in->producer_id == -1) != (in->producer_epoch == -1)
+               ? ERR_INVALID_REQUEST
+               : err;
 }
 
 void handle_init_producer_id(struct api_request *r)
@@ -71,18 +80,20 @@ void handle_init_producer_id(struct api_request *r)
     if (!api_decoded(r)) {
         return;
     }
-    err = str_is_null(body.transactional_id)
-              ? authorize_idempotence(r)
-              : authorize(r, ACL_TRANSACTIONAL_ID, body.transactional_id, NULL);
-    if (err == ERR_NONE) {
-        err = init_producer_id_check(&body);
-    }
-    if (err != ERR_NONE) {
-        init_producer_id_answer(r, err, -1);
-        return;
-    }
     init->r = r;
-    init->take.ids = r->api->producer_ids;
-    init->take.done = init_producer_id_taken;
-    producer_ids_take(&init->take);
+    err = init_producer_id_check(r, &body);
+    if (err != ERR_NONE) {
+        init_producer_id_answer(r, err, TXN_NO_PRODUCER);
+    } else if (str_is_null(body.transactional_id)) {
+        init->take.ids = r->api->producer_ids;
+        init->take.done = init_producer_id_taken;
+        producer_ids_take(&init->take);
+    } else {
+        init->ask = ask_txn_make(
+            r, TXN_INIT, body.transactional_id,
+            (struct txn_producer){body.producer_id, body.producer_epoch},
+            init_producer_id_asked);
+        init->ask.request.timeout_ms = body.transaction_timeout_ms;
+        txn_ask(&init->ask);
+    }
 }

@@ -37,10 +37,7 @@ static void offset_commit_done(struct coordinator_ask *ask)
                                       sizeof(*out->partitions));
         for (int32_t j = 0; j < topic->partitions_count; j++) {
             out->partitions[j].partition_index = topic->partitions[j].index;
-            out->partitions[j].error_code =
-                err_wire(topic->denied != ERR_NONE ? topic->denied
-                         : ask->err != ERR_NONE    ? ask->err
-                                                   : topic->partitions[j].err);
+            out->partitions[j].error_code = ask_commit_code(topic, j, ask->err);
         }
     }
     offset_commit_response_encode(api_answer_begin(c->r, 256), c->r->version,

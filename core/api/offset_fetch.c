@@ -1,8 +1,8 @@
 /* offset_fetch.c - the OffsetFetch request (api key 9).
  *
  * One group until version 7, many from version 8 on; topics by name until 9, by
- * id from 10 on; null topics are all that the group has committed. There are no
- * transactions, so whatever is committed is stable.
+ * id from 10 on; null topics are all that the group has committed. With
+ * RequireStable, an offset that a transaction may still change is an error.
  *
  * Source: KIP-88 (all topics), KIP-447 (stable), KIP-709 (many groups),
  * KIP-848. */
@@ -194,6 +194,7 @@ void handle_offset_fetch(struct api_request *r)
     }
     f->r = r;
     f->fetch.ask = ask_make(r, STR_NULL, offset_fetch_done);
+    f->fetch.require_stable = body.require_stable;
     f->fetch.groups_count = r->version < 8 ? 1 : MAX(body.groups_count, 0);
     f->fetch.groups = arena_array(r->arena, (size_t)f->fetch.groups_count,
                                   sizeof(*f->fetch.groups));

@@ -10,7 +10,8 @@
 #include "base/arena.h"
 #include "base/str.h"
 
-/* Of a pattern in bytes, and of its program once repetitions are spelled out. */
+/* Of a pattern in bytes, and of its program once repetitions are spelled out.
+ */
 enum { REGEX_SIZE_MAX = 1024 };
 
 struct regex;

@@ -221,6 +221,7 @@ static void broker_open_api(struct server *server)
         .controller = server->controller,
         .replicas = server->replicas,
         .coordinator = server->coordinator,
+        .txn = server->txn,
         .route = server->route,
         .node_id = settings->node.id,
         .log_folder = running.log_folder,

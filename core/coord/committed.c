@@ -18,6 +18,7 @@
 #include "base/trace.h"
 #include "coord/committed_steps.h"
 #include "coord/coordinator_private.h"
+#include "coord/pending.h"
 #include "coord/reset_core.h"
 
 /* Of an offset in a command, beside its metadata; of a topic; of a commit; of a
@@ -611,6 +612,38 @@ static void committed_fetch_all(struct committed_fetch *fetch,
     }
 }
 
+/* Replaces the offsets that a transaction may still change with an error. */
+static void committed_hide_pending(struct committed_fetch *fetch)
+{
+    struct coordinator *coordinator = fetch->ask.coordinator;
+    const struct state *state = committed_state(coordinator);
+    struct pending pending;
+
+    pending_init(&pending, state, &coordinator->committed);
+    for (int32_t i = 0; i < fetch->groups_count; i++) {
+        struct committed_group *group = &fetch->groups[i];
+
+        for (int32_t j = 0; group->err == ERR_NONE && j < group->topics_count;
+             j++) {
+            struct committed_topic *named = &group->topics[j];
+            const struct topic *topic = committed_find_topic(state, named);
+
+            for (int32_t k = 0; topic != NULL && k < named->partitions_count;
+                 k++) {
+                struct committed_partition *out = &named->partitions[k];
+                struct txn_partition partition = {topic->id, out->index};
+
+                if (out->err == ERR_NONE &&
+                    pending_has(&pending, group->group_id, partition)) {
+                    (void)committed_read(fetch, NULL, out);
+                    out->err = ERR_UNSTABLE_OFFSET_COMMIT;
+                }
+            }
+        }
+    }
+    pending_fini(&pending);
+}
+
 static void committed_fetch_answer(struct controller_barrier *barrier)
 {
     struct committed_fetch *fetch =
@@ -635,6 +668,9 @@ static void committed_fetch_answer(struct controller_barrier *barrier)
         } else {
             committed_fetch_named(fetch, group);
         }
+    }
+    if (fetch->require_stable) {
+        committed_hide_pending(fetch);
     }
     coordinator_ask_answer(ask, ERR_NONE);
 }

@@ -232,6 +232,7 @@ static const struct stored_group *expiry_find_empty(const struct expiry *expiry)
         if (group->members_count == 0 &&
             map_find(&coordinator->groups, group->group_id) == NULL &&
             offsets_find_group(&state->offsets, group->group_id) == NULL &&
+            !transactions_has_group(&state->transactions, group->group_id) &&
             !committed_awaits(&coordinator->committed, group->group_id)) {
             return group;
         }

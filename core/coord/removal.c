@@ -29,7 +29,8 @@ static bool removal_knows(const struct coordinator *coordinator,
 
     return map_find(&coordinator->groups, group_id) != NULL ||
            groups_find(&state->groups, group_id) != NULL ||
-           offsets_find_group(&state->offsets, group_id) != NULL;
+           offsets_find_group(&state->offsets, group_id) != NULL ||
+           transactions_has_group(&state->transactions, group_id);
 }
 
 static void removal_step_home(struct removal_groups *removal)

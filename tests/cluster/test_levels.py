@@ -6,6 +6,7 @@ import subprocess
 from clients import java
 from cluster import until
 from test_commands import status
+from wire import Connection
 
 LIMIT = "cluster.max_feature_level"
 
@@ -27,6 +28,23 @@ def wait_holds(node, wanted):
     """Until the status gives exactly these reasons, by broker."""
     until(f"the level is held by {wanted}", lambda: wanted == {
         row["broker"]: row["reason"] for row in status(node)["level_hold"]})
+
+
+def check_transactions_are_refused(node):
+    """Each client must give up at once. librdkafka would search on after any
+    error but the one for missing rights."""
+    with Connection(node.bootstrap) as raw:
+        for name, error in ("apache-kafka-java", 35), ("librdkafka", 53):
+            raw.call("ApiVersions", 3, ClientSoftwareName=name,
+                     ClientSoftwareVersion="1")
+            found = raw.call("FindCoordinator", 3, KeyType=1, Key="t")
+            assert (found["ErrorCode"], found["NodeId"]) == (error, -1)
+            assert "until all its brokers are upgraded" in found["ErrorMessage"]
+        assert raw.call("InitProducerId", 4, TransactionalId="t",
+                        TransactionTimeoutMs=1000)["ErrorCode"] == 53
+        assert raw.call("EndTxn", 5, TransactionalId="t")["ErrorCode"] == 53
+        listed = raw.call("ListTransactions", 0)
+        assert (listed["ErrorCode"], listed["TransactionStates"]) == (0, [])
 
 
 def test_a_new_cluster_serves_at_the_highest_level(cluster):
@@ -56,6 +74,8 @@ def test_a_setting_or_a_broker_that_is_down_holds_the_level(new_cluster):
     assert re.search(
         r"Feature: tidemark.level\s+SupportedMinVersion: 7\s+"
         r"SupportedMaxVersion: 8\s+FinalizedVersionLevel: 7\s", described)
+    assert "transaction.version" not in described
+    check_transactions_are_refused(one)
 
     # Broker 2 has announced level 8, but it may return with any program.
     two.kill()

@@ -17,8 +17,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     }
     re = regex_compile(str_sub(data, (size_t)(end - data)), &arena);
     if (re != NULL) {
-        (void)regex_matches(
-            re, str_sub(end + 1, bytes - (size_t)(end + 1 - data)));
+        (void)regex_matches(re,
+                            str_sub(end + 1, bytes - (size_t)(end + 1 - data)));
     }
     arena_reset(&arena);
     return 0;

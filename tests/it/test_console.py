@@ -7,6 +7,7 @@ import time
 import pytest
 
 import clients
+import txn
 from calls import append
 from clients import java
 from records import batch
@@ -24,6 +25,7 @@ SCRIPTS = {
     "ConsumerPerformance": "kafka-consumer-perf-test",
     "DeleteRecordsCommand": "kafka-delete-records",
     "DumpLogSegments": "kafka-dump-log",
+    "FeatureCommand": "kafka-features",
     "GetOffsetShell": "kafka-get-offsets",
     "LeaderElectionCommand": "kafka-leader-election",
     "LogDirsCommand": "kafka-log-dirs",
@@ -258,3 +260,36 @@ def test_performance_is_measured(bootstrap, topic, create):
                      "describe-producers", "--topic", topic, "--partition", 0)
     assert [row.split()[1:4] for row in producers.splitlines()[1:]] == [
         ["0", "-1", "999"]]
+
+
+@pytest.mark.slow
+def test_kafka_transactions_shows_an_open_transaction(bootstrap, topic, create):
+    def rows(*args):
+        return [row.split() for row in tool(
+            "TransactionsCommand", "--bootstrap-server", bootstrap,
+            *args).splitlines()[1:]]
+
+    create(topic, 2)
+    with txn.Producer(bootstrap, topic, timeout_ms=900000) as p:
+        p.init().send(topic, b"a", b"b", partition=1)
+        (name, node, producer, state), = rows(
+            "list", "--transactional-id-pattern", f".*{topic[-8:]}")
+        assert (name, producer, state) == (topic, str(p.id), "Ongoing")
+        row, = rows("describe", "--transactional-id", topic)
+        assert row[:6] + row[8:] == [
+            node, topic, producer, "0", "Ongoing", "900000", f"{topic}-1"]
+        row, = rows("describe-producers", "--topic", topic, "--partition", 1)
+        assert row[:4] + row[5:] == [producer, "0", "-1", "1", "0"]
+        assert rows("find-hanging", "--topic", topic,
+                    "--max-transaction-timeout", 0) == []
+        assert rows("forceTerminateTransaction", "--transactionalId",
+                    topic) == []
+        assert p.settled(p.end_txn, True) == txn.PRODUCER_FENCED
+
+
+@pytest.mark.slow
+def test_kafka_features_shows_the_version_of_transactions(bootstrap):
+    assert re.search(
+        r"Feature: transaction.version\s+SupportedMinVersion: 0\s+"
+        r"SupportedMaxVersion: 2\s+FinalizedVersionLevel: 2\s",
+        tool("FeatureCommand", "--bootstrap-server", bootstrap, "describe"))

@@ -8,7 +8,6 @@ from wire import Connection
 
 ILLEGAL_GENERATION, INCONSISTENT, UNKNOWN_MEMBER, SESSION = 22, 23, 25, 26
 REBALANCE, UNKNOWN_TOPIC, MEMBER_ID_REQUIRED, FENCED = 27, 3, 79, 82
-UNSUPPORTED, NOT_AUTHORIZED = 35, 53
 PROTOCOLS = [{"Name": "range", "Metadata": b"hello"}]
 
 
@@ -222,20 +221,3 @@ def test_the_coordinator_is_a_broker(version, raw, topic):
     nodes = {(b["NodeId"], b["Host"], b["Port"])
              for b in raw.call("Metadata", 9, Topics=[])["Brokers"]}
     assert (found["NodeId"], found["Host"], found["Port"]) in nodes
-
-
-@pytest.mark.ours  # Apache Kafka has transactions
-@pytest.mark.parametrize("version", range(1, 7))
-@pytest.mark.parametrize("name,error", [
-    ("apache-kafka-java", UNSUPPORTED), ("librdkafka", NOT_AUTHORIZED),
-    ("confluent-kafka-go", NOT_AUTHORIZED)])
-def test_a_transactional_id_is_told_what_is_missing(
-        version, name, error, raw, topic):
-    """librdkafka would search on after another error."""
-    raw.call("ApiVersions", 3, ClientSoftwareName=name,
-             ClientSoftwareVersion="1")
-    values = {"Key": topic} if version < 4 else {"CoordinatorKeys": [topic]}
-    answer = raw.call("FindCoordinator", version, KeyType=1, **values)
-    found = answer if version < 4 else answer["Coordinators"][0]
-    assert (found["ErrorCode"], found["NodeId"]) == (error, -1)
-    assert "does not support transactions" in found["ErrorMessage"]

@@ -19,9 +19,8 @@ from records import batch
 from wire import Connection
 
 UNKNOWN, CORRUPT, UNKNOWN_TOPIC, TOO_LARGE, BAD_ACKS = -1, 2, 3, 10, 21
-INVALID_TIMESTAMP, INVALID_REQUEST, OUT_OF_ORDER, FENCED, BAD_TXN_STATE = (
-    32, 42, 45, 47, 48)
-NO_TRANSACTIONS, INVALID_RECORD, UNKNOWN_TOPIC_ID = 53, 87, 100
+INVALID_TIMESTAMP, INVALID_REQUEST, OUT_OF_ORDER, FENCED = 32, 42, 45, 47
+INVALID_RECORD, UNKNOWN_TOPIC_ID = 87, 100
 
 
 @pytest.fixture
@@ -352,21 +351,3 @@ def test_an_empty_transactional_id(raw):
     answer = raw.call("InitProducerId", 4, TransactionalId="",
                       TransactionTimeoutMs=1000)
     assert answer["ErrorCode"] == INVALID_REQUEST
-
-
-@pytest.mark.ours
-def test_transactions_are_refused_by_name(raw, topic, create, produce,
-                                          producer_id, fetch):
-    create(topic)
-    answer = raw.call("InitProducerId", 4, TransactionalId="t",
-                      TransactionTimeoutMs=1000)
-    assert answer["ErrorCode"] == NO_TRANSACTIONS
-    assert answer["ProducerId"] == -1
-    part = produce(batch([b"x"], producer=(producer_id, 0, 0),
-                         attributes=records.TRANSACTIONAL),
-                   TransactionalId="t")
-    assert part["ErrorCode"] == BAD_TXN_STATE
-    part = produce(batch([b"x"], producer=(producer_id, 0, 0),
-                         attributes=records.TRANSACTIONAL))
-    assert part["ErrorCode"] == BAD_TXN_STATE
-    assert fetch() == []

@@ -76,6 +76,12 @@ def offset_fetch(n, named=True):
     return {"Groups": [{"GroupId": n.group, "Topics": topics}]}
 
 
+def transactional(n, prefix="", **fields):
+    """The transactional id is named like the group."""
+    return {prefix + name: value for name, value in {
+        "TransactionalId": n.group, "ProducerId": 7, **fields}.items()}
+
+
 def configs(kind, name, changes=None):
     resource = {"ResourceType": kind, "ResourceName": name}
     if changes is None:
@@ -149,6 +155,18 @@ TABLE = {
         row(lambda n: {"TransactionalId": n.group}, (TRANSACTION, WRITE))],
     "OffsetForLeaderEpoch": [row(lambda n: {"Topics": [
         {"Topic": n.topic, "Partitions": [{}]}]}, (TOPIC, DESCRIBE))],
+    "AddPartitionsToTxn": [row(lambda n: transactional(
+        n, "V3AndBelow", Topics=[{"Name": n.topic, "Partitions": [0]}]),
+        (TRANSACTION, WRITE), (TOPIC, WRITE))],
+    "AddOffsetsToTxn": [row(lambda n: transactional(n, GroupId=n.group),
+                            (TRANSACTION, WRITE), (GROUP, READ))],
+    "EndTxn": [row(transactional, (TRANSACTION, WRITE))],
+    "TxnOffsetCommit": [row(lambda n: transactional(n, GroupId=n.group, Topics=[
+        {"Name": n.topic, "Partitions": [{"CommittedOffset": 99}]}]),
+        (TRANSACTION, WRITE), (GROUP, READ), (TOPIC, READ))],
+    "DescribeTransactions": [row(lambda n: {"TransactionalIds": [n.group]},
+                                 (TRANSACTION, DESCRIBE))],
+    "ListTransactions": [row(lambda n: {})],
     "DescribeAcls": [row(lambda n: acls.matching(), (CLUSTER, DESCRIBE))],
     "CreateAcls": [row(lambda n: {"Creations": [
         acls.acl("somebody", ALL, n.topic)]}, (CLUSTER, ALTER))],
@@ -215,7 +233,8 @@ def found(answer, field):
 
 
 def errors(answer):
-    return set(found(answer, "ErrorCode")) - {0}
+    return {*found(answer, "ErrorCode"),
+            *found(answer, "PartitionErrorCode")} - {0}
 
 
 def served(connection):
@@ -236,11 +255,14 @@ def each_case(connection):
 
 
 def make(boss, topic, group):
-    """A topic with a record, and a group with an offset in it."""
+    """A topic with a record, a group with an offset in it, and a
+    transactional id."""
     names = Names(topic, group, calls.create(boss, topic)["TopicId"])
     security.wait_for(lambda: calls.produce(
         boss, topic, records.batch([b"real-wages"]))["ErrorCode"] == 0)
     security.wait_for(lambda: calls.commit(boss, group, topic, 1) == 0)
+    assert not errors(boss.call("InitProducerId", 4, TransactionalId=group,
+                                TransactionTimeoutMs=60000))
     return names
 
 
@@ -257,6 +279,7 @@ def state(boss, names):
         [calls.look_up(boss, names.topic, when)[0] for when in (-2, -1)],
         boss.call("ListGroups", 4), calls.committed(boss, names.group),
         boss.call("DescribeGroups", 5, Groups=[names.group]),
+        boss.call("DescribeTransactions", 0, TransactionalIds=[names.group]),
         boss.call("DescribeConfigs", 4, **configs(2, names.topic)),
         boss.call("DescribeConfigs", 4, **configs(4, "1")),
         acls.describe(boss), boss.call("DescribeClientQuotas", 1),
@@ -352,7 +375,5 @@ def test_a_request_needs_exactly_the_rights_of_its_row(secure, boss):
         for number, (name, version, one) in enumerate(newest.values()):
             names = (make(boss, f"doomed-{number}", f"doomed-{number}")
                      if "Delete" in name else shared)
-            # Without transactions, each transactional id gets this error.
-            refuses = one is TABLE["InitProducerId"][1]
-            assert check_needs(boss, walker, name, version, one, names) == (
-                {53} if refuses else set()), name
+            assert not check_needs(boss, walker, name, version, one,
+                                   names), name

@@ -27,6 +27,12 @@ REQUESTS = {
     "OffsetForLeaderEpoch": lambda v: {"Topics": []},
     "InitProducerId": lambda v: {"TransactionalId": None,
                                  "TransactionTimeoutMs": 1000},
+    "AddPartitionsToTxn": lambda v: {"V3AndBelowTransactionalId": NOWHERE},
+    "AddOffsetsToTxn": lambda v: {"TransactionalId": NOWHERE},
+    "EndTxn": lambda v: {"TransactionalId": NOWHERE},
+    "TxnOffsetCommit": lambda v: {"TransactionalId": NOWHERE},
+    "DescribeTransactions": lambda v: {"TransactionalIds": [NOWHERE]},
+    "ListTransactions": lambda v: {},
     "DescribeAcls": lambda v: {"ResourceTypeFilter": 1, "Operation": 1,
                                "PermissionType": 1},
     "DescribeClientQuotas": lambda v: {"Components": []},
@@ -104,10 +110,12 @@ def kafka_column():
 @pytest.mark.ours
 def test_what_is_advertised_is_kafkas_column_of_what_is_served(raw):
     """All of Kafka's stable versions, of these requests and no others; but
-    for Produce 0-2, which Kafka advertises and closes, too."""
+    for Produce 0-2, which Kafka advertises and closes, too, and the versions
+    of AddPartitionsToTxn that only Kafka's brokers need."""
     column = kafka_column()
     expected = {APIS[name].key: column[APIS[name].key] for name in REQUESTS}
     expected[0] = (0, expected[0][1])
+    expected[APIS["AddPartitionsToTxn"].key] = (0, 3)
     assert advertised(raw) == expected
 
 
@@ -135,12 +143,11 @@ def test_what_is_not_served_closes_the_connection(key, version, raw):
 
 
 @pytest.mark.ours
-def test_no_feature_of_transactions_groups_or_shares_is_finalized(raw):
+def test_no_feature_of_groups_or_shares_is_finalized(raw):
     answer = raw.call("ApiVersions", 4, ClientSoftwareName="raw",
                       ClientSoftwareVersion="1")
     names = {f["Name"] for f in answer["FinalizedFeatures"]}
-    assert not names & {"transaction.version", "group.version",
-                        "share.version", "streams.version"}
+    assert not names & {"group.version", "share.version", "streams.version"}
 
 
 @pytest.mark.parametrize("version", range(14))

@@ -777,7 +777,7 @@ static enum err init_with(struct client *client, struct str transactional_id,
     return (enum err)out.error_code;
 }
 
-static void transactional_ids_and_halves_are_refused(void **state)
+static void an_empty_id_and_half_a_producer_are_refused(void **state)
 {
     struct client client = client_open(&world);
 
@@ -785,8 +785,8 @@ static void transactional_ids_and_halves_are_refused(void **state)
     assert_int_equal(init_with(&client, STR_NULL, 5, -1), ERR_INVALID_REQUEST);
     assert_int_equal(init_with(&client, STR_LIT(""), -1, -1),
                      ERR_INVALID_REQUEST);
-    assert_int_equal(init_with(&client, STR_LIT("t"), -1, -1),
-                     ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+    assert_int_equal(init_with(&client, STR_LIT("t"), -1, 3),
+                     ERR_INVALID_REQUEST);
     client_close(&client);
 }
 
@@ -841,7 +841,7 @@ int main(void)
         cmocka_unit_test(a_partition_listed_twice_is_refused_once),
         cmocka_unit_test(the_end_of_an_epoch_is_the_end_of_the_log),
         cmocka_unit_test(no_producer_id_is_given_twice),
-        cmocka_unit_test(transactional_ids_and_halves_are_refused),
+        cmocka_unit_test(an_empty_id_and_half_a_producer_are_refused),
         cmocka_unit_test(a_request_that_swells_beyond_measure_is_closed),
     };
 

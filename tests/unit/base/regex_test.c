@@ -45,9 +45,9 @@ static void a_pattern_matches_whole_texts(void **state)
 static void wrong_unsupported_and_huge_patterns_are_refused(void **state)
 {
     static const char *const patterns[] = {
-        "(",  ")",     "[a",     "[b-a]",  "*",           "a**",
-        "\\", "(a)\\1", "\\pL",  "(?i)a",  "[[:alpha:]]", "a{2,1}",
-        "a{", "a{,2}", "a{9999}", "(a{99}){99}"};
+        "(",  ")",      "[a",      "[b-a]",      "*",           "a**",
+        "\\", "(a)\\1", "\\pL",    "(?i)a",      "[[:alpha:]]", "a{2,1}",
+        "a{", "a{,2}",  "a{9999}", "(a{99}){99}"};
     struct arena arena = {0};
 
     for (size_t i = 0; i < ARRAY_COUNT(patterns); i++) {

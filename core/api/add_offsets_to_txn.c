@@ -1,0 +1,49 @@
+/* add_offsets_to_txn.c - the AddOffsetsToTxn request (api key 25).
+ *
+ * One broker coordinates both groups and transactions, so the group need not be
+ * noted. The request only opens a transaction if none is open.
+ *
+ * Source: KIP-98, KIP-588. */
+#include "wire/add_offsets_to_txn.h"
+#include "api/ask_txn.h"
+#include "api/dispatch.h"
+
+struct add_offsets {
+    struct api_request *r;
+    struct txn_ask ask;
+};
+
+static void add_offsets_done(struct txn_ask *ask)
+{
+    struct api_request *r = container_of(ask, struct add_offsets, ask)->r;
+    struct add_offsets_to_txn_response response;
+
+    add_offsets_to_txn_response_init(&response);
+    response.error_code = ask_txn_code(r, ask->request.err, 2);
+    add_offsets_to_txn_response_encode(api_answer_begin(r, 32), r->version,
+                                       &response);
+    api_answer_end(r);
+}
+
+void handle_add_offsets_to_txn(struct api_request *r)
+{
+    struct add_offsets *add = ARENA_NEW(r->arena, struct add_offsets);
+    struct add_offsets_to_txn_request body;
+    enum err err;
+
+    add_offsets_to_txn_request_init(&body);
+    add_offsets_to_txn_request_decode(&r->body, r->arena, r->version, &body);
+    if (!api_decoded(r)) {
+        return;
+    }
+    add->r = r;
+    add->ask = ask_txn_make(
+        r, TXN_ADD, body.transactional_id,
+        (struct txn_producer){body.producer_id, body.producer_epoch},
+        add_offsets_done);
+    err = ask_txn_check_id(r, body.transactional_id);
+    if (err == ERR_NONE) {
+        err = authorize(r, ACL_GROUP, body.group_id, NULL);
+    }
+    ask_txn_start(&add->ask, err);
+}

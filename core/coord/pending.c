@@ -1,0 +1,71 @@
+/* pending.c - see pending.h. */
+#include "coord/pending.h"
+
+/* A group's id may be long, so its keyed hash stands in for it. A collision
+ * would only make a client ask again. */
+struct pending_place {
+    uint64_t group_hash;
+    struct uuid topic_id;
+    int64_t index; /* wide, so that the struct has no padding */
+};
+
+static void pending_add(struct pending *pending,
+                        const struct command_commit_offsets_commit *commit)
+{
+    struct pending_place place = {.group_hash = map_hash(commit->group_id)};
+
+    for (int32_t i = 0; i < commit->topics_count; i++) {
+        place.topic_id = commit->topics[i].topic_id;
+        for (int32_t j = 0; j < commit->topics[i].partitions_count; j++) {
+            place.index = commit->topics[i].partitions[j].index;
+            (void)map_put(&pending->held, str_sub(&place, sizeof(place)),
+                          pending);
+        }
+    }
+}
+
+void pending_init(struct pending *pending, const struct state *state,
+                  const struct committed *committed)
+{
+    *pending = (struct pending){.state = state};
+    list_each(node, &committed->held)
+    {
+        pending_add(
+            pending,
+            &container_of(node, struct committed_commit, ask.node)->command);
+    }
+}
+
+void pending_fini(struct pending *pending)
+{
+    map_fini(&pending->held);
+}
+
+/* As in Kafka, a later commit leaves an offset pending, and a deletion does
+ * not. */
+static bool pending_is_stored(const struct state *state, struct str group_id,
+                              struct txn_partition partition)
+{
+    const struct txn_offset *offset =
+        transactions_find_offset(&state->transactions, group_id, partition);
+
+    if (offset != NULL &&
+        offsets_find(&state->offsets, group_id, partition.topic_id,
+                     partition.index) != NULL) {
+        return true;
+    }
+    while (offset != NULL && offset->is_superseded) {
+        offset = offset->later;
+    }
+    return offset != NULL;
+}
+
+bool pending_has(const struct pending *pending, struct str group_id,
+                 struct txn_partition partition)
+{
+    struct pending_place place = {map_hash(group_id), partition.topic_id,
+                                  partition.index};
+
+    return map_find(&pending->held, str_sub(&place, sizeof(place))) != NULL ||
+           pending_is_stored(pending->state, group_id, partition);
+}

@@ -1,0 +1,23 @@
+/* pending.h - which offsets a transaction may still change, for RequireStable.
+ *
+ * An offset is pending from its member check on (committed_hold()), and then in
+ * the state until its transaction is decided. Control loop, within one turn.
+ *
+ * Source: KIP-447. */
+#ifndef COORD_PENDING_H
+#define COORD_PENDING_H
+
+#include "coord/committed.h"
+
+struct pending {
+    const struct state *state; /* private, all of it */
+    struct map held;           /* a set of places */
+};
+
+void pending_init(struct pending *pending, const struct state *state,
+                  const struct committed *committed);
+void pending_fini(struct pending *pending);
+bool pending_has(const struct pending *pending, struct str group_id,
+                 struct txn_partition partition);
+
+#endif
