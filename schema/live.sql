@@ -152,11 +152,7 @@ from (
         ifnull("offset", live_log_start(topic, partition)) as next,
         live_log_start(topic, partition) as log_start,
         cast(live_high_watermark(topic, partition) as integer) as end_offset,
-        case when live_high_watermark(topic, partition) > ifnull("offset", 0)
-            then min(live_high_watermark(topic, partition),
-                coalesce(live_records_end(topic, partition),
-                    live_high_watermark(topic, partition)))
-            else live_high_watermark(topic, partition) end as records_end,
+        live_records_end(topic, partition) as records_end,
         case when (select max(version) from main.migrations) >= 8
             then live_produced(group_id, topic, partition) end as produced,
         case when (select max(version) from main.migrations) >= 8

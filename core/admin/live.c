@@ -92,8 +92,7 @@ const struct admin_verb admin_live_verbs[] = {
      live_sync, ADMIN_HERE, ADMIN_LOGIN},
     {"live.partitions",
      "Lists partitions with their offsets, size and times; \"topic\": a text "
-     "or an array of texts, all topics without it; \"records_end\": true, also "
-     "where this member needs a look at the files.",
+     "or an array of texts, all topics without it.",
      live_partitions, ADMIN_REACHABLE, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},
     {"live.members",
      "Lists the members of consumer groups, with their partitions.",

@@ -29,10 +29,7 @@ static void live_partitions_write(struct admin_call *call,
     if (replica != NULL) {
         role = replica_leads(replica) ? "leader" : "follower";
         stats = replica_stats(replica);
-        records_end =
-            jsontree_member(call->request, "records_end")->whole != 0
-                ? replica_records_end(replica, stats.high_watermark)
-                : replica_known_records_end(replica, stats.high_watermark);
+        records_end = replica_records_end(replica, stats.high_watermark);
     } else if (call->is_relayed) {
         return; /* the asking broker lists every partition */
     }

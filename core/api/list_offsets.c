@@ -13,6 +13,7 @@
  *         protocol/api-versions 5. */
 #include "api/dispatch.h"
 #include "api/lookup.h"
+#include "log/log_txn.h"
 #include "replica/replica.h"
 #include "wire/list_offsets.h"
 #include "wire/records_end.h"
@@ -76,6 +77,7 @@ static int16_t list_offsets_version_of(int64_t timestamp)
     switch (timestamp) {
     case LIST_MAX_TIMESTAMP:
     case RECORDS_END_TIMESTAMP:
+    case MARKERS_END_TIMESTAMP:
         return 7;
     case LIST_EARLIEST_LOCAL:
         return 8;
@@ -105,6 +107,10 @@ static enum err list_offsets_answer(struct list_offsets_item *item,
     case RECORDS_END_TIMESTAMP:
         item->found.offset = replica_records_end(replica, end);
         item->found.timestamp_ms = RECORDS_END_TIMESTAMP;
+        return ERR_NONE;
+    case MARKERS_END_TIMESTAMP:
+        item->found.offset = log_markers_end(log);
+        item->found.timestamp_ms = MARKERS_END_TIMESTAMP;
         return ERR_NONE;
     case LIST_EARLIEST:
     case LIST_EARLIEST_LOCAL:

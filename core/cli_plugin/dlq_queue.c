@@ -8,11 +8,7 @@
 #include "meta/topic_config_core.h"
 #include <time.h>
 
-enum {
-    DLQ_WAIT_MS = 200,
-    DLQ_PATIENCE_MS = 60000,
-    DLQ_COUNTED_IN_A_ROW = 1000, /* without a gap: the rest is not read */
-};
+enum { DLQ_WAIT_MS = 200, DLQ_PATIENCE_MS = 60000 };
 
 bool dlq_queue_read_since(const struct args *args, int64_t *since_ms)
 {
@@ -96,16 +92,15 @@ static enum err dlq_queue_find_bounds(struct dlq_queue *queue, struct why *why)
     queue->first = arena_array(arena, count, sizeof(int64_t));
     queue->from = arena_array(arena, count, sizeof(int64_t));
     queue->end = arena_array(arena, count, sizeof(int64_t));
-    queue->records_end = arena_array(arena, count, sizeof(int64_t));
+    queue->markers_end = arena_array(arena, count, sizeof(int64_t));
     err = place_find(queue->client, queue->metadata, PLACE_FIRST, queue->first,
                      arena, why);
     err = err ? err
               : place_find(queue->client, queue->metadata, PLACE_STABLE_END,
                            queue->end, arena, why);
     err = err ? err
-              : place_find(queue->client, queue->metadata,
-                           PLACE_STABLE_RECORDS_END, queue->records_end, arena,
-                           why);
+              : place_find(queue->client, queue->metadata, PLACE_MARKERS_END,
+                           queue->markers_end, arena, why);
     for (int32_t p = 0; !err && p < queue->partitions; p++) {
         struct dlq_range all = {queue->first[p], queue->end[p]};
 
@@ -222,10 +217,8 @@ enum err dlq_queue_commit(struct dlq_queue *queue, int32_t partition,
 
 /* The dead letters of a range, as far as it was read. */
 struct dlq_count {
-    int64_t from;
     int64_t next;
     int64_t letters;
-    bool may_guess; /* the partition does not end with a marker */
 };
 
 /* receiver_cb */
@@ -235,26 +228,23 @@ static bool dlq_queue_count_one(void *arg, const struct receiver_record *in)
 
     count->next = in->offset + 1;
     count->letters++;
-    return !count->may_guess || count->letters < DLQ_COUNTED_IN_A_ROW ||
-           count->next - count->from > count->letters;
+    return true;
 }
 
 static int64_t dlq_queue_count(struct dlq_queue *queue, int32_t partition,
                                struct dlq_range range)
 {
-    int64_t end = queue->records_end[partition];
-    struct dlq_count count = {.from = range.from,
-                              .next = range.from,
-                              .may_guess = end >= queue->end[partition]};
+    int64_t end = MIN(range.end, queue->end[partition]);
+    struct dlq_range marked = {range.from,
+                               MIN(end, queue->markers_end[partition])};
+    struct dlq_count count = {.next = range.from};
     struct dlq_visitor visitor = {.take = dlq_queue_count_one, .arg = &count};
     struct why why;
 
-    range.end = MIN(range.end, MIN(end, queue->end[partition]));
-    if (dlq_queue_read(queue, partition, range, &visitor, &why) ||
-        visitor.has_enough) {
-        count.letters += range.end - count.next;
+    if (!dlq_queue_read(queue, partition, marked, &visitor, &why)) {
+        count.next = MAX(marked.from, marked.end);
     }
-    return count.letters;
+    return count.letters + MAX(end - count.next, (int64_t)0);
 }
 
 int64_t dlq_queue_count_waiting(struct dlq_queue *queue)

@@ -25,7 +25,7 @@ struct dlq_queue {
     int64_t *first; /* of the log */
     int64_t *from;  /* the first dead letter since since_ms */
     int64_t *end;
-    int64_t *records_end; /* `end` without markers and aborted letters */
+    int64_t *markers_end; /* from here on, each offset has a dead letter */
     struct member *member;
     struct member_offset *commits;
     struct arena arena;
@@ -49,9 +49,9 @@ MUST_USE enum err dlq_queue_commit(struct dlq_queue *queue, int32_t partition,
                                    const struct dlq_ledger *ledger,
                                    struct why *why);
 
-/* Counts the waiting dead letters, or the replayed ones. It reads them, because
- * markers and aborted letters have offsets too. If it cannot read them, or if
- * many in a row show no sign of transactions, it counts offsets. */
+/* Counts the waiting dead letters, or the replayed ones. It reads those up to
+ * the last marker, because markers and aborted letters have offsets too. If
+ * that fails, it counts offsets. */
 int64_t dlq_queue_count_waiting(struct dlq_queue *queue);
 int64_t dlq_queue_count_replayed(struct dlq_queue *queue);
 

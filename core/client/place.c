@@ -77,11 +77,15 @@ static int64_t place_timestamp(int64_t place)
     if (place == PLACE_RECORDS_END || place == PLACE_STABLE_RECORDS_END) {
         return RECORDS_END_TIMESTAMP;
     }
+    if (place == PLACE_MARKERS_END) {
+        return MARKERS_END_TIMESTAMP;
+    }
     return place == PLACE_STABLE_END ? PLACE_END : place;
 }
 
-/* Whether the broker does not know RECORDS_END_TIMESTAMP. */
-static bool place_is_unknown(const struct list_offsets_response *response)
+/* Whether the broker does not know this timestamp of ours. */
+static bool place_is_unknown(const struct list_offsets_response *response,
+                             int64_t timestamp)
 {
     for (int32_t t = 0; t < response->topics_count; t++) {
         for (int32_t p = 0; p < response->topics[t].partitions_count; p++) {
@@ -89,7 +93,7 @@ static bool place_is_unknown(const struct list_offsets_response *response)
                 &response->topics[t].partitions[p];
 
             if (part->error_code == 0
-                    ? part->timestamp != RECORDS_END_TIMESTAMP
+                    ? part->timestamp != timestamp
                     : part->error_code == ERR_UNSUPPORTED_VERSION) {
                 return true;
             }
@@ -188,10 +192,12 @@ static enum err place_ask(const struct place_search *search, int32_t node,
         (void)map_put(&by_name, topic->name, &search->topics[i]);
     }
     err = EXCHANGE_ASK(list_offsets, &x, &request, &response, why);
-    if (!err && timestamp == RECORDS_END_TIMESTAMP &&
-        place_is_unknown(&response)) {
+    if (!err && timestamp < PLACE_FIRST &&
+        place_is_unknown(&response, timestamp)) {
         map_fini(&by_name);
-        return place_ask(search, node, PLACE_END, why);
+        return place_ask(
+            search, node,
+            timestamp == MARKERS_END_TIMESTAMP ? PLACE_FIRST : PLACE_END, why);
     }
     for (int32_t i = 0; !err && i < response.topics_count; i++) {
         const struct place_topic *into =

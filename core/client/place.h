@@ -13,6 +13,8 @@ enum {
      * Kafka and older brokers give the ends themselves. */
     PLACE_RECORDS_END = -102,
     PLACE_STABLE_RECORDS_END = -103,
+    /* Behind the last marker. Those brokers give the first offset. */
+    PLACE_MARKERS_END = -104,
 };
 
 /* Asks the leaders for the offset of a time (milliseconds since 1970, or one of

@@ -345,12 +345,3 @@ struct log_hidden log_find_hidden(struct log *log, int64_t end,
     hidden->from = MIN(MAX(hidden->from, start), end);
     return *hidden;
 }
-
-bool log_ends_with_record(struct log *log, int64_t end)
-{
-    const struct view_list *list = view_list(&log->view);
-
-    /* Without a later marker, its transaction cannot be aborted yet. */
-    return list != NULL &&
-           atomic_load(&list->segments[list->count - 1]->unmarked_from) < end;
-}

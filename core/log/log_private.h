@@ -102,9 +102,10 @@ struct aborted_txn;
 struct log_aborts_job;
 
 struct log_txn_state {
-    _Atomic int64_t aborts_end; /* no abort has its marker here or above */
-    _Atomic bool is_rebuilding; /* the mail or the job pins the log */
-    bool has_failed;            /* the last rebuild has, and that was logged */
+    _Atomic int64_t aborts_end;  /* no abort has its marker here or above */
+    _Atomic int64_t markers_end; /* nor has any transaction */
+    _Atomic bool is_rebuilding;  /* the mail or the job pins the log */
+    bool has_failed;             /* the last rebuild has, and that was logged */
     struct mail mail;
     struct log_aborts_job *job; /* NULL: none */
 };
@@ -376,8 +377,8 @@ struct log_notes {
     struct segment *aborts;          /* gets the aborts; may be NULL */
     int64_t stable_end; /* the high watermark is known to be at least this */
     int64_t damage_end; /* out: of the last damage that was stepped over */
-    int64_t from; /* batches that begin here or above ... */
-    int64_t end;  /* ... and end below this offset */
+    int64_t from;       /* batches that begin here or above ... */
+    int64_t end;        /* ... and end below this offset */
     int64_t wall_ms;
     uint64_t read_bytes; /* counted up */
 };

@@ -46,6 +46,9 @@ void log_txn_wrote(struct log *log, const struct batch_header *h,
     struct why why;
     enum err err;
 
+    if ((h->attributes & BATCH_CONTROL) != 0) {
+        atomic_store(&log->txn.markers_end, batch_last_offset(h) + 1);
+    }
     if (!log_txn_note(log_ledger(log), h, batch, segment_bytes(active),
                       &aborted)) {
         return;
@@ -71,6 +74,14 @@ void log_txn_count_aborts(struct log *log)
         end = MAX(end, it.doubt_from < INT64_MAX ? INT64_MAX : it.end);
     }
     atomic_store(&log->txn.aborts_end, end);
+    if (log_ledger(log) != NULL) {
+        atomic_store(&log->txn.markers_end, log_ledger(log)->markers_end);
+    }
+}
+
+int64_t log_markers_end(const struct log *log)
+{
+    return atomic_load(&log->txn.markers_end);
 }
 
 /* ---- open transactions ---- */

@@ -59,8 +59,8 @@ struct log_hidden {
  * batches_max headers at most. An error ends the search early. */
 struct log_hidden log_find_hidden(struct log *log, int64_t end,
                                   struct log_hidden known, int32_t batches_max);
-/* The same threads. True if memory alone tells that nothing is hidden there. */
-bool log_ends_with_record(struct log *log, int64_t end);
+/* Any loop. No batch from this offset on is a marker or was aborted. */
+int64_t log_markers_end(const struct log *log);
 
 struct segment;
 

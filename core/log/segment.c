@@ -32,7 +32,6 @@ struct segment *segment_new(struct disk *disk, const char *folder, int64_t base)
     segment->folder = folder;
     segment->base = base;
     segment->end_offset = base;
-    segment->unmarked_from = INT64_MAX;
     segment->first_timestamp = -1;
     segment->aborts_suffix = TXN_INDEX_SUFFIX;
     checked_init(&segment->checked);
@@ -265,11 +264,6 @@ static void segment_count_batch(struct segment *segment,
 {
     atomic_store_explicit(&segment->end_offset, batch_last_offset(batch) + 1,
                           memory_order_relaxed);
-    if ((batch->attributes & BATCH_CONTROL) != 0) {
-        atomic_store(&segment->unmarked_from, INT64_MAX);
-    } else if (atomic_load(&segment->unmarked_from) > batch->base_offset) {
-        atomic_store(&segment->unmarked_from, batch->base_offset);
-    }
     if (segment_bytes(segment) == 0) {
         segment->first_timestamp = batch->max_timestamp;
     }

@@ -48,8 +48,6 @@ struct segment {
      * report no damage. */
     _Atomic bool is_retired;
     _Atomic int64_t end_offset; /* of the last batch; base if there is none */
-    /* No batch from this offset on is a marker; INT64_MAX: that is unknown. */
-    _Atomic int64_t unmarked_from;
     _Atomic int64_t end_checked_ns; /* the file's time when that was checked */
     /* The owner's: */
     uint64_t next_fresh_from; /* and since when: */
@@ -60,7 +58,7 @@ struct segment {
     uint64_t room_end; /* of the zeros behind the last batch; 0: never any */
     bool dirty;        /* waits for the next sync: flush.c */
     bool has_unchecked_aborts; /* until log_replay(): see log_aborts.c */
-    bool is_rebuilt;   /* by verify/, which has not checked it again yet */
+    bool is_rebuilt; /* by verify/, which has not checked it again yet */
 };
 
 /* Where a batch lies. */

@@ -292,8 +292,6 @@ int64_t replica_last_stable_offset(const struct replica *replica);
  * a bounded number; behind a very long abort, the first results are too high.
  * end: the high watermark or the last stable offset. */
 int64_t replica_records_end(struct replica *replica, int64_t end);
-/* The same if it needs no file; otherwise -1. */
-int64_t replica_known_records_end(struct replica *replica, int64_t end);
 /* The size of its .log files. */
 uint64_t replica_bytes(const struct replica *replica);
 int32_t replica_leader_epoch(const struct replica *replica);

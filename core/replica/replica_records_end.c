@@ -24,28 +24,19 @@ static struct log_hidden replica_hidden(struct replica *replica, int32_t epoch)
     return known;
 }
 
-int64_t replica_known_records_end(struct replica *replica, int64_t end)
-{
-    struct log_hidden known;
-
-    if (end <= log_start_offset(replica->log) || !replica_leads(replica) ||
-        log_ends_with_record(replica->log, end)) {
-        return end;
-    }
-    known = replica_hidden(replica, replica_leader_epoch(replica));
-    return known.is_whole && known.to == end ? known.from : -1;
-}
-
 int64_t replica_records_end(struct replica *replica, int64_t end)
 {
     int32_t epoch = replica_leader_epoch(replica);
-    int64_t found = replica_known_records_end(replica, end);
     struct log_hidden hidden;
 
-    if (found >= 0) {
-        return found;
+    if (log_markers_end(replica->log) < end ||
+        end <= log_start_offset(replica->log) || !replica_leads(replica)) {
+        return end;
     }
     hidden = replica_hidden(replica, epoch);
+    if (hidden.is_whole && hidden.to == end) {
+        return hidden.from;
+    }
     hidden = log_find_hidden(replica_log(replica), end, hidden,
                              RECORDS_END_BATCHES_MAX);
     must(pthread_mutex_lock(&replica->hidden_lock) == 0);

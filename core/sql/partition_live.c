@@ -62,10 +62,6 @@ struct partition_live {
     struct live_topic *last; /* rows of a topic come one after the other */
     struct map disks;        /* node id -> struct remote_disk, in disks_arena */
     struct arena disks_arena;
-    /* Asks again for topics whose records_end needs a look at the files. That
-     * costs the broker more, so only queries that use the column do it. */
-    struct partition_live *searching;
-    bool searches; /* this is such a one */
     size_t asked;
     bool has_all;
 };
@@ -174,9 +170,8 @@ static void live_row(void *arg, const struct jsontree *row)
     }
 }
 
-/* The request for one topic, whose name may be anything that a query has; null:
- * for all. */
-static struct str live_request(struct partition_live *live, struct str topic)
+/* The request for one topic, whose name may be anything that a query has. */
+static struct str live_request(struct arena *arena, struct str topic)
 {
     char *text = NULL;
     size_t bytes = 0;
@@ -184,14 +179,11 @@ static struct str live_request(struct partition_live *live, struct str topic)
     struct str request;
 
     must(out != NULL);
-    fputs("{\"verb\":\"live.partitions\"", out);
-    if (!str_is_null(topic)) {
-        fputs(",\"topic\":", out);
-        jsonwrite_text(out, topic);
-    }
-    fputs(live->searches ? ",\"records_end\":true}" : "}", out);
+    fputs("{\"verb\":\"live.partitions\",\"topic\":", out);
+    jsonwrite_text(out, topic);
+    fputc('}', out);
     must(fclose(out) == 0);
-    request = arena_str(&live->arena, str_sub(text, bytes));
+    request = arena_str(arena, str_sub(text, bytes));
     free(text); /* open_memstream()'s */
     return request;
 }
@@ -206,12 +198,13 @@ static enum err live_ask(struct partition_live *live, struct str name,
 
     if (live->asked == LIVE_TOPICS_SINGLY) {
         live->has_all = true;
-        return source->ask(source->arg, live_request(live, STR_NULL), live_row,
+        return source->ask(source->arg,
+                           STR_LIT("{\"verb\":\"live.partitions\"}"), live_row,
                            live, why);
     }
     live->asked++;
-    err =
-        source->ask(source->arg, live_request(live, name), live_row, live, why);
+    err = source->ask(source->arg, live_request(&live->arena, name), live_row,
+                      live, why);
     topic = live_add_topic(live, name);
     topic->is_whole = true;
     return err;
@@ -234,29 +227,6 @@ static enum err live_find(struct partition_live *live, struct str name,
     return err;
 }
 
-/* *out: LIVE_UNKNOWN if the broker has not told it. */
-static enum err live_cell(struct partition_live *live, struct str name,
-                          int64_t index, size_t column, int64_t *out,
-                          struct why *why)
-{
-    struct live_topic *topic = NULL;
-    enum err err = live_find(live, name, &topic, why);
-
-    *out = !err && topic != NULL && index >= 0 && index < topic->count
-               ? topic->partitions[index].cells[column]
-               : LIVE_UNKNOWN;
-    if (err || column != LIVE_RECORDS_END || *out != LIVE_UNKNOWN ||
-        live->searches) {
-        return err;
-    }
-    if (live->searching == NULL) {
-        live->searching = MEM_NEW(struct partition_live);
-        live->searching->source = live->source;
-        live->searching->searches = true;
-    }
-    return live_cell(live->searching, name, index, column, out, why);
-}
-
 /* sqlite3_create_function()'s function */
 static void live_call(sqlite3_context *context, int count,
                       sqlite3_value **values)
@@ -265,19 +235,21 @@ static void live_call(sqlite3_context *context, int count,
     const unsigned char *text = sqlite3_value_text(values[0]);
     struct str name = str_sub(text, (size_t)sqlite3_value_bytes(values[0]));
     int64_t index = sqlite3_value_int64(values[1]);
-    int64_t cell = LIVE_UNKNOWN;
+    struct live_topic *topic;
     struct why why = {{0}};
 
     (void)count;
     if (text == NULL) {
         return; /* NULL */
     }
-    if (live_cell(function->live, name, index, function->column, &cell, &why)) {
+    if (live_find(function->live, name, &topic, &why) != ERR_NONE) {
         sqlite3_result_error(context, why.text, -1);
         return;
     }
-    if (cell != LIVE_UNKNOWN) {
-        sqlite3_result_int64(context, cell);
+    if (topic != NULL && index >= 0 && index < topic->count &&
+        topic->partitions[index].cells[function->column] != LIVE_UNKNOWN) {
+        sqlite3_result_int64(context,
+                             topic->partitions[index].cells[function->column]);
     }
 }
 
@@ -337,8 +309,6 @@ struct partition_live *partition_live_open(struct sqlite3 *db,
 
 void partition_live_forget(struct partition_live *live)
 {
-    partition_live_close(live->searching);
-    live->searching = NULL;
     map_fini(&live->topics);
     arena_reset(&live->arena);
     live->topics = (struct map){0};

@@ -29,9 +29,10 @@ static void the_stored_ledger_agrees_with_a_list_of_flags(void **state)
                             dlq_ledger_write(&ledger, text));
             for (int64_t i = 0; i < OFFSETS; i++) {
                 done[i] |= i >= range.from && i < range.end;
-                assert_int_equal(dlq_ledger_find_gap(
-                                     &ledger, (struct dlq_range){i, i + 1}, &gap),
-                                 !done[i]);
+                assert_int_equal(
+                    dlq_ledger_find_gap(&ledger, (struct dlq_range){i, i + 1},
+                                        &gap),
+                    !done[i]);
             }
         }
     }

@@ -38,7 +38,8 @@ static void story_end(struct story *story, int64_t producer_id,
 {
     uint8_t *marker = arena_raw(&story->world.one.arena, MARKER_BYTES);
 
-    marker_write(marker, producer_id, 0, &(struct control_marker){.type = type});
+    marker_write(marker, producer_id, 0,
+                 &(struct control_marker){.type = type});
     (void)world_append(&story->world, str_sub(marker, MARKER_BYTES));
     for (int64_t i = 0; i < story->end; i++) {
         if (story->producers[i] == producer_id) {
@@ -108,7 +109,7 @@ static struct log_hidden check_hidden(struct story *story,
     }
     assert_true(hidden.is_whole);
     assert_int_equal(hidden.from, from);
-    assert_true(!log_ends_with_record(log, story->end) || from == story->end);
+    assert_true(log_markers_end(log) == story->end || from == story->end);
     return hidden;
 }
 
@@ -153,12 +154,15 @@ static void a_long_abort_takes_several_bounded_searches(void **state)
     (void)state;
     story_write(story, 0);
     one_show(&story->world.one);
-    assert_true(log_ends_with_record(story->world.one.log, 1));
+    assert_int_equal(log_markers_end(story->world.one.log), 0);
     while (story->end < STEPS - 1) {
         story_write(story, 1);
     }
     story_end(story, 1, CONTROL_ABORT);
+    one_close(&story->world.one);
+    one_open(&story->world.one, true);
     one_show(&story->world.one);
+    assert_int_equal(log_markers_end(story->world.one.log), STEPS);
     for (; !hidden.is_whole && searches < STEPS; searches++) {
         hidden = log_find_hidden(story->world.one.log, STEPS, hidden, 20);
     }
