@@ -153,8 +153,8 @@ static void log_render_read(struct admin_call *call, const struct topic *topic)
     call->own = job;
     job->call = call;
     job->render.partition = (int32_t)index;
-    err = log_read(replica_log(replica), offset, (uint32_t)bytes, true,
-                   &job->range);
+    err = log_read_stable(replica_log(replica), offset, (uint32_t)bytes, true,
+                          &job->range);
     if (!err && job->range.bytes > 0) {
         err = log_find_aborted(replica_log(replica), offset,
                                job->range.end_offset, &job->render.aborted);
