@@ -49,8 +49,14 @@ static void log_verb_progress(struct log_verb *verb, bool last)
             last ? "\n" : "");
 }
 
-static const char *log_verb_flags(const struct batch_header *batch)
+static const char *log_verb_flags(const struct dump_event *event)
 {
+    const struct batch_header *batch = event->batch;
+
+    if (event->marker != NULL) {
+        return event->marker->type == CONTROL_COMMIT ? " control COMMIT"
+                                                     : " control ABORT";
+    }
     if ((batch->attributes & BATCH_CONTROL) != 0) {
         return " control";
     }
@@ -70,7 +76,7 @@ static void log_verb_batch(const struct dump_event *event)
            batch->record_count == 1 ? "" : "s", batch->bytes, event->position,
            compress_name(batch->attributes & BATCH_CODEC_MASK),
            batch->leader_epoch, print_time(batch->max_timestamp, time),
-           log_verb_flags(batch));
+           log_verb_flags(event));
     if (batch->producer_id >= 0) {
         printf(", producer %" PRId64 " epoch %d sequence %" PRId32,
                batch->producer_id, batch->producer_epoch, batch->base_sequence);
@@ -188,6 +194,10 @@ static void log_verb_json(const struct log_verb *verb,
            event->offset);
     if (event->kind == DUMP_BATCH) {
         log_verb_json_batch(event->batch);
+        if (event->marker != NULL) {
+            printf(",\"marker\":\"%s\"",
+                   event->marker->type == CONTROL_COMMIT ? "commit" : "abort");
+        }
     } else if (event->kind == DUMP_RECORD) {
         printf(",\"timestamp\":%" PRId64 ",", event->timestamp);
         print_json_bytes(stdout, "key", event->record->key);

@@ -4,6 +4,7 @@
  * scan comes to the batch that it should speak of. */
 #include "inspect/dump.h"
 
+#include "aborts/txn_index.h"
 #include "base/arena.h"
 #include "base/bytes.h"
 #include "base/crc32c.h"
@@ -13,6 +14,7 @@
 #include "log/names.h"
 #include "log/producer_files_core.h"
 #include "log/scan.h"
+#include "log/txn_batch.h"
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -50,6 +52,8 @@ struct dump {
     bool was_compacted;
     bool has_gaps; /* between two good batches of a segment */
     struct recover_list list;
+    struct index_check aborts;
+    bool checks_aborts; /* in this segment */
     struct damage_list stored; /* the broker's list, less what was told */
     int64_t last_base;         /* of the segments; -1: there is none */
     int64_t mark;              /* the start in a file's name; -1: none */
@@ -111,6 +115,7 @@ static void dump_loss(struct dump *d, int64_t base, uint64_t position,
 
     (void)snprintf(name, sizeof(name), "%020" PRId64 NAMES_LOG, base);
     (void)damage_remove(&d->stored, from, to);
+    index_check_skip(&d->aborts, to);
     dump_tell(
         d, (struct dump_event){.kind = DUMP_PROBLEM,
                                .file = name,
@@ -269,6 +274,41 @@ static void dump_index_close(struct dump *d, struct dump_index *index)
     mem_free(index->bytes);
 }
 
+/* The index is complete only below the flushed point. Without a point, as in
+ * a backup or in Kafka's folder, only an existing file is checked. */
+static void dump_aborts_open(struct dump *d, int64_t base)
+{
+    char path[NAMES_PATH_BYTES];
+    enum err err;
+
+    names_path(path, d->folder, base, TXN_INDEX_SUFFIX);
+    d->checks_aborts = d->has_point || disk_exists(d->disk, path);
+    err = txn_index_read(d->disk, path, &d->aborts.entries, NULL);
+    if (err && base < d->point.base) {
+        dump_problem(d, path + strlen(d->folder) + 1, 0, -1,
+                     "cannot be read: %s", err_text(err));
+        d->checks_aborts = false;
+    }
+}
+
+static void dump_aborts_close(struct dump *d, int64_t base)
+{
+    struct index_check *check = &d->aborts;
+    char name[64];
+
+    index_check_end_entries(check);
+    if (check->fault != NULL && d->checks_aborts &&
+        check->fault_offset >= d->start &&
+        (base < d->point.base || !d->has_point ||
+         (d->point.seal == SMALL_FILES_SEALED && check->fault_offset < d->point.offset))) {
+        (void)snprintf(name, sizeof(name), "%020" PRId64 TXN_INDEX_SUFFIX,
+                       base);
+        dump_problem(d, name, 0, check->fault_offset, "the file %s",
+                     check->fault);
+    }
+    check->fault = NULL;
+}
+
 /* ---- batches ---- */
 
 static void dump_records(struct dump *d, const char *file,
@@ -341,8 +381,10 @@ static enum err dump_batch(struct dump *d, const char *file, struct scan *scan,
                            const struct scan_batch *batch, struct why *why)
 {
     const struct batch_header *h = &batch->header;
-    uint8_t *bytes = NULL;
-    enum err err = ERR_NONE;
+    uint8_t *bytes = mem_alloc((size_t)h->bytes);
+    enum err err = scan_load(scan, batch, bytes, why);
+    struct control_marker marker;
+    bool is_marker = !err && marker_parse(bytes, h, &marker);
 
     d->counts->batches++;
     d->counts->bytes += (uint32_t)h->bytes;
@@ -350,14 +392,14 @@ static enum err dump_batch(struct dump *d, const char *file, struct scan *scan,
                                      .file = file,
                                      .position = batch->position,
                                      .offset = h->base_offset,
-                                     .batch = h});
+                                     .batch = h,
+                                     .marker = is_marker ? &marker : NULL});
     d->has_gaps = d->has_gaps || h->base_offset > d->expected;
     d->expected = batch_last_offset(h) + 1;
     dump_disprove(d, h->base_offset);
     dump_epoch(d, h);
-    bytes = mem_alloc((size_t)h->bytes);
-    err = scan_load(scan, batch, bytes, why);
     if (!err) {
+        txn_batch_check(&d->aborts, h, bytes);
         dump_records(d, file, batch, bytes);
     }
     mem_free(bytes);
@@ -398,6 +440,7 @@ static bool dump_bad(struct dump *d, const char *file, int64_t base,
     if (high > d->start) { /* nobody reads or repairs deleted records */
         dump_loss(d, base, position, d->expected, high, why->text);
     }
+    index_check_skip(&d->aborts, high);
     d->expected = MAX(d->expected, high);
     return found;
 }
@@ -503,6 +546,7 @@ static enum err dump_segment(struct dump *d, size_t at, struct why *why)
         err = file_size(file, &end, why);
     }
     if (!err) {
+        dump_aborts_open(d, base);
         err = dump_scan(d, name, base, file, end, why);
     }
     if (!err && base < d->point.base) {
@@ -510,6 +554,7 @@ static enum err dump_segment(struct dump *d, size_t at, struct why *why)
 
         dump_gap(d, base, end, next);
     }
+    dump_aborts_close(d, base);
     file_close(file);
     return err;
 }
@@ -819,6 +864,7 @@ static enum err dump_partition(struct disk *disk, const char *folder,
         dump_end(&d);
         dump_replay(&d);
     }
+    index_check_fini(&d.aborts);
     epochs_fini(&d.epochs);
     damage_fini(&d.stored);
     mem_free(d.list.entries);

@@ -5,9 +5,9 @@
 
 enum { COMPACT_PAYLOAD_MAX = 256 << 20, COMPACT_NO_TIME = -1 };
 
-static bool compact_is_transactional(const struct batch_header *h)
+static bool compact_is_control(const struct batch_header *h)
 {
-    return (h->attributes & BATCH_TRANSACTIONAL) != 0;
+    return (h->attributes & BATCH_CONTROL) != 0;
 }
 
 /* The records as bytes. Each takes some: a count that cannot be is refused. */
@@ -30,8 +30,7 @@ enum err compact_note(struct compact_rules *rules, const uint8_t *batch,
     enum err err;
 
     *full = false;
-    if (h->record_count == 0 || compact_is_transactional(h) ||
-        (h->attributes & BATCH_CONTROL) != 0) {
+    if (h->record_count == 0 || rules->is_aborted || compact_is_control(h)) {
         rules->mapped_end = batch_last_offset(h) + 1;
         return ERR_NONE;
     }
@@ -69,15 +68,20 @@ static bool compact_keeps(const struct compact_rules *rules,
 {
     int64_t offset = h->base_offset + record->offset_delta;
 
+    if (rules->is_aborted) {
+        return false;
+    }
     if (offset >= rules->mapped_end) {
         return true;
+    }
+    if (compact_is_control(h)) {
+        return rules->keeps_markers || !compact_is_past_horizon(rules, h);
     }
     if (record->key.ptr == NULL ||
         compact_map_find(&rules->map, record->key) > offset) {
         return false;
     }
-    return record->value.ptr != NULL || compact_is_transactional(h) ||
-           !compact_is_past_horizon(rules, h);
+    return record->value.ptr != NULL || !compact_is_past_horizon(rules, h);
 }
 
 /* The decisions about a batch, before it is rebuilt. */
@@ -112,7 +116,7 @@ static enum err compact_decide(const struct compact_rules *rules,
         plan->kept = 1;
     }
     /* Older records of its keys go in this run, and not before. */
-    plan->gets_horizon = has_tombstone && !compact_is_transactional(h) &&
+    plan->gets_horizon = (has_tombstone || compact_is_control(h)) &&
                          (h->attributes & BATCH_DELETE_HORIZON) == 0 &&
                          batch_last_offset(h) < rules->mapped_end;
     return record_iter_finish(&iter);
@@ -185,12 +189,15 @@ enum err compact_batch(const struct compact_rules *rules, const uint8_t *batch,
                        enum compact_fate *fate, struct str *out)
 {
     struct str payload = STR_NULL;
+    struct control_marker marker;
     struct compact_plan plan;
     enum err err;
 
     *out = STR_NULL;
     *fate = h->record_count == 0 ? COMPACT_NONE : COMPACT_AS_IS;
-    if (h->record_count == 0 || (h->attributes & BATCH_CONTROL) != 0) {
+    if (h->record_count == 0 ||
+        (compact_is_control(h) &&
+         (rules->ends_batches || !marker_parse(batch, h, &marker)))) {
         return ERR_NONE;
     }
     err = compact_unpack(batch, h, arena, &payload);

@@ -12,16 +12,16 @@
  * at a batch without records that comes alone: readers step over it (log_read
  * .c), and the last batch of a run keeps a record, so that one always follows.
  *
- * Batches of transactions are only met in logs that Kafka wrote, and whether
- * these were committed is not known here: their records replace no others and
- * stay until others replace them, and so do their markers.
+ * Committed records of a transaction count like any others. Aborted records
+ * replace none, and are removed. A marker stays as long as a batch of its
+ * transaction does, and is then treated like a tombstone.
  *
  * Pure. Source: Kafka's documentation, "Log Compaction". */
 #ifndef LOG_COMPACT_BATCH_CORE_H
 #define LOG_COMPACT_BATCH_CORE_H
 
 #include "compact/compact_map_core.h"
-#include "wire/batch.h"
+#include "wire/marker.h"
 
 /* The state of a run. */
 struct compact_rules {
@@ -31,6 +31,10 @@ struct compact_rules {
     int64_t last_offset; /* the batch that ends here keeps a record */
     int64_t wall_ms;
     int64_t delete_retention_ms;
+    bool keeps_markers; /* a copy may have their records, but not them */
+    /* The caller sets these for each batch: */
+    bool is_aborted;
+    bool ends_batches; /* a marker whose transaction still has batches */
 };
 
 enum compact_fate {
@@ -49,7 +53,7 @@ MUST_USE enum err compact_note(struct compact_rules *rules,
                                const struct batch_header *h,
                                struct arena *arena, bool *full);
 
-/* Whether the run drops the tombstones of the batch. */
+/* Whether the run drops the batch's tombstones, or the marker that it is. */
 bool compact_is_past_horizon(const struct compact_rules *rules,
                              const struct batch_header *h);
 

@@ -3,12 +3,15 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "log/log_txn.h"
 #include "log/names.h"
 #include "log/producer_files_core.h"
+#include <stdlib.h>
 
 enum {
     COMPACT_KEYS_MAX = 1536 << 10, /* in 48 MiB */
     COMPACT_SLICE_BYTES = 1 << 20, /* some milliseconds */
+    COMPACT_ABORTED_OFFSETS = 1 << 16, /* whose aborts are in memory at once */
 };
 
 /* ---- the life of a run ---- */
@@ -72,6 +75,7 @@ struct compact_run *compact_run_open(struct log *log, uint32_t count,
     run->rules = (struct compact_rules){.mapped_from = from,
                                         .mapped_end = from,
                                         .wall_ms = wall_ms,
+                                        .keeps_markers = !log->may_drop_markers,
                                         .delete_retention_ms =
                                             config->delete_retention_ms};
     compact_map_init(&run->rules.map, config->compact_keys_max > 0
@@ -139,7 +143,9 @@ void compact_run_close(struct compact_run *run, bool removes_files)
     compact_run_release(run, run->count);
     compact_map_fini(&run->rules.map);
     producer_state_fini(&run->producers);
+    aborted_list_fini(&run->aborted);
     arena_reset(&run->arena);
+    mem_free(run->tail_marker);
     mem_free((void *)run->segments);
     mem_free(run->sizes);
     mem_free(run->bytes);
@@ -172,6 +178,67 @@ static enum err compact_run_damaged(struct compact_run *run, struct why *why)
     return why_set(why, ERR_DAMAGED, "segment %lld, position %llu: %.200s",
                    (long long)run->segments[run->at]->base,
                    (unsigned long long)run->batch.position, what);
+}
+
+/* By producer, then by offset. Transactions that overlap are equal. */
+static int compact_run_compare_txns(const void *a, const void *b)
+{
+    const struct aborted_txn *left = a;
+    const struct aborted_txn *right = b;
+
+    if (left->producer_id != right->producer_id) {
+        return left->producer_id < right->producer_id ? -1 : 1;
+    }
+    return (left->first_offset > right->last_offset) -
+           (left->last_offset < right->first_offset);
+}
+
+static enum err compact_run_load_aborted(struct compact_run *run, int64_t from,
+                                         struct why *why)
+{
+    struct aborted_list *list = &run->aborted;
+    int64_t to = from + MIN(run->end_offset - from,
+                            (int64_t)COMPACT_ABORTED_OFFSETS);
+    enum err err;
+
+    list->count = 0;
+    err = log_find_aborted(run->log, from, to, list);
+    run->aborted_from = from;
+    run->aborted_to = err ? from : to;
+    if (list->count > 1) {
+        qsort(list->items, list->count, sizeof(list->items[0]),
+              compact_run_compare_txns);
+    }
+    /* A damaged index is rebuilt, so a later run may succeed. */
+    return err ? why_set(why, err == ERR_DAMAGED ? ERR_LIMIT : err,
+                         "cannot read its aborted transactions: %s",
+                         err_text(err))
+               : ERR_NONE;
+}
+
+/* Tells the rules about the transaction of the batch that was read. */
+static enum err compact_run_find_outcome(struct compact_run *run,
+                                         struct why *why)
+{
+    const struct batch_header *h = &run->batch.header;
+    const struct aborted_txn key = {.producer_id = h->producer_id,
+                                    .first_offset = h->base_offset,
+                                    .last_offset = h->base_offset};
+    bool has_data = batch_is_transactional_data(h);
+    enum err err = ERR_NONE;
+
+    if (has_data && (h->base_offset < run->aborted_from ||
+                     h->base_offset >= run->aborted_to)) {
+        err = compact_run_load_aborted(run, h->base_offset, why);
+    }
+    run->rules.is_aborted =
+        has_data && run->aborted.count > 0 &&
+        bsearch(&key, run->aborted.items, run->aborted.count, sizeof(key),
+                compact_run_compare_txns) != NULL;
+    run->rules.ends_batches =
+        (h->attributes & BATCH_CONTROL) != 0 &&
+        open_txns_find(&run->writer.open, h->producer_id) != NULL;
+    return err;
 }
 
 /* The next batch of the segments below the place limit, into run->batch and
@@ -210,7 +277,8 @@ static enum err compact_run_read(struct compact_run *run, uint32_t limit,
         mem_free(run->bytes);
         run->bytes = mem_alloc(run->capacity);
     }
-    return scan_load(&run->scan, &run->batch, run->bytes, why);
+    err = scan_load(&run->scan, &run->batch, run->bytes, why);
+    return err ? err : compact_run_find_outcome(run, why);
 }
 
 /* An err of the pure part: the records cannot be read. */
@@ -293,7 +361,10 @@ static enum err compact_run_leave_out(struct compact_run *run,
                                       struct why *why)
 {
     run->changed = run->changed || run->has_tail;
-    if (compact_run_is_last_of(run, h)) {
+    if ((h->attributes & BATCH_CONTROL) != 0) {
+        run->tail_marker = mem_realloc(run->tail_marker, (size_t)h->bytes);
+        memcpy(run->tail_marker, run->bytes, (size_t)h->bytes);
+    } else if (compact_run_is_last_of(run, h)) {
         return compact_run_put_header(run, h, why);
     }
     run->tail = *h;
@@ -387,7 +458,10 @@ static enum err compact_run_end(struct compact_run *run, struct why *why)
 {
     enum err err = ERR_NONE;
 
-    if (run->has_tail) {
+    if (run->has_tail && (run->tail.attributes & BATCH_CONTROL) != 0) {
+        err = compact_run_put(run, run->tail_marker, (size_t)run->tail.bytes,
+                              why);
+    } else if (run->has_tail) {
         err = compact_run_put_header(run, &run->tail, why);
     }
     if (!err && run->changed) {

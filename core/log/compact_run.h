@@ -10,6 +10,8 @@
  * Of a batch that loses all records the header stays where it is the last of
  * its group, or its producer's last committed one: the new segment ends where
  * the old ones did, and a producer's sequence can be read from the log.
+ * Such a header keeps the marker of its transaction in the log. A marker leaves
+ * no header: the last one of a group stays whole.
  *
  * The owner of the log makes a run and frees it; in between a disk thread has
  * it. Slices are small, for they share the disk threads with syncs. Private to
@@ -46,12 +48,17 @@ struct compact_run {
     uint8_t *bytes;
     size_t capacity;
     struct arena arena;
+    /* The aborted transactions of [aborted_from, aborted_to), by producer: */
+    struct aborted_list aborted;
+    int64_t aborted_from;
+    int64_t aborted_to;
     /* The new segment: */
     struct segment *fresh; /* NULL: none */
     struct compact_writer writer;
     int64_t purged_end;       /* tombstones below it were left out; 0: none */
     struct batch_header tail; /* the last batch that was left out ... */
     bool has_tail;            /* ... since one was written */
+    uint8_t *tail_marker;     /* its bytes, if it is a marker */
     bool changed;             /* the group is not as it was */
     bool decided;             /* compact_swap()'s */
     bool swapped;

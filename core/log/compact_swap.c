@@ -5,10 +5,12 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "log/log_txn.h"
 #include "log/names.h"
 #include "log/scan.h"
 #include "log/segment_aborts.h"
 #include "log/small_files.h"
+#include "log/txn_batch.h"
 
 static const char *const compact_suffixes[] = {NAMES_LOG,   NAMES_INDEX,
                                                NAMES_TIMES, NAMES_SNAPSHOT,
@@ -55,10 +57,16 @@ enum err compact_writer_put(struct compact_writer *writer,
                             struct segment *fresh, const void *batch,
                             size_t bytes, struct why *why)
 {
-    enum err err = ERR_NONE;
+    struct aborted_txn aborted;
+    struct batch_header h;
+    enum err err = batch_header_parse(batch, bytes, &h);
 
+    must(err == ERR_NONE);
     if (writer->bytes + bytes > COMPACT_OUT_BYTES) {
         err = compact_writer_spill(writer, fresh, why);
+    }
+    if (!err && txn_batch_note(&writer->open, &h, batch, &aborted)) {
+        err = segment_note_abort(fresh, &aborted, why);
     }
     if (writer->bytes + bytes > writer->capacity) {
         writer->capacity =
@@ -81,6 +89,7 @@ enum err compact_writer_seal(struct compact_writer *writer,
 
 void compact_writer_fini(struct compact_writer *writer)
 {
+    open_txns_fini(&writer->open);
     mem_free(writer->out);
 }
 

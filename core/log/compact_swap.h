@@ -13,11 +13,14 @@
 #ifndef LOG_COMPACT_SWAP_H
 #define LOG_COMPACT_SWAP_H
 
+#include "aborts/open_txns_core.h"
 #include "log/segment.h"
 
-/* Step 1: gathers batches for a new segment. Zero is valid. */
+/* Step 1: gathers batches for new segments, and lists the aborted transactions
+ * among them. Zero is valid. */
 struct compact_writer {
     int64_t index_interval_bytes;
+    struct open_txns open; /* after the batches so far */
     size_t bytes; /* gathered, not written yet */
     uint8_t *out; /* private from here on */
     size_t capacity;

@@ -24,6 +24,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "log/log_txn.h"
 #include "log/names.h"
 
 enum {
@@ -354,7 +355,7 @@ static void log_compact_look(struct log_compaction *c)
      */
     struct compact_limits limits = {
         .clean_end = MAX(c->clean_end, 0),
-        .safe_end = MIN(log->flush.stored.base, view_visible(&log->view).base),
+        .safe_end = MIN(MIN(log->flush.stored.base, view_visible(&log->view).base), log_stable_end(log)),
         .lag_ms_min = config->compaction_lag_ms_min,
         .lag_ms_max = config->compaction_lag_ms_max,
         .dirty_millionths_min = config->dirty_millionths_min};
@@ -424,6 +425,11 @@ void log_compact(struct log *log, int64_t retention_wall_ms)
     if (c->phase == COMPACT_IDLE) {
         log_compact_look(c);
     }
+}
+
+void log_allow_dropping_markers(struct log *log, bool is_allowed)
+{
+    log->may_drop_markers = is_allowed;
 }
 
 void log_compact_resume(struct log *log, bool is_changed)

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "log/log_txn.h"
 #include "log/names.h"
 #include "log/producer_files_core.h"
 #include "log/retain_core.h"
@@ -373,7 +374,7 @@ static enum err log_retain_some(struct log *log, int64_t wall_ms, bool retain,
         .retention_ms = log->config.retention_ms,
         .retention_bytes = log->config.retention_bytes,
         .start_offset = log_start_offset(log),
-        .safe_end = MIN(log_visible_end(log), log_flushed_end(log)),
+        .safe_end = MIN(log_stable_end(log), log_flushed_end(log)),
         .retain = retain && log->config.retain};
     struct retain_segment *list;
     uint32_t count;

@@ -5,6 +5,7 @@
 #include "replica/replica_private.h"
 
 #include "base/must.h"
+#include "log/log_txn.h"
 #include "replica/copy.h"
 #include "replica/gate_private.h"
 
@@ -209,6 +210,10 @@ void replica_assign(struct replica *replica, const struct topic *topic)
         replica->core.has_journal = topic->is_lanes || topic_has_lanes(topic);
         replica->needs_guest = lineup_count(topic->serializers) > 0;
     }
+    log_allow_dropping_markers(replica->log,
+                               partition != NULL &&
+                                   partition->isr_count ==
+                                       partition->replicas_count);
     /* Most changes of a topic concern only a few of its partitions. */
     if (partition == NULL || replica->core.role == REPLICA_IDLE ||
         partition->leader_epoch != replica->core.leader_epoch ||

@@ -319,14 +319,12 @@ static enum compact_fate fate_of(struct compact_rules *rules, struct str batch,
     return fate;
 }
 
-/* It may have been aborted. */
-static void compact_lets_a_transaction_replace_nothing(void **state)
+static void compact_lets_only_committed_records_replace_others(void **state)
 {
     struct arena arena = {0};
     struct compact_rules rules = {.last_offset = -1, .wall_ms = 1000};
     struct str old = one(&arena, 0, 0, -1, STR_LIT("v"));
     struct str in_txn = one(&arena, BATCH_TRANSACTIONAL, 3, 4, STR_NULL);
-    struct str later = one(&arena, 0, 6, -1, STR_LIT("v"));
     struct batch_options options = BATCH_OPTIONS;
     struct control_marker abort = {.type = CONTROL_ABORT};
     struct batch_header header;
@@ -334,18 +332,19 @@ static void compact_lets_a_transaction_replace_nothing(void **state)
 
     compact_map_init(&rules.map, 10);
     assert_int_equal(batch_parse(in_txn.ptr, in_txn.len, &header), ERR_NONE);
-    assert_int_equal(compact_note(&rules, (const uint8_t *)in_txn.ptr, &header,
-                                  &arena, &full),
-                     ERR_NONE);
-    assert_int_equal(rules.mapped_end, 6);
-    assert_int_equal(fate_of(&rules, old, &arena), COMPACT_AS_IS);
-    assert_int_equal(fate_of(&rules, in_txn, &arena), COMPACT_AS_IS);
-    assert_int_equal(batch_parse(later.ptr, later.len, &header), ERR_NONE);
-    assert_int_equal(compact_note(&rules, (const uint8_t *)later.ptr, &header,
-                                  &arena, &full),
-                     ERR_NONE);
-    assert_int_equal(fate_of(&rules, old, &arena), COMPACT_NONE);
-    assert_int_equal(fate_of(&rules, in_txn, &arena), COMPACT_NONE);
+    for (int is_committed = 0; is_committed <= 1; is_committed++) {
+        rules.is_aborted = !is_committed;
+        assert_int_equal(compact_note(&rules, (const uint8_t *)in_txn.ptr,
+                                      &header, &arena, &full),
+                         ERR_NONE);
+        assert_int_equal(rules.mapped_end, 6);
+        assert_int_equal(fate_of(&rules, in_txn, &arena),
+                         is_committed ? COMPACT_LESS : COMPACT_NONE);
+        rules.is_aborted = false;
+        assert_int_equal(fate_of(&rules, old, &arena),
+                         is_committed ? COMPACT_NONE : COMPACT_AS_IS);
+    }
+    rules.ends_batches = true;
     options.producer_id = 4;
     assert_int_equal(
         fate_of(&rules, batch_control(&arena, &options, &abort), &arena),
@@ -429,7 +428,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(compact_keeps_what_a_simple_model_keeps),
         cmocka_unit_test(compact_comes_to_the_same_in_several_runs),
-        cmocka_unit_test(compact_lets_a_transaction_replace_nothing),
+        cmocka_unit_test(compact_lets_only_committed_records_replace_others),
         cmocka_unit_test(compact_leaves_a_header_that_says_what_it_said),
         cmocka_unit_test(compact_leaves_a_record_in_the_last_batch),
         cmocka_unit_test(compact_refuses_records_that_cannot_be_read),
