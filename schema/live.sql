@@ -45,7 +45,8 @@ create temp table producers (
     epoch integer,
     last_sequence integer,
     last_offset integer,
-    last_at integer
+    last_at integer,
+    transaction_first_offset integer
 );
 
 create temp table audit (
@@ -125,7 +126,9 @@ select * from (
         cast(live_high_watermark(topic, partition) as integer) as high_watermark,
         cast(live_bytes(topic, partition) as integer) as bytes,
         cast(live_newest_at(topic, partition) as integer) as newest_at,
-        cast(live_last_read_at(topic, partition) as integer) as last_read_at
+        cast(live_last_read_at(topic, partition) as integer) as last_read_at,
+        cast(live_last_stable_offset(topic, partition) as integer)
+            as last_stable_offset
     from main.partitions)
 natural join main.partitions;
 

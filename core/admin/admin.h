@@ -25,6 +25,7 @@ struct replica_manager;
 struct request_counts;
 struct scrub;
 struct settings;
+struct txn;
 struct admin;
 struct admin_verb;
 
@@ -53,6 +54,7 @@ struct admin_options {
     struct scrub *scrub;
     struct repair *repair;
     struct coordinator *coordinator;
+    struct txn *txn;
     struct plugin_manager *plugins;
     struct plugin_errors *plugin_errors;
     struct topic_create_defaults topic_defaults;
@@ -161,6 +163,7 @@ extern const struct admin_verb admin_cluster_verbs[];
 extern const struct admin_verb admin_verify_verbs[];
 extern const struct admin_verb admin_connect_verbs[];
 extern const struct admin_verb admin_copy_verbs[];
+extern const struct admin_verb admin_transaction_verbs[];
 
 /* A member of the request; NULL: it is not there, or null. */
 const struct jsontree *admin_member(const struct admin_call *call,

@@ -38,4 +38,4 @@ const struct admin_verb *const admin_verbs[] = {
     admin_steps_verbs,   admin_policy_verbs,
     admin_cluster_verbs, admin_connect_verbs,
     admin_copy_verbs,    admin_security_verbs,
-    admin_job_verbs,     NULL};
+    admin_job_verbs, admin_transaction_verbs, NULL};

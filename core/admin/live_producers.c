@@ -24,6 +24,7 @@ struct live_producer {
     int64_t id;
     int64_t last_offset;
     int64_t last_at_ms;
+    int64_t txn_first_offset;
     int32_t last_sequence;
     int16_t epoch;
 };
@@ -86,7 +87,8 @@ static void live_entry_fill(struct live_entry *entry)
             .epoch = known->epoch,
             .last_sequence = last == NULL ? -1 : last->last_sequence,
             .last_offset = last == NULL ? -1 : last->last_offset,
-            .last_at_ms = known->seen_ms};
+            .last_at_ms = known->seen_ms,
+            .txn_first_offset = known->txn_first_offset};
     }
 }
 
@@ -130,6 +132,7 @@ static bool live_producers_row(struct admin_call *call)
     live_number(call, ",\"last_sequence\":", producer->last_sequence);
     live_number(call, ",\"last_offset\":", producer->last_offset);
     live_number(call, ",\"last_at\":", producer->last_at_ms);
+    live_number(call, ",\"transaction_first_offset\":", producer->txn_first_offset);
     fputc('}', call->out);
     admin_end_row(call);
     return true;

@@ -6,6 +6,7 @@
 #include "backup/restore_logs.h"
 
 #include "backup/reread.h"
+#include "backup/restore_txn_core.h"
 #include "base/mem.h"
 #include "client/client_topic.h"
 #include "log/log.h"
@@ -33,6 +34,7 @@ struct restorer {
     char *path;
     struct manifest_partition files;
     struct reread_cursor reader;
+    struct restore_txns txns;
     struct log_producers *producers;
     struct log *log;
     bool has_batches;
@@ -97,6 +99,12 @@ static void restorer_choose_files(struct restorer *r, const char *name)
     r->reader =
         (struct reread_cursor){.store = r->store, .partition = &r->files};
     r->has_batches = false;
+    r->txns = (struct restore_txns){
+        .state = r->state,
+        .partition = {r->topic->id, r->index},
+        .leader_epoch = r->topic->partitions[r->index].leader_epoch,
+        .is_incomplete = r->files.is_incomplete,
+        .now_ms = r->store->finished.began_ms};
 }
 
 static enum err restorer_open(struct restorer *r, struct why *why)
@@ -124,6 +132,16 @@ static enum err restorer_begin_at(struct restorer *r, int64_t offset,
     return offset > 0 ? log_restart_at(r->log, offset, why) : ERR_NONE;
 }
 
+static enum err restorer_append(struct restorer *r, struct str batches,
+                                struct why *why)
+{
+    enum err err = log_copy(r->log, batches, INT32_MAX);
+
+    return err ? why_set(why, err, "could not write \"%s\": %s", r->path,
+                         err_text(err))
+               : ERR_NONE;
+}
+
 /* Leaves out the batches that lie wholly below the start. */
 static enum err restorer_write(struct restorer *r, uint8_t *batches,
                                size_t bytes, struct why *why)
@@ -142,24 +160,25 @@ static enum err restorer_write(struct restorer *r, uint8_t *batches,
             err = restorer_begin_at(r, MIN(batch.base_offset, r->files.start),
                                     why);
         }
+        if (!err && r->has_batches) {
+            restore_txns_note(&r->txns, batches + at, &batch);
+        }
         backup_clear_producer(batches + at);
     }
-    if (err) {
-        return err;
-    }
-    err = log_copy(r->log, str_sub(batches + skipped, bytes - skipped),
-                   INT32_MAX);
-    return err ? why_set(why, err, "could not write \"%s\": %s", r->path,
-                         err_text(err))
-               : ERR_NONE;
+    return err ? err
+               : restorer_append(r, str_sub(batches + skipped, bytes - skipped), why);
 }
 
-/* After the last batch. */
-static enum err restorer_set_start(struct restorer *r, struct why *why)
+/* After the last batch: ends the open transactions, and sets the start. */
+static enum err restorer_finish(struct restorer *r, struct why *why)
 {
     int64_t start = r->files.start;
+    uint8_t marker[MARKER_BYTES];
     enum err err = r->has_batches ? ERR_NONE : restorer_begin_at(r, start, why);
 
+    while (!err && restore_txns_close(&r->txns, marker)) {
+        err = restorer_append(r, str_sub(marker, sizeof(marker)), why);
+    }
     log_set_visible_end(r->log, log_end_offset(r->log));
     if (!err && start > log_start_offset(r->log)) {
         err = log_store_start(r->log, start, why);
@@ -181,6 +200,7 @@ static void restorer_closed(void *arg)
             &why);
     }
     reread_close(&r->reader);
+    restore_txns_fini(&r->txns);
     log_producers_close(r->producers);
     mem_free(r->path);
     r->log = NULL;
@@ -198,7 +218,7 @@ static void restorer_copy(struct restorer *r)
 
     if (!err) {
         err = bytes > 0 ? restorer_write(r, batches, bytes, &why)
-                        : restorer_set_start(r, &why);
+                        : restorer_finish(r, &why);
     }
     restorer_note(r, err, &why);
     r->done_bytes += (int64_t)bytes;

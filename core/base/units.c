@@ -127,6 +127,16 @@ const char *units_duration_text(struct arena *arena, int64_t ms)
     return units_text(arena, ms, units_durations);
 }
 
+const char *units_duration_about(struct arena *arena, int64_t ms)
+{
+    int64_t unit_ms = ms >= 3600000 ? 3600000
+                      : ms >= 60000 ? 60000
+                      : ms >= 1000  ? 1000
+                                    : 1;
+
+    return units_duration_text(arena, ms - ms % unit_ms);
+}
+
 const char *units_size_about(struct arena *arena, int64_t bytes)
 {
     static const char *const units[] = {"bytes", "KiB", "MiB", "GiB", "TiB"};

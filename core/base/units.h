@@ -19,6 +19,8 @@ MUST_USE bool units_named(struct str name, struct str text, int64_t *out);
 /* In the largest unit that leaves a whole number: "256MiB", "90s". */
 const char *units_size_text(struct arena *arena, int64_t bytes);
 const char *units_duration_text(struct arena *arena, int64_t ms);
+/* Rounded down to its largest unit: "90s" is "1m". */
+const char *units_duration_about(struct arena *arena, int64_t ms);
 /* Rounded: "1.2 GiB". */
 const char *units_size_about(struct arena *arena, int64_t bytes);
 

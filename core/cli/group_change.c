@@ -9,6 +9,7 @@
 #include "cli/cli_private.h"
 #include "cli/folder.h"
 #include "cli/group_show.h"
+#include "base/shell_word.h"
 #include "cli/print.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -309,7 +310,7 @@ static void group_change_tell(struct group_change *change)
         struct arena arena = {0};
 
         fputs(name.len > 0 && name.ptr[0] == '-' ? "-- " : "", stdout);
-        fputs(print_shell_word(&arena, name, "GROUP").ptr, stdout);
+        fputs(shell_word(&arena, name, "GROUP").ptr, stdout);
         arena_reset(&arena);
     } else {
         fputs("GROUP...", stdout);

@@ -48,11 +48,6 @@ void print_json_bytes(FILE *out, const char *name, struct str bytes);
 
 /* "2026-11-25T10:00:00.123Z"; "-" for a time below 0. Gives text, or "-". */
 const char *print_time(int64_t ms, char text[PRINT_TIME_BYTES]);
-/* The name as one word of a command that people paste into a shell, with a NUL
- * behind it. Any client can choose a name, so the shell must not run a part of
- * it. A name with control characters gives the placeholder. */
-struct str print_shell_word(struct arena *arena, struct str name,
-                            const char *placeholder);
 /* "12,345,678" */
 struct str print_number(struct arena *arena, int64_t number);
 /* "1,2,3" */

@@ -46,6 +46,18 @@ static const struct args_option log_check_options[] = {
     CLI_NO_PROFILE,
 };
 
+static const struct args_option transaction_list_options[] = {
+    {"all", NULL, "list the idle transactional ids, too"},
+    CLI_JSON,
+    CLI_DATA,
+};
+
+static const struct args_option transaction_abort_options[] = {
+    CLI_CHANGE,
+    CLI_JSON,
+    CLI_DATA,
+};
+
 static const struct args_option cluster_status_options[] = {
     CLI_JSON,
     CLI_DATA,
@@ -166,6 +178,21 @@ static const struct args_command ops_table[] = {
      .example = "tidemark log check data",
      OPTIONS(log_check_options),
      .run = log_verb_check},
+    {.name = "transaction list",
+     .about = "Lists the open transactions, the oldest first, with their "
+              "partitions.\nConsumers with read_committed wait for them.",
+     .example = "tidemark transaction list --all",
+     OPTIONS(transaction_list_options),
+     .run = transaction_verb_list},
+    {.name = "transaction abort",
+     .operands = "ID",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Aborts the open transaction of a transactional id, as its "
+              "timeout would.\nShows the transaction and asks first.",
+     .example = "tidemark transaction abort billing-1",
+     OPTIONS(transaction_abort_options),
+     .run = transaction_verb_abort},
     {.name = "cluster status",
      .about =
          "Shows the brokers and their problems. Lists partitions that lack "

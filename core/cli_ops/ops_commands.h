@@ -12,5 +12,7 @@ int restore_verb(const struct args *args);
 int doctor_verb(const struct args *args);
 int log_verb_dump(const struct args *args);
 int log_verb_check(const struct args *args);
+int transaction_verb_list(const struct args *args);
+int transaction_verb_abort(const struct args *args);
 
 #endif

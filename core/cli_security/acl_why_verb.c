@@ -12,9 +12,9 @@ enum { WHY_LINES_MAX = 50, WHY_DAY_SECONDS = 86400 };
 static const char *why_command(const char *verb, const struct acl *acl,
                                struct arena *arena)
 {
-    struct str principal = print_shell_word(arena, acl->principal, "PRINCIPAL");
+    struct str principal = shell_word(arena, acl->principal, "PRINCIPAL");
     struct str name =
-        print_shell_word(arena, acl_name_text(acl, arena), "NAME");
+        shell_word(arena, acl_name_text(acl, arena), "NAME");
     const char *option = acl->resource == ACL_TRANSACTIONAL_ID
                              ? "transactional-id"
                              : acl_resource_name(acl->resource);
@@ -42,7 +42,7 @@ static const char *why_remove_denial(const struct acl *denial,
     }
     return arena_printf(arena, "%s --host %s --deny",
                         why_command("remove", denial, arena),
-                        print_shell_word(arena, denial->host, "HOST").ptr)
+                        shell_word(arena, denial->host, "HOST").ptr)
         .ptr;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/mechanism.h"
 #include "base/text.h"
+#include "base/shell_word.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "cli/profile_file.h"
@@ -203,7 +204,7 @@ int profile_verb_add(const struct args *args)
     }
     if (!profile_print_json(args, profile.name, "saved")) {
         struct str word =
-            print_shell_word(args->arena, str_of(profile.name), "NAME");
+            shell_word(args->arena, str_of(profile.name), "NAME");
 
         printf("%s profile \"%s\": pass --profile %s, or make it the default "
                "with `tidemark profile use %s`\n",

@@ -11,6 +11,7 @@
 #include "base/must.h"
 #include "base/scram.h"
 #include "base/units.h"
+#include "base/shell_word.h"
 #include "cli/print.h"
 #include "cli_security/client_settings.h"
 #include "client/credentials.h"
@@ -260,7 +261,7 @@ static void user_print_hints(const struct user_job *user)
     }
     if (user->job.code == ARGS_DONE && problem != NULL && !has_other) {
         fprintf(stderr, "hint: %s: tidemark acl allow %s %s\n", problem,
-                print_shell_word(user->arena, user->principal, "PRINCIPAL").ptr,
+                shell_word(user->arena, user->principal, "PRINCIPAL").ptr,
                 remedy);
     }
 }

@@ -6,6 +6,7 @@
 #include "base/version.h"
 #include "replica/replica_manager.h"
 #include "scrub/scrub.h"
+#include "txn/txn.h"
 #include "wal/wal.h"
 #include "net/net.h"
 #include "net/tls_server.h"
@@ -119,6 +120,29 @@ static void metrics_gather_wal(struct metrics *m)
         (double)counter_get(&counts.checkpoints);
 }
 
+static void metrics_gather_transactions(struct metrics *m)
+{
+    struct controller *controller = m->options->controller;
+    const struct transactions *all = &controller_state(controller)->transactions;
+    int64_t now_ms = env_wall_ms(loop_env(controller_loop(controller)));
+    int64_t oldest_ms = now_ms;
+    const struct transaction *it = NULL;
+    struct txn_counts counts = {0};
+
+    if (m->options->txn != NULL) {
+        counts = txn_counts(m->options->txn);
+    }
+    while ((it = transactions_next_active(all, it)) != NULL) {
+        oldest_ms = MIN(oldest_ms, it->head.started_at_ms);
+    }
+    m->broker[BROKER_TRANSACTIONAL_IDS] = (double)transactions_count(all);
+    m->broker[BROKER_TRANSACTIONS_OPEN] = (double)all->active_count;
+    m->broker[BROKER_TRANSACTION_AGE] = (double)(now_ms - oldest_ms) / 1000;
+    m->broker[BROKER_TRANSACTION_COMMITS] = (double)counts.commits;
+    m->broker[BROKER_TRANSACTION_ABORTS] = (double)counts.aborts;
+    m->broker[BROKER_TRANSACTION_TIMEOUTS] = (double)counts.timeouts;
+}
+
 bool metrics_gather_broker(struct metrics *m)
 {
     const struct controller *controller = m->options->controller;
@@ -144,6 +168,7 @@ bool metrics_gather_broker(struct metrics *m)
     m->broker[BROKER_SCAN_REBUILT] = (double)scan.rebuilt_files;
     m->broker[BROKER_SCAN_ENDED] = (double)scan.round_ended_ms / 1000;
     metrics_gather_wal(m);
+    metrics_gather_transactions(m);
     m->broker[BROKER_WAL_BYTES] = (double)controller_db_wal(controller).bytes;
     m->broker[BROKER_QUORUM_TERM] = quorum.term;
     m->broker[BROKER_QUORUM_COMMITTED] = (double)quorum.committed_end - 1;

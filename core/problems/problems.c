@@ -7,7 +7,7 @@ static void (*const problems_sources[])(struct problems *problems) = {
     problems_find_held_wal,      problems_find_forks,
     problems_find_old_secret,    problems_find_awaited_disks,
     problems_find_diverged_peer, problems_find_certificates,
-    problems_find_lost_seal_key,
+    problems_find_lost_seal_key, problems_find_slow_transactions,
 };
 
 static const struct {
@@ -24,6 +24,7 @@ static const struct {
     [PROBLEM_SECRET] = {"secret", false},
     [PROBLEM_CERTIFICATE] = {"certificate", false},
     [PROBLEM_SEAL_KEY] = {"seal_key", false},
+    [PROBLEM_TRANSACTION] = {"transaction", false},
 };
 
 const char *problem_kind_name(enum problem_kind kind)

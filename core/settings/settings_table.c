@@ -229,6 +229,10 @@ const struct setting settings_scalars[] = {
             DAY, NULL, "500ms",
             "The broker logs each request that takes this time, with the time "
             "of each step; 0: none."),
+    SETTING("limits.slow_transaction", DURATION, limits.slow_transaction_ms,
+            "30s", 1, DAY, NULL, "5m",
+            "`doctor` and `cluster status` name each transaction that is this "
+            "old and holds consumers back."),
     SETTING("limits.plugin_threads", INT, limits.plugin_threads, "0", 0, 64,
             NULL, "2",
             "Number of threads that run plugins; 0: as many as network "

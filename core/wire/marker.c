@@ -63,3 +63,19 @@ bool marker_parse(const void *batch, const struct batch_header *h,
                                    .timestamp = record_timestamp(h, &record)};
     return true;
 }
+
+void marker_set_type(uint8_t *batch, const struct batch_header *h,
+                     enum control_type type)
+{
+    struct record_iter iter;
+    struct record record;
+
+    record_iter_init(&iter, h,
+                     str_sub(batch + BATCH_HEADER_BYTES,
+                             (size_t)h->bytes - BATCH_HEADER_BYTES));
+    if (record_iter_next(&iter, &record)) {
+        bytes_put_i16(batch + (record.key.ptr - (const char *)batch) + 2,
+                      (int16_t)type);
+        batch_seal(batch);
+    }
+}

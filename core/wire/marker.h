@@ -27,5 +27,8 @@ static inline bool batch_is_transactional_data(const struct batch_header *h)
  * Kafka's compaction has left only its header. */
 bool marker_parse(const void *batch, const struct batch_header *h,
                   struct control_marker *out);
+/* Changes the outcome of a marker that marker_parse() accepts, in place. */
+void marker_set_type(uint8_t *batch, const struct batch_header *h,
+                     enum control_type type);
 
 #endif
