@@ -7,7 +7,6 @@
 #include "base/escape.h"
 #include "cli/print.h"
 #include "base/jsonwrite.h"
-#include <ctype.h>
 #include <inttypes.h>
 #include <time.h>
 

@@ -20,11 +20,12 @@ from wire import Closed, Connection
 pytestmark = pytest.mark.ours
 
 PER_ITEM = {"group.offsets", "group.reset", "group.undo", "group.delete",
-            "sql.require"}
+            "sql.require", "transaction.list", "transaction.abort"}
 SUPERUSER = {"log.files", "log.render", "backup.partitions", "backup.read",
              "backup.key", "connect"}
 # Names everything that a verb could ask about.
 ABOUT = {"topic": "hidden", "group": "hidden", "partition": 0,
+         "transactional_id": "hidden", "serial": 1,
          "query": "select * from records where topic = 'hidden'",
          "groups": [{"group": "hidden", "topics": [
              {"topic": "hidden", "offsets": [[0, 1, 0]]}]}]}
