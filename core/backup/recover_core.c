@@ -72,6 +72,10 @@ static enum err rewrite_apply(struct rewrite *r, const struct command *command)
         err = result.err;
         *r->why = result.why;
     }
+    if (!err && result.refusals_count > 0 &&
+        command->type == COMMAND_CHANGE_TRANSACTIONS) {
+        err = why_set(r->why, ERR_INVALID, "a transaction could not be ended");
+    }
     state_result_fini(&result);
     arena_reset(&arena);
     return err;
@@ -432,6 +436,17 @@ static int rewrite_compare_fates(const void *a, const void *b)
                                .partition = right->index});
 }
 
+/* NULL: it is a journal. */
+static const struct recover_partition *
+rewrite_find_fate(const struct rewrite *r, const struct topic *topic,
+                  int32_t index)
+{
+    const struct recover_partition key = {.topic = topic->name, .index = index};
+
+    return bsearch(&key, r->report->partitions, r->report->partitions_count,
+                   sizeof(key), rewrite_compare_fates);
+}
+
 static void rewrite_list_offsets(struct rewrite *r, struct str group_id,
                                  const struct offsets_topic *offsets)
 {
@@ -442,10 +457,7 @@ static void rewrite_list_offsets(struct rewrite *r, struct str group_id,
     for (int32_t i = 0; i < offsets->count; i++) {
         const struct offset *offset = &offsets->items[i];
         const struct recover_partition *p =
-            bsearch(&(struct recover_partition){.topic = topic->name,
-                                                .index = offset->partition},
-                    report->partitions, report->partitions_count, sizeof(*p),
-                    rewrite_compare_fates);
+            rewrite_find_fate(r, topic, offset->partition);
 
         if (p != NULL && p->fate != RECOVER_OFFLINE &&
             offset->offset > MAX(p->end, 0)) {
@@ -520,6 +532,91 @@ static enum err rewrite_offsets(struct rewrite *r)
     return err;
 }
 
+/* --- transactions --- */
+
+static enum err rewrite_step(struct rewrite *r, const struct transaction *it,
+                             enum txn_step_kind kind)
+{
+    struct command_change_transactions_step step = {
+        .kind = (int8_t)kind,
+        .id = it->id,
+        .producer_id = it->head.producer.id,
+        .epoch = it->head.producer.epoch,
+        .serial = it->head.serial,
+        .at_ms = r->input->now_ms};
+
+    return rewrite_apply(
+        r, &(struct command){
+               .type = COMMAND_CHANGE_TRANSACTIONS,
+               .change_transactions = {.steps = &step, .steps_count = 1}});
+}
+
+/* The open records in a copy that is behind may belong to an earlier, aborted
+ * transaction. So the commit no longer covers such a copy. */
+static void rewrite_narrow_commit(struct rewrite *r, struct transaction *it)
+{
+    struct transactions *all = &r->state->transactions;
+    int32_t count = it->partitions_count;
+    struct txn_partition *joined =
+        arena_array(r->arena, (size_t)count, sizeof(*joined));
+
+    memcpy(joined, it->partitions, (size_t)count * sizeof(*joined));
+    transactions_clear_partitions(all, it);
+    rows_add(r->rows, ROW_TXN_PARTITIONS_DELETE);
+    rows_text(r->rows, it->id);
+    for (int32_t i = 0; i < count; i++) {
+        const struct topic *topic =
+            topics_find_id(&r->state->topics, joined[i].topic_id);
+
+        if (topic != NULL && !topic->is_lanes &&
+            rewrite_find_fate(r, topic, joined[i].index)->fate !=
+                RECOVER_BEHIND &&
+            transactions_add_partition(all, it, joined[i])) {
+            rows_add(r->rows, ROW_TXN_PARTITION_PUT);
+            rows_text(r->rows, it->id);
+            rows_text(r->rows, topic->name);
+            rows_uuid(r->rows, topic->id);
+            rows_i64(r->rows, joined[i].index);
+        }
+    }
+}
+
+/* A running producer may be in a transaction that has lost records, or that
+ * this metadata lacks. It cannot commit once its id is forgotten, and leaders
+ * abort its records. A decided commit stays until it has its markers, which a
+ * restore has written already. */
+static enum err rewrite_transactions(struct rewrite *r)
+{
+    struct transactions *all = &r->state->transactions;
+    struct transaction *it = transactions_next_active(all, NULL);
+    struct transaction **active = (struct transaction **)arena_array(
+        r->arena, (size_t)all->active_count, sizeof(void *));
+    size_t count = 0;
+    enum err err = ERR_NONE;
+
+    for (; it != NULL; it = transactions_next_active(all, it)) {
+        active[count++] = it;
+    }
+    for (size_t i = 0; !err && i < count; i++) {
+        it = active[i];
+        if (it->head.state == TXN_ONGOING) {
+            err = rewrite_step(r, it, TXN_STEP_DECIDE);
+        }
+        if (it->head.state == TXN_PREPARE_COMMIT && !r->input->is_restore) {
+            rewrite_narrow_commit(r, it);
+        }
+        if (!err && txn_state_is_ending(it->head.state) &&
+            (it->head.state == TXN_PREPARE_ABORT || r->input->is_restore ||
+             it->partitions_count == 0)) {
+            err = rewrite_step(r, it, TXN_STEP_COMPLETE);
+        }
+    }
+    while (!err && (it = transactions_next_idle(all, NULL)) != NULL) {
+        err = rewrite_step(r, it, TXN_STEP_FORGET);
+    }
+    return err;
+}
+
 /* A broker can be unregistered only while it has no replica, so the offline
  * partitions get theirs back afterwards. */
 static enum err rewrite_members(struct rewrite *r)
@@ -557,6 +654,7 @@ enum err recover_core_apply(struct state *state,
     }
     rewrite_survey(&r);
     err = rewrite_members(&r);
+    err = err ? err : rewrite_transactions(&r);
     err = err ? err : rewrite_offsets(&r);
     err = err ? err : rewrite_producer_ids(&r);
     state_store_digest(state, rows);

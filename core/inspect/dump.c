@@ -9,12 +9,12 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
+#include "inspect/index_check_core.h"
 #include "log/small_files.h"
 #include "log/epochs_core.h"
 #include "log/names.h"
 #include "log/producer_files_core.h"
 #include "log/scan.h"
-#include "log/txn_batch.h"
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -399,7 +399,7 @@ static enum err dump_batch(struct dump *d, const char *file, struct scan *scan,
     dump_disprove(d, h->base_offset);
     dump_epoch(d, h);
     if (!err) {
-        txn_batch_check(&d->aborts, h, bytes);
+        index_check_note(&d->aborts, h, is_marker ? &marker : NULL);
         dump_records(d, file, batch, bytes);
     }
     mem_free(bytes);

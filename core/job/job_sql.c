@@ -14,7 +14,7 @@
 
 enum { QUERY_MEMORY_BYTES_MIN = 1 << 20 };
 
-/* The last decision about a topic or a group. Tables are sorted by name, so the
+/* The last decision about one kind of name. Tables are sorted by name, so the
  * next row often has the same one. */
 struct query_decision {
     char name[256];
@@ -28,6 +28,7 @@ struct query {
     const struct auth *auth;
     struct query_decision topic;
     struct query_decision group;
+    struct query_decision transactional_id;
     struct map granted; /* the requests to sql.require that have passed */
     int64_t rows_left;
     bool has_long_row;
@@ -40,7 +41,7 @@ static bool query_may_describe(void *arg, enum acl_resource resource,
 {
     struct query *query = arg;
     struct query_decision *last =
-        resource == ACL_TOPIC ? &query->topic : &query->group;
+        resource == ACL_TOPIC ? &query->topic : resource == ACL_GROUP ? &query->group : &query->transactional_id;
     struct access access = {ACL_DESCRIBE, resource, name};
 
     if (last->bytes == 0 || !str_eq(name, str_sub(last->name, last->bytes))) {

@@ -237,7 +237,7 @@ static enum err compact_run_find_outcome(struct compact_run *run,
                 compact_run_compare_txns) != NULL;
     run->rules.ends_batches =
         (h->attributes & BATCH_CONTROL) != 0 &&
-        open_txns_find(&run->writer.open, h->producer_id) != NULL;
+        open_txns_find(&run->writer.ledger.open, h->producer_id) != NULL;
     return err;
 }
 

@@ -5,12 +5,12 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "log/log_private.h"
 #include "log/log_txn.h"
 #include "log/names.h"
 #include "log/scan.h"
 #include "log/segment_aborts.h"
 #include "log/small_files.h"
-#include "log/txn_batch.h"
 
 static const char *const compact_suffixes[] = {NAMES_LOG,   NAMES_INDEX,
                                                NAMES_TIMES, NAMES_SNAPSHOT,
@@ -65,9 +65,11 @@ enum err compact_writer_put(struct compact_writer *writer,
     if (writer->bytes + bytes > COMPACT_OUT_BYTES) {
         err = compact_writer_spill(writer, fresh, why);
     }
-    if (!err && txn_batch_note(&writer->open, &h, batch, &aborted)) {
+    if (!err && log_txn_note(&writer->ledger, &h, batch, 0, &aborted) &&
+        !writer->skips_aborts) {
         err = segment_note_abort(fresh, &aborted, why);
     }
+    txn_ledger_release(&writer->ledger, INT64_MAX);
     if (writer->bytes + bytes > writer->capacity) {
         writer->capacity =
             MAX(writer->bytes + bytes, (size_t)COMPACT_OUT_BYTES);
@@ -89,7 +91,7 @@ enum err compact_writer_seal(struct compact_writer *writer,
 
 void compact_writer_fini(struct compact_writer *writer)
 {
-    open_txns_fini(&writer->open);
+    txn_ledger_fini(&writer->ledger);
     mem_free(writer->out);
 }
 

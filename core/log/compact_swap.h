@@ -13,14 +13,15 @@
 #ifndef LOG_COMPACT_SWAP_H
 #define LOG_COMPACT_SWAP_H
 
-#include "aborts/open_txns_core.h"
+#include "aborts/txn_ledger_core.h"
 #include "log/segment.h"
 
 /* Step 1: gathers batches for new segments, and lists the aborted transactions
  * among them. Zero is valid. */
 struct compact_writer {
     int64_t index_interval_bytes;
-    struct open_txns open; /* after the batches so far */
+    struct txn_ledger ledger; /* after the batches so far */
+    bool skips_aborts; /* the caller lists them itself */
     size_t bytes; /* gathered, not written yet */
     uint8_t *out; /* private from here on */
     size_t capacity;

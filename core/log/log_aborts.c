@@ -106,6 +106,22 @@ static enum err log_aborts_read(struct log_aborts_scan *scan, uint32_t at,
     return err;
 }
 
+enum err log_find_open_txns(struct log *log, const struct view_list *list,
+                            uint32_t at, struct open_txns *out, struct why *why)
+{
+    int64_t base = list->segments[at]->base;
+    struct log_aborts_scan scan;
+    enum err err;
+
+    log_aborts_scan_init(&scan, log, list->segments);
+    err = log_aborts_read(&scan, at, base, base, NULL, why);
+    for (uint32_t i = 0; i < scan.ledger.open.count; i++) {
+        open_txns_add(out, &scan.ledger.open.items[i]);
+    }
+    txn_ledger_fini(&scan.ledger);
+    return err;
+}
+
 /* ---- at a start, and after a truncation ---- */
 
 /* Whether the segment has the entries that the stored state says it has. */

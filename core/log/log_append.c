@@ -602,12 +602,17 @@ void log_append_drop(struct log *log, enum err err)
     }
 }
 
-void log_append_stop(struct log *log)
+void log_append_write_queued(struct log *log)
 {
     /* An empty queue asks for no sync either: of a log that nobody wrote to. */
     if (!log->broken && !log->removing && !list_is_empty(&log->queue)) {
         log_write_queue(log);
     }
+}
+
+void log_append_stop(struct log *log)
+{
+    log_append_write_queued(log);
     log_append_drop(log, ERR_CLOSED);
     env_timer_stop(log->env, &log->flush_timer);
     env_soon(log->env, &log->task);

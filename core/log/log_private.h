@@ -100,6 +100,7 @@ struct log_listed {
 struct aborted_list;
 struct aborted_txn;
 struct log_aborts_job;
+struct open_txns;
 
 struct log_txn_state {
     _Atomic int64_t aborts_end;  /* no abort has its marker here or above */
@@ -238,6 +239,8 @@ void log_show(struct log *log, int64_t offset);
 
 /* log_append.c */
 void log_append_init(struct log *log);
+/* Writes the queue now, instead of at the end of the turn. */
+void log_append_write_queued(struct log *log);
 /* Everything that can be written is. */
 void log_append_stop(struct log *log);
 /* Writes checked batches at once; done() is not called. Errors: ERR_FULL (also
@@ -334,6 +337,11 @@ MUST_USE enum err log_aborts_check(struct log *log, int64_t offset,
 MUST_USE enum err log_aborts_settle(struct log *log, struct why *why);
 /* Sets the ledger's proof, before the state as of offset is saved. */
 void log_aborts_prove(struct log *log, int64_t offset);
+/* Any thread. Fills the empty set with the transactions that were open at the
+ * base of the list's segment `at`. Errors: ERR_LIMIT, ERR_DISK. */
+MUST_USE enum err log_find_open_txns(struct log *log,
+                                     const struct view_list *list, uint32_t at,
+                                     struct open_txns *out, struct why *why);
 /* Any thread. Rebuilds the indexes that are reported as damaged. */
 void log_rebuild_aborts(struct log *log);
 void log_aborts_free(struct log *log);
@@ -369,6 +377,11 @@ MUST_USE enum err log_find_batch(struct log *log, uint32_t at, int64_t offset,
  * stored state that is not from below the end. */
 MUST_USE enum err log_replay(struct log *log, uint64_t *read_bytes,
                              struct why *why);
+
+/* The same in an open log, after it has removed the stored states above base.
+ */
+MUST_USE enum err log_replay_from(struct log *log, int64_t base,
+                                  struct why *why);
 
 /* Tells producers about the batches of segments. */
 struct log_notes {

@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "log/names.h"
+#include "wire/marker.h"
 
 enum {
     REPAIR_POLL_MS = 10,
@@ -139,7 +140,8 @@ static void log_repair_note_producers(struct log_repair_job *job)
     const struct producer_entry *entry = NULL;
     int64_t base = log_active(log)->base;
 
-    if (log->producers == NULL || job->run->producers.count == 0) {
+    if (log->producers == NULL || job->run->producers.count == 0 ||
+        job->run->txns.needs_replay) {
         return;
     }
     while ((entry = producer_state_next(&job->run->producers, entry)) != NULL) {
@@ -176,6 +178,7 @@ static void log_repair_install(struct log_repair_job *job)
 
         (void)err; /* storing the list is retried */
     }
+    repair_txns_install(run);
 }
 
 /* No loop uses the replaced segments any more. */
@@ -224,6 +227,8 @@ static void log_repair_ended(struct log_repair_job *job)
     struct log_repair *repair = job->repair;
     struct log *log = job->log;
     bool is_installed = job->is_installed;
+    bool has_txns =
+        log_ledger(log) != NULL && txn_ledger_is_used(log_ledger(log));
     enum err err = is_installed ? ERR_NONE : job->err;
 
     if (!is_installed && job->is_cancelled) {
@@ -239,6 +244,9 @@ static void log_repair_ended(struct log_repair_job *job)
     } else if (!log->broken) {
         log_drop_unreachable(log);
         log_compact_resume(log, is_installed);
+        if (has_txns) {
+            log_rebuild_aborts(log);
+        }
     }
     if (repair != NULL) {
         repair->done(repair, err);
@@ -540,7 +548,7 @@ static bool log_repair_repeats_loss(const struct log_repair_job *job,
         own.cause != LOG_DAMAGE_OUTVOTED) {
         return false;
     }
-    while (!batch_parse(rest.ptr, rest.len, &h) && h.record_count == 0) {
+    while (!batch_parse(rest.ptr, rest.len, &h) && batch_stands_for_loss(&h)) {
         rest = str_sub(rest.ptr + h.bytes, rest.len - (size_t)h.bytes);
     }
     return rest.len == 0;

@@ -5,6 +5,7 @@
 #include "log/compact_batch_core.h"
 #include "log/log_rebuild.h"
 #include "log/names.h"
+#include "wire/marker.h"
 
 enum {
     REPAIR_GAP_OFFSETS_MAX = 1 << 30, /* that one empty batch stands for */
@@ -24,6 +25,8 @@ struct repair_run *log_repair_run_open(struct log *log)
     run->writer.index_interval_bytes = log->config.index_interval_bytes;
     producer_state_init(&run->producers, INT64_MAX);
     run->producers.limit = REPAIR_PRODUCERS_MAX;
+    run->txns.is_used =
+        log_ledger(log) != NULL && txn_ledger_is_used(log_ledger(log));
     return run;
 }
 
@@ -41,6 +44,7 @@ void log_repair_run_close(struct repair_run *run, bool removes_files)
     }
     view_list_unref(run->list);
     producer_state_fini(&run->producers);
+    repair_txns_fini(&run->txns);
     compact_writer_fini(&run->writer);
     mem_free((void *)run->fresh);
     mem_free(run->covered);
@@ -148,15 +152,16 @@ static enum err repair_run_place(struct repair_run *run,
 
 static enum err repair_run_write(struct repair_run *run,
                                  const struct batch_header *h,
-                                 const void *batch, struct why *why)
+                                 const void *batch, bool is_damaged, struct why *why)
 {
     enum err err = repair_run_place(run, h, why);
 
     run->low = batch_last_offset(h) + 1;
-    return err ? err
+    err = err ? err
                : compact_writer_put(&run->writer,
                                     run->fresh[run->fresh_count - 1], batch,
                                     (uint32_t)h->bytes, why);
+    return err ? err : repair_txns_note(run, h, is_damaged, why);
 }
 
 /* Writes batches without records for the offsets of [from, to) that the output
@@ -185,7 +190,7 @@ static enum err repair_run_write_empty(struct repair_run *run, int64_t from,
         h.last_offset_delta = (int32_t)(count - 1);
         compact_header(&h, batch);
         batch[BATCH_CRC_AT] ^= is_damaged ? UINT8_MAX : 0;
-        err = repair_run_write(run, &h, batch, why);
+        err = repair_run_write(run, &h, batch, is_damaged, why);
     }
     return err;
 }
@@ -233,7 +238,39 @@ static enum err repair_run_put(struct repair_run *run,
 {
     enum err err = repair_run_pass(run, h->base_offset, why);
 
-    return err ? err : repair_run_write(run, h, batch, why);
+    return err ? err : repair_run_write(run, h, batch, false, why);
+}
+
+/* Writes an accepted loss up to the last marker that it needs. */
+static enum err repair_run_write_markers(struct repair_run *run, int64_t from,
+                                         int64_t to, struct why *why)
+{
+    struct gap_txn *txns = NULL;
+    uint32_t count = 0;
+    enum err err =
+        repair_txns_plan_gap(run, MAX(from, run->low), to, &txns, &count, why);
+
+    for (uint32_t i = 0; !err && i < count; i++) {
+        const struct gap_txn *it = &txns[i];
+        uint8_t batch[MARKER_BYTES];
+        struct batch_header h;
+
+        if (it->marker_offset < 0) {
+            continue;
+        }
+        marker_write(batch, it->txn.producer_id, it->txn.producer_epoch,
+                     &(struct control_marker){
+                         .type = it->is_commit ? CONTROL_COMMIT : CONTROL_ABORT,
+                         .timestamp = MARKER_STAND_IN_TIME});
+        batch_set_base_offset(batch, it->marker_offset);
+        batch_set_leader_epoch(batch, log_epoch_of(run->log, it->marker_offset));
+        err = batch_header_parse(batch, sizeof(batch), &h);
+        err = err ? err
+                  : repair_run_write_empty(run, from, h.base_offset, false, why);
+        err = err ? err : repair_run_write(run, &h, batch, false, why);
+    }
+    mem_free(txns);
+    return err;
 }
 
 static enum err repair_run_put_gap(struct repair_run *run, int64_t from,
@@ -241,6 +278,9 @@ static enum err repair_run_put_gap(struct repair_run *run, int64_t from,
 {
     enum err err = from < to ? repair_run_pass(run, from, why) : ERR_NONE;
 
+    if (!err && run->accepts_loss) {
+        err = repair_run_write_markers(run, from, to, why);
+    }
     return err ? err : repair_run_write_empty(run, from, to, false, why);
 }
 
@@ -465,6 +505,10 @@ enum err log_repair_run_merge(struct repair_run *run, bool *done,
     enum err err = repair_run_begin_slice(run, why);
     int64_t end = piece->to;
 
+    if (!err && !run->has_begun) {
+        run->has_begun = true;
+        err = repair_txns_begin(run, why);
+    }
     while (!err && run->piece_at < piece->batches.len &&
            run->slice_bytes < LOG_WALK_SLICE_BYTES) {
         err = repair_run_take(run, why);
@@ -585,6 +629,7 @@ enum err log_repair_run_complete(struct repair_run *run, bool *done,
     }
     err = repair_run_pass(run, run->list->segments[run->at]->base, why);
     err = err ? err : repair_run_seal(run, why);
+    err = err ? err : repair_txns_end(run, why);
     return err ? err : repair_run_store_level(run, why);
 }
 

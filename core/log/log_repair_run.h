@@ -15,6 +15,7 @@
 #include "compact/compact_core.h"
 #include "log/compact_swap.h"
 #include "log/log_piece.h"
+#include "log/log_repair_txn.h"
 #include "log/producer_state_core.h"
 
 struct repair_range {
@@ -46,6 +47,7 @@ struct repair_run {
     struct segment **fresh; /* one reference each */
     uint32_t fresh_count;
     struct producer_state producers; /* of the pieces' batches */
+    struct repair_txns txns;
     bool decided;                    /* compact_swap()'s */
     bool swapped;
     /* Private from here on. */
@@ -53,6 +55,7 @@ struct repair_run {
     char *piece_bytes;
     size_t piece_at;
     struct log_walk walk;
+    bool has_begun;
     bool has_own;      /* walk.batch is not merged yet */
     int64_t low;       /* the output ends here */
     uint32_t boundary; /* the next old base at which a new segment begins */

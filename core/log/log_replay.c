@@ -455,3 +455,29 @@ enum err log_replay(struct log *log, uint64_t *read_bytes, struct why *why)
     mem_free(states.running);
     return err;
 }
+
+enum err log_replay_from(struct log *log, int64_t base, struct why *why)
+{
+    struct log_states states = {.log = log};
+    char path[NAMES_PATH_BYTES];
+    uint64_t read_bytes = 0;
+    enum err err;
+
+    log_append_write_queued(log);
+    log->flush.files = point_files_cut(log->flush.files, base);
+    point_lock_files(&log->flush.point);
+    err = disk_list(log->env->disk, log->folder, log_states_add, &states, why);
+    for (uint32_t i = 0; i < states.count; i++) {
+        if (states.list[i].offset > base) {
+            log_state_path(log, &states.list[i], path);
+            log_state_remove(log, path, states.list[i].offset);
+        }
+    }
+    mem_free(states.list);
+    names_join(path, log->folder, NAMES_STATE);
+    log_state_remove(log, path, log->end_offset);
+    err = err ? err : log_replay(log, &read_bytes, why);
+    point_unlock_files(&log->flush.point);
+    log_show_stable(log, true);
+    return err ? err : disk_sync_folder(log->env->disk, log->folder, why);
+}

@@ -4,6 +4,7 @@
 #include "base/crc32c.h"
 #include "base/must.h"
 #include "base/fingerprint.h"
+#include "wire/marker.h"
 
 enum { COMPARE_PAYLOAD_BYTES_MAX = 256 << 20 };
 
@@ -57,7 +58,7 @@ struct compare_batch compare_describe(const struct batch_header *header,
 {
     struct compare_batch out = {.from = header->base_offset,
                                 .to = batch_last_offset(header) + 1,
-                                .is_empty = header->record_count == 0};
+                                .is_empty = batch_stands_for_loss(header)};
     uint64_t hash = 0;
 
     fingerprint_int(&hash, out.from);

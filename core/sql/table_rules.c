@@ -22,6 +22,9 @@ static const struct table_rule table_rules[] = {
     {"topic_configs", BY_ROW, false},
     {"topic_incarnations", BY_ROW, true},
     {"topics", BY_ROW, true},
+    {"transaction_offsets", BY_ROW, false},
+    {"transaction_partitions", BY_ROW, false},
+    {"transactions", BY_ROW, false},
 
     {"acls", ACL_DESCRIBE, false},
     {"applied", ACL_DESCRIBE, false},
@@ -36,9 +39,6 @@ static const struct table_rule table_rules[] = {
     {"quotas", ACL_DESCRIBE, false},
     {"security", ACL_DESCRIBE, false},
     {"superusers", ACL_DESCRIBE, false},
-    {"transaction_offsets", ACL_DESCRIBE, false},
-    {"transaction_partitions", ACL_DESCRIBE, false},
-    {"transactions", ACL_DESCRIBE, false},
     {"user_passwords", ACL_DESCRIBE, false},
     {"user_roles", ACL_DESCRIBE, false},
     {"users", ACL_DESCRIBE, false},
@@ -71,6 +71,8 @@ void row_names_take(struct row_names *names, struct str column,
         names->topic = value;
     } else if (str_eq(column, STR_LIT("group_id"))) {
         names->group_id = value;
+    } else if (str_eq(column, STR_LIT("transactional_id"))) {
+        names->transactional_id = value;
     } else if (str_eq(column, STR_LIT("resource_type"))) {
         names->resource_type = value;
     } else if (str_eq(column, STR_LIT("resource"))) {
@@ -100,6 +102,11 @@ bool row_names_are_shown(const struct row_names *names,
     if ((resource == ACL_TOPIC || resource == ACL_GROUP) &&
         !str_eq(names->resource, STR_LIT("*")) &&
         !viewer->may_describe(viewer->arg, resource, names->resource)) {
+        return false;
+    }
+    if (!str_is_null(names->transactional_id) && !viewer->may_alter_cluster &&
+        !viewer->may_describe(viewer->arg, ACL_TRANSACTIONAL_ID,
+                              names->transactional_id)) {
         return false;
     }
     return row_topic_is_shown(names->topic, viewer) &&

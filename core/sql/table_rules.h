@@ -21,6 +21,7 @@ const struct table_rule *table_rule_find(const char *table);
 struct row_names {
     struct str topic;
     struct str group_id;
+    struct str transactional_id;
     struct str resource_type; /* of an ACL or an event: "topic" */
     struct str resource;
 };

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/trace.h"
+#include "log/segment_aborts.h"
 #include <stdio.h>
 
 /* The address is the client of all these jobs: a sync waits for one at most. */
@@ -117,12 +118,30 @@ static void verify_report_damage(struct verify_job *job)
     (void)log_damage_found(job->log, job->segment, &range, job->what.text);
 }
 
+/* The log rebuilds the file in the background. The slice is repeated, and is busy until
+ * that is done. */
+static void verify_rebuild_aborts(struct verify_job *job)
+{
+    struct verify *verify = job->verify;
+    bool is_known = segment_aborts_summary(job->segment).is_damaged;
+
+    segment_aborts_report(job->segment);
+    log_rebuild_aborts(job->log);
+    verify->begin = verify->damaged = verify->next = verify->from;
+    if (!is_known) {
+        verify->rebuilt++;
+        (void)why_set(&job->rebuilt_names, ERR_NONE, "%020lld" TXN_INDEX_SUFFIX,
+                      (long long)job->segment->base);
+    }
+    verify_end(job, is_known ? ERR_BUSY : ERR_NONE);
+}
+
 static void verify_done(struct work *work)
 {
     struct verify_job *job = container_of(work, struct verify_job, work);
     struct verify *verify = job->verify;
     bool has_finding =
-        job->fault || job->damage.end_offset > 0 || job->has_bad_state;
+        job->fault || job->has_bad_aborts || job->damage.end_offset > 0 || job->has_bad_state;
 
     if (job->log->state != LOG_OPEN || job->log->broken) {
         verify_end(job, why_set(&verify->why, ERR_CLOSED, "the log is closed"));
@@ -137,6 +156,8 @@ static void verify_done(struct work *work)
     } else if (job->fault) {
         verify->begin = verify->damaged = verify->next = verify->from;
         verify_rebuild(job);
+    } else if (job->has_bad_aborts) {
+        verify_rebuild_aborts(job);
     } else {
         if (job->damage.end_offset > 0) {
             verify_report_damage(job);
@@ -168,9 +189,10 @@ static void verify_run(struct work *work)
     if (!verify->err && !job->fault && job->damage.end_offset == 0) {
         verify->err = verify_indexes(job);
     }
-    job->has_bad_state =
-        verify->begin <= MAX(job->segment->base, log_start_offset(job->log)) &&
-        !verify_state_is_sound(job->log, job->segment->base);
+    if (verify->begin <= MAX(job->segment->base, log_start_offset(job->log))) {
+        job->has_bad_state = !verify_state_is_sound(job->log, job->segment->base);
+        verify->err = verify->err ? verify->err : verify_aborts(job);
+    }
 }
 
 static void verify_submit(struct verify_job *job)

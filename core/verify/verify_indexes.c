@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "log/names.h"
+#include "log/segment_aborts.h"
 
 struct verify_index {
     struct verify_job *job;
@@ -195,4 +196,29 @@ enum err verify_indexes(struct verify_job *job)
         }
     }
     return err;
+}
+
+enum err verify_aborts(struct verify_job *job)
+{
+    struct segment_aborts_summary known = segment_aborts_summary(job->segment);
+    struct abort_index found = {0};
+    char path[NAMES_PATH_BYTES];
+    struct file *file = NULL;
+    bool has_more = false;
+    enum err err;
+
+    names_path(path, job->log->folder, job->segment->base, TXN_INDEX_SUFFIX);
+    err = file_open(job->segment->disk, path, FILE_READ, &file,
+                    &job->verify->why);
+    if (err && err != ERR_NOT_FOUND) {
+        return err;
+    }
+    err = err ? ERR_NONE
+              : abort_index_load(&found, file, known.end, &has_more, NULL);
+    job->has_bad_aborts = err || known.is_damaged || found.end != known.end ||
+                          found.crc != known.crc ||
+                          (has_more && job->is_closed);
+    abort_index_fini(&found);
+    file_close(file);
+    return ERR_NONE;
 }

@@ -52,6 +52,7 @@ struct verify_job {
     size_t count;
     uint64_t position;  /* behind the last of them */
     bool has_bad_state; /* a file of producers, named after the segment */
+    bool has_bad_aborts; /* its .txnindex */
 };
 
 /* Owner loop. Calls done() and frees the job. */
@@ -75,6 +76,9 @@ struct segment_damage verify_skip_damage(struct scan *scan, int64_t low,
 
 /* verify_indexes.c, on a disk thread: the entries of job->batches. */
 MUST_USE enum err verify_indexes(struct verify_job *job);
+/* Whether the segment's .txnindex has exactly the entries that the log has
+ * made from the batches. Sets job->has_bad_aborts. */
+MUST_USE enum err verify_aborts(struct verify_job *job);
 /* Whether the open file of the segment is not the one that has its name. */
 bool verify_is_replaced(struct lazy_file *lazy, struct file *named);
 

@@ -22,6 +22,16 @@ static inline bool batch_is_transactional_data(const struct batch_header *h)
            BATCH_TRANSACTIONAL;
 }
 
+/* The time of a marker that replaces a lost one. */
+enum { MARKER_STAND_IN_TIME = -1 };
+
+/* Whether an accepted loss may have left the batch. */
+static inline bool batch_stands_for_loss(const struct batch_header *h)
+{
+    return h->record_count == 0 || ((h->attributes & BATCH_CONTROL) != 0 &&
+                                    h->max_timestamp == MARKER_STAND_IN_TIME);
+}
+
 /* Reads a marker. batch: all its bytes, parsed into h; they are read only if it
  * is a control batch. False: it has data, or another kind of control record, or
  * Kafka's compaction has left only its header. */

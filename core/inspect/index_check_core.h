@@ -4,10 +4,11 @@
  * An entry may name an earlier first offset than the batches show, because
  * retention and compaction remove batches. So the first offset must be exact
  * only where the check has seen every offset. Pure. */
-#ifndef ABORTS_INDEX_CHECK_CORE_H
-#define ABORTS_INDEX_CHECK_CORE_H
+#ifndef INSPECT_INDEX_CHECK_CORE_H
+#define INSPECT_INDEX_CHECK_CORE_H
 
 #include "aborts/open_txns_core.h"
+#include "wire/marker.h"
 
 /* Zero is valid. */
 struct index_check {
@@ -20,23 +21,9 @@ struct index_check {
     int64_t complete_from;
 };
 
-enum index_check_kind {
-    INDEX_CHECK_OTHER,
-    INDEX_CHECK_DATA, /* of a transaction */
-    INDEX_CHECK_COMMIT,
-    INDEX_CHECK_ABORT,
-};
-
-struct index_check_batch {
-    enum index_check_kind kind;
-    int64_t producer_id;
-    int64_t from; /* its offsets: [from, to) */
-    int64_t to;
-    bool is_empty;
-};
-
-void index_check_note(struct index_check *check,
-                      const struct index_check_batch *batch);
+/* marker: NULL if the batch is not one. */
+void index_check_note(struct index_check *check, const struct batch_header *h,
+                      const struct control_marker *marker);
 /* The batches before offset are unknown, and may include markers. */
 void index_check_skip(struct index_check *check, int64_t offset);
 /* No marker follows for the remaining entries. Empties the list. */

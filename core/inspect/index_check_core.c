@@ -1,5 +1,5 @@
 /* index_check_core.c - see index_check_core.h. */
-#include "aborts/index_check_core.h"
+#include "inspect/index_check_core.h"
 
 static void index_check_fail(struct index_check *check, int64_t offset,
                              const char *fault)
@@ -40,21 +40,21 @@ static bool index_check_fits(const struct index_check *check,
 }
 
 static void index_check_marker(struct index_check *check,
-                               const struct index_check_batch *marker)
+                               const struct batch_header *marker, enum control_type type)
 {
     const struct aborted_txn *entry = check->at < check->entries.count
                                           ? &check->entries.items[check->at]
                                           : NULL;
     struct aborted_txn seen;
     bool is_seen = open_txns_note_marker(&check->open, marker->producer_id,
-                                         marker->from, &seen);
+                                         marker->base_offset, &seen);
 
-    if (marker->kind != INDEX_CHECK_ABORT) {
+    if (type != CONTROL_ABORT) {
         return;
     }
-    if (entry == NULL || entry->last_offset != marker->from) {
+    if (entry == NULL || entry->last_offset != marker->base_offset) {
         if (is_seen) {
-            index_check_fail(check, marker->from,
+            index_check_fail(check, marker->base_offset,
                              "lacks an aborted transaction");
         }
         return;
@@ -62,26 +62,30 @@ static void index_check_marker(struct index_check *check,
     check->at++;
     if (entry->producer_id != marker->producer_id ||
         !index_check_fits(check, entry, is_seen ? &seen : NULL)) {
-        index_check_fail(check, marker->from,
+        index_check_fail(check, marker->base_offset,
                          "has a wrong entry for an aborted transaction");
     }
 }
 
-void index_check_note(struct index_check *check,
-                      const struct index_check_batch *batch)
+void index_check_note(struct index_check *check, const struct batch_header *h,
+                      const struct control_marker *marker)
 {
-    if (batch->from != check->end || batch->is_empty) {
-        check->complete_from = batch->is_empty ? batch->to : batch->from;
+    int64_t end = batch_last_offset(h) + 1;
+
+    if (h->base_offset != check->end || h->record_count == 0) {
+        check->complete_from = h->record_count == 0 ? end : h->base_offset;
     }
-    check->end = batch->to;
-    index_check_pass(check, batch->from, true);
-    if (batch->kind == INDEX_CHECK_DATA) {
-        (void)open_txns_note_data(&check->open, batch->producer_id, 0,
-                                  batch->from);
-    } else if (batch->kind != INDEX_CHECK_OTHER) {
-        index_check_marker(check, batch);
+    check->end = end;
+    index_check_pass(check, h->base_offset, true);
+    if (batch_is_transactional_data(h)) {
+        (void)open_txns_note_data(&check->open, h->producer_id,
+                                  h->producer_epoch, h->base_offset);
+    } else if (marker != NULL) {
+        index_check_marker(check, h, marker->type);
+    } else if ((h->attributes & BATCH_CONTROL) != 0) {
+        index_check_skip(check, end); /* Kafka has left only its header */
     }
-    index_check_pass(check, batch->to, true);
+    index_check_pass(check, end, true);
 }
 
 void index_check_skip(struct index_check *check, int64_t offset)

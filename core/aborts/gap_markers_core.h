@@ -1,0 +1,34 @@
+/* gap_markers_core.h - the markers that stand in for lost ones, when an operator
+ * accepts the loss of some offsets.
+ *
+ * Without its marker, a transaction would get the outcome of its producer's
+ * next one. So each transaction that is open before the gap, and has ended in
+ * it, gets a new marker there. If the outcome is lost too, it is an abort.
+ * Pure. */
+#ifndef ABORTS_GAP_MARKERS_CORE_H
+#define ABORTS_GAP_MARKERS_CORE_H
+
+#include "aborts/open_txns_core.h"
+
+/* What the log has of a producer behind the gap. */
+enum gap_sequel {
+    GAP_SEQUEL_NONE,
+    GAP_SEQUEL_OPEN,   /* no marker, and the same transaction is open later */
+    GAP_SEQUEL_COMMIT, /* its next marker */
+    GAP_SEQUEL_ABORT,
+};
+
+/* A transaction that is open before the gap. */
+struct gap_txn {
+    struct open_txn txn;
+    enum gap_sequel sequel;
+    int64_t marker_offset; /* out; -1: it gets no marker */
+    bool is_commit;        /* out */
+};
+
+/* Places markers in [from, to), and sorts the transactions by their markers.
+ * aborted: the aborts that overlap these transactions; NULL: unknown. */
+void gap_markers_place(struct gap_txn *txns, uint32_t count, int64_t from,
+                       int64_t to, const struct aborted_list *aborted);
+
+#endif
