@@ -1,6 +1,7 @@
 /* gap_markers_core.c - see gap_markers_core.h. */
 #include "aborts/gap_markers_core.h"
 
+#include "aborts/aborted_set_core.h"
 #include <stdlib.h>
 
 /* The offsets of the gap that have no marker yet. */
@@ -10,20 +11,6 @@ struct gap_room {
     int64_t next;
     int64_t end;
 };
-
-static const struct aborted_txn *
-gap_find_abort(const struct aborted_list *aborted, const struct open_txn *txn)
-{
-    for (size_t i = 0; aborted != NULL && i < aborted->count; i++) {
-        const struct aborted_txn *it = &aborted->items[i];
-
-        if (it->producer_id == txn->producer_id &&
-            aborted_overlaps(it, txn->first_offset, txn->first_offset + 1)) {
-            return it;
-        }
-    }
-    return NULL;
-}
 
 /* -1: the gap is full. */
 static int64_t gap_take_offset(struct gap_room *room)
@@ -63,7 +50,7 @@ void gap_markers_place(struct gap_txn *txns, uint32_t count, int64_t from,
     struct gap_room room = {txns, count, from, to};
 
     for (uint32_t i = 0; i < count; i++) {
-        const struct aborted_txn *known = gap_find_abort(aborted, &txns[i].txn);
+        const struct aborted_txn *known = aborted == NULL ? NULL : aborted_set_find(aborted, txns[i].txn.producer_id, txns[i].txn.first_offset);
 
         txns[i].is_commit = aborted != NULL && known == NULL;
         txns[i].marker_offset = known != NULL && known->last_offset >= from &&

@@ -27,7 +27,8 @@ struct gap_txn {
 };
 
 /* Places markers in [from, to), and sorts the transactions by their markers.
- * aborted: the aborts that overlap these transactions; NULL: unknown. */
+ * aborted: the aborts that overlap these transactions, after
+ * aborted_set_sort(); NULL: unknown. */
 void gap_markers_place(struct gap_txn *txns, uint32_t count, int64_t from,
                        int64_t to, const struct aborted_list *aborted);
 

@@ -178,7 +178,6 @@ static void transaction_abort(struct admin_call *call)
     struct members members = admin_members(call, &why);
     struct str id = members_text(&members, "transactional_id");
     int64_t serial = members_number(&members, "serial", 1, INT64_MAX);
-    const struct transaction *it;
 
     if (members.err) {
         admin_fail(call, "%s", why.text);
@@ -188,10 +187,7 @@ static void transaction_abort(struct admin_call *call)
         !admin_require(call, transaction_access(ACL_WRITE, id))) {
         return;
     }
-    it = transactions_find(&transaction_state(call)->transactions, id);
-    if (it == NULL || it->head.serial != serial) {
-        transaction_answer(call, id, ERR_INVALID_TXN_STATE);
-    } else if (call->options->txn == NULL) {
+    if (call->options->txn == NULL) {
         transaction_answer(call, id, ERR_COORDINATOR_NOT_AVAILABLE);
     } else {
         job->call = call;

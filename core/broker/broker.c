@@ -288,6 +288,7 @@ static void broker_open_admin(struct server *server)
         .shown_count = server->shown_count,
         .replicas = server->replicas,
         .repair = server->repair,
+        .txn = server->txn,
         .replica_manager = server->replica_manager,
         .coordinator = server->coordinator,
         .plugins = server->plugins,

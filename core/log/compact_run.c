@@ -1,12 +1,12 @@
 /* compact_run.c - reading, writing, on a disk thread. */
 #include "log/compact_run.h"
 
+#include "aborts/aborted_set_core.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "log/log_txn.h"
 #include "log/names.h"
 #include "log/producer_files_core.h"
-#include <stdlib.h>
 
 enum {
     COMPACT_KEYS_MAX = 1536 << 10, /* in 48 MiB */
@@ -180,19 +180,6 @@ static enum err compact_run_damaged(struct compact_run *run, struct why *why)
                    (unsigned long long)run->batch.position, what);
 }
 
-/* By producer, then by offset. Transactions that overlap are equal. */
-static int compact_run_compare_txns(const void *a, const void *b)
-{
-    const struct aborted_txn *left = a;
-    const struct aborted_txn *right = b;
-
-    if (left->producer_id != right->producer_id) {
-        return left->producer_id < right->producer_id ? -1 : 1;
-    }
-    return (left->first_offset > right->last_offset) -
-           (left->last_offset < right->first_offset);
-}
-
 static enum err compact_run_load_aborted(struct compact_run *run, int64_t from,
                                          struct why *why)
 {
@@ -205,10 +192,7 @@ static enum err compact_run_load_aborted(struct compact_run *run, int64_t from,
     err = log_find_aborted(run->log, from, to, list);
     run->aborted_from = from;
     run->aborted_to = err ? from : to;
-    if (list->count > 1) {
-        qsort(list->items, list->count, sizeof(list->items[0]),
-              compact_run_compare_txns);
-    }
+    aborted_set_sort(list);
     /* A damaged index is rebuilt, so a later run may succeed. */
     return err ? why_set(why, err == ERR_DAMAGED ? ERR_LIMIT : err,
                          "cannot read its aborted transactions: %s",
@@ -221,9 +205,6 @@ static enum err compact_run_find_outcome(struct compact_run *run,
                                          struct why *why)
 {
     const struct batch_header *h = &run->batch.header;
-    const struct aborted_txn key = {.producer_id = h->producer_id,
-                                    .first_offset = h->base_offset,
-                                    .last_offset = h->base_offset};
     bool has_data = batch_is_transactional_data(h);
     enum err err = ERR_NONE;
 
@@ -232,9 +213,8 @@ static enum err compact_run_find_outcome(struct compact_run *run,
         err = compact_run_load_aborted(run, h->base_offset, why);
     }
     run->rules.is_aborted =
-        has_data && run->aborted.count > 0 &&
-        bsearch(&key, run->aborted.items, run->aborted.count, sizeof(key),
-                compact_run_compare_txns) != NULL;
+        has_data &&
+ aborted_set_find(&run->aborted, h->producer_id, h->base_offset) != NULL;
     run->rules.ends_batches =
         (h->attributes & BATCH_CONTROL) != 0 &&
         open_txns_find(&run->writer.ledger.open, h->producer_id) != NULL;

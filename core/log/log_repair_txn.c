@@ -1,6 +1,7 @@
 /* log_repair_txn.c - see log_repair_txn.h. */
 #include "log/log_repair_txn.h"
 
+#include "aborts/aborted_set_core.h"
 #include "base/mem.h"
 #include "log/log_repair_run.h"
 #include "log/log_txn.h"
@@ -184,6 +185,7 @@ enum err repair_txns_plan_gap(struct repair_run *run, int64_t from, int64_t to,
     }
     err = log_search_aborted(run->log, run->list, open->items[0].first_offset,
                              from, &aborted);
+    aborted_set_sort(&aborted);
     gap_markers_place(*out, *count, from, to, err ? NULL : &aborted);
     aborted_list_fini(&aborted);
     return !err || err == ERR_DAMAGED

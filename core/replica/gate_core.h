@@ -38,7 +38,6 @@ struct gate_txn {
     int64_t producer_id; /* the client's */
     int64_t serial;      /* from 1 on; 0: an orphan */
     uint64_t owner;      /* a hash of the transactional id */
-    int32_t coordinator_epoch;
     int16_t epoch; /* open: that of its batches; ended: that of its markers */
     enum gate_state state;
 };

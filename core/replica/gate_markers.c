@@ -59,7 +59,8 @@ void gate_markers_write(struct replica *replica, const struct gate_txn *txn,
 {
     const struct control_marker control = {
         .type = txn->state == GATE_COMMIT ? CONTROL_COMMIT : CONTROL_ABORT,
-        .coordinator_epoch = txn->coordinator_epoch,
+        /* A restore tells transactions apart by this. */
+        .coordinator_epoch = (int32_t)(txn->serial & INT32_MAX),
         .timestamp = env_wall_ms(replica->env)};
     struct open_txns open = {0};
     struct gate_markers_job *job;

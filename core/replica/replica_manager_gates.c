@@ -97,14 +97,12 @@ static int32_t gates_leader_epoch(const struct replica_manager *manager,
                : -1;
 }
 
-static struct gate_txn gates_describe(const struct state *state,
-                                      const struct transaction *txn)
+static struct gate_txn gates_describe(const struct transaction *txn)
 {
     const struct txn_head *head = &txn->head;
     struct gate_txn out = {.producer_id = head->writer.id,
                            .serial = head->serial,
                            .owner = map_hash(txn->id),
-                           .coordinator_epoch = state->term,
                            .epoch = head->writer.epoch,
                            .state = GATE_OPEN};
 
@@ -135,8 +133,7 @@ struct local_gates replica_manager_list_gates(const struct local_topic *local,
     }
     gates.txns = mem_alloc(joined->count * sizeof(*gates.txns));
     for (uint32_t i = 0; i < joined->count; i++) {
-        gates.txns[gates.count++] = gates_describe(
-            state, transactions_find_producer(&state->transactions,
+        gates.txns[gates.count++] = gates_describe(transactions_find_producer(&state->transactions,
                                               joined->producer_ids[i]));
     }
     return gates;
@@ -266,8 +263,7 @@ void replica_manager_rebuild_gates(struct replica_manager *manager)
 
 /* --- changes --- */
 
-static struct gate_txn gates_describe_change(const struct state *state,
-                                             const struct txn_change *change)
+static struct gate_txn gates_describe_change(const struct txn_change *change)
 {
     struct gate_txn out = {.producer_id = change->writer.id};
 
@@ -276,7 +272,6 @@ static struct gate_txn gates_describe_change(const struct state *state,
     }
     out.serial = change->serial;
     out.owner = map_hash(change->id);
-    out.coordinator_epoch = state->term;
     if (change->kind == TXN_CHANGE_JOINED) {
         out.epoch = change->writer.epoch;
         out.state = GATE_OPEN;
@@ -318,7 +313,7 @@ void replica_manager_change_gates(struct replica_manager *manager,
     manager->txn_commands++;
     for (uint32_t i = 0; i < result->txn_changes_count; i++) {
         const struct txn_change *change = &result->txn_changes[i];
-        struct gate_txn txn = gates_describe_change(state, change);
+        struct gate_txn txn = gates_describe_change(change);
 
         for (int32_t j = 0; j < change->partitions_count; j++) {
             struct txn_partition partition = change->partitions[j];

@@ -134,12 +134,12 @@ static struct txn_verdict txn_judge_end(const struct txn_head *head,
     return verdict;
 }
 
-static struct txn_verdict txn_judge_abort(const struct txn_head *head)
+static struct txn_verdict txn_judge_abort(const struct txn_head *head, int64_t serial)
 {
     if (head->producer.id < 0) {
         return txn_answer(ERR_TRANSACTIONAL_ID_NOT_FOUND);
     }
-    return head->state == TXN_ONGOING
+    return head->state == TXN_ONGOING && (serial == 0 || serial == head->serial)
                ? txn_store(head, TXN_STEP_DECIDE, TXN_BUMP_RAISE)
                : txn_answer(ERR_INVALID_TXN_STATE);
 }
@@ -181,7 +181,7 @@ struct txn_verdict txn_rules_judge(const struct txn_head *head,
         return txn_judge_init(head, request);
     }
     if (request->kind == TXN_ABORT) {
-        return txn_judge_abort(head);
+        return txn_judge_abort(head, request->serial);
     }
     if (request->kind == TXN_END && request->is_v2 &&
         head->state != TXN_EMPTY && txn_is_repeat(head, request)) {

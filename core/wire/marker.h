@@ -1,7 +1,8 @@
 /* marker.h - the control batch that ends a transaction in one partition.
  *
  * It has one record. The key is int16 version 0 and int16 type; the value is
- * int16 version 0 and int32 coordinator epoch. Pure.
+ * int16 version 0 and int32 coordinator epoch. Our brokers put the low 31 bits
+ * of the transaction's serial there. Pure.
  * Source: protocol guide, "Control Batches". */
 #ifndef WIRE_MARKER_H
 #define WIRE_MARKER_H
