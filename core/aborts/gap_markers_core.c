@@ -46,11 +46,15 @@ void gap_markers_place(struct gap_txn *txns, uint32_t count, int64_t from,
     static const enum gap_sequel aborts[] = {GAP_SEQUEL_NONE, GAP_SEQUEL_COMMIT,
                                              GAP_SEQUEL_OPEN};
     const enum gap_sequel *order = aborted != NULL ? commits : aborts;
-    size_t rounds = aborted != NULL ? ARRAY_COUNT(commits) : ARRAY_COUNT(aborts);
+    size_t rounds =
+        aborted != NULL ? ARRAY_COUNT(commits) : ARRAY_COUNT(aborts);
     struct gap_room room = {txns, count, from, to};
 
     for (uint32_t i = 0; i < count; i++) {
-        const struct aborted_txn *known = aborted == NULL ? NULL : aborted_set_find(aborted, txns[i].txn.producer_id, txns[i].txn.first_offset);
+        const struct aborted_txn *known =
+            aborted == NULL ? NULL
+                            : aborted_set_find(aborted, txns[i].txn.producer_id,
+                                               txns[i].txn.first_offset);
 
         txns[i].is_commit = aborted != NULL && known == NULL;
         txns[i].marker_offset = known != NULL && known->last_offset >= from &&

@@ -1,5 +1,5 @@
-/* gap_markers_core.h - the markers that stand in for lost ones, when an operator
- * accepts the loss of some offsets.
+/* gap_markers_core.h - the markers that stand in for lost ones, when an
+ * operator accepts the loss of some offsets.
  *
  * Without its marker, a transaction would get the outcome of its producer's
  * next one. So each transaction that is open before the gap, and has ended in

@@ -132,7 +132,8 @@ static bool live_producers_row(struct admin_call *call)
     live_number(call, ",\"last_sequence\":", producer->last_sequence);
     live_number(call, ",\"last_offset\":", producer->last_offset);
     live_number(call, ",\"last_at\":", producer->last_at_ms);
-    live_number(call, ",\"transaction_first_offset\":", producer->txn_first_offset);
+    live_number(call,
+                ",\"transaction_first_offset\":", producer->txn_first_offset);
     fputc('}', call->out);
     admin_end_row(call);
     return true;

@@ -166,7 +166,8 @@ static enum err restorer_write(struct restorer *r, uint8_t *batches,
         backup_clear_producer(batches + at);
     }
     return err ? err
-               : restorer_append(r, str_sub(batches + skipped, bytes - skipped), why);
+               : restorer_append(r, str_sub(batches + skipped, bytes - skipped),
+                                 why);
 }
 
 /* After the last batch: ends the open transactions, and sets the start. */

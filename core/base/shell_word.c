@@ -6,7 +6,7 @@
 #include <string.h>
 
 struct str shell_word(struct arena *arena, struct str name,
-                            const char *placeholder)
+                      const char *placeholder)
 {
     char *quoted = arena_alloc(arena, 4 * name.len + 3);
     bool is_word = name.len > 0;

@@ -8,6 +8,6 @@
  * behind it. Any client can choose a name, so the shell must not run a part of
  * it. A name with control characters gives the placeholder. */
 struct str shell_word(struct arena *arena, struct str name,
-                            const char *placeholder);
+                      const char *placeholder);
 
 #endif

@@ -8,6 +8,7 @@
 #include "cli/print.h"
 #include "base/jsonwrite.h"
 #include <inttypes.h>
+#include <ctype.h>
 #include <time.h>
 
 void print_table_add(struct print_table *table, const struct str *cells)
@@ -184,4 +185,3 @@ struct str print_bar(struct arena *arena, int64_t part, int64_t whole,
     }
     return str_of(bar);
 }
-

@@ -35,11 +35,11 @@ static struct str transaction_partitions_text(struct arena *arena,
 
     for (const struct jsontree *at = list->first; at != NULL; at = at->next) {
         if (count++ < TRANSACTION_PARTITIONS_SHOWN) {
-            text = arena_printf(arena, "%s%s%.*s-%" PRId64,
-                                count == 1 ? "" : text.ptr,
-                                count == 1 ? "" : ", ",
-                                STR_ARG(jsontree_member(at, "topic")->text),
-                                jsontree_number(at, "partition"));
+            text =
+                arena_printf(arena, "%s%s%.*s-%" PRId64,
+                             count == 1 ? "" : text.ptr, count == 1 ? "" : ", ",
+                             STR_ARG(jsontree_member(at, "topic")->text),
+                             jsontree_number(at, "partition"));
         }
     }
     return count <= TRANSACTION_PARTITIONS_SHOWN
@@ -65,18 +65,17 @@ static void transaction_take(void *arg, const struct jsontree *row,
         }
     }
     rows->items[rows->count++] = (struct transaction_row){
-        .cells = {arena_str(arena,
-                            jsontree_member(row, "transactional_id")->text),
-                  arena_str(arena, jsontree_member(row, "state")->text),
-                  str_of(age_ms < 0 ? "-"
-                                    : units_duration_about(arena, age_ms)),
-                  str_of(units_duration_text(
-                      arena, jsontree_number(row, "timeout_ms"))),
-                  arena_printf(arena, "%" PRId64,
-                               jsontree_number(row, "producer_id")),
-                  print_number(arena, jsontree_number(row, "pending_offsets")),
-                  transaction_partitions_text(
-                      arena, jsontree_member(row, "partitions"))},
+        .cells =
+            {arena_str(arena, jsontree_member(row, "transactional_id")->text),
+             arena_str(arena, jsontree_member(row, "state")->text),
+             str_of(age_ms < 0 ? "-" : units_duration_about(arena, age_ms)),
+             str_of(units_duration_text(arena,
+                                        jsontree_number(row, "timeout_ms"))),
+             arena_printf(arena, "%" PRId64,
+                          jsontree_number(row, "producer_id")),
+             print_number(arena, jsontree_number(row, "pending_offsets")),
+             transaction_partitions_text(arena,
+                                         jsontree_member(row, "partitions"))},
         .json = arena_str(arena, text),
         .age_ms = age_ms,
         .serial = jsontree_number(row, "serial")};

@@ -2,6 +2,7 @@
 #include "cli_security/security_commands.h"
 
 #include "base/jsonwrite.h"
+#include "base/shell_word.h"
 #include "cli_security/denials.h"
 
 #include <time.h>
@@ -13,8 +14,7 @@ static const char *why_command(const char *verb, const struct acl *acl,
                                struct arena *arena)
 {
     struct str principal = shell_word(arena, acl->principal, "PRINCIPAL");
-    struct str name =
-        shell_word(arena, acl_name_text(acl, arena), "NAME");
+    struct str name = shell_word(arena, acl_name_text(acl, arena), "NAME");
     const char *option = acl->resource == ACL_TRANSACTIONAL_ID
                              ? "transactional-id"
                              : acl_resource_name(acl->resource);

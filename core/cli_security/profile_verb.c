@@ -203,8 +203,7 @@ int profile_verb_add(const struct args *args)
         return cli_failed(&why);
     }
     if (!profile_print_json(args, profile.name, "saved")) {
-        struct str word =
-            shell_word(args->arena, str_of(profile.name), "NAME");
+        struct str word = shell_word(args->arena, str_of(profile.name), "NAME");
 
         printf("%s profile \"%s\": pass --profile %s, or make it the default "
                "with `tidemark profile use %s`\n",

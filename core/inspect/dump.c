@@ -53,7 +53,7 @@ struct dump {
     bool has_gaps; /* between two good batches of a segment */
     struct recover_list list;
     struct index_check aborts;
-    bool checks_aborts; /* in this segment */
+    bool checks_aborts;        /* in this segment */
     struct damage_list stored; /* the broker's list, less what was told */
     int64_t last_base;         /* of the segments; -1: there is none */
     int64_t mark;              /* the start in a file's name; -1: none */
@@ -300,7 +300,8 @@ static void dump_aborts_close(struct dump *d, int64_t base)
     if (check->fault != NULL && d->checks_aborts &&
         check->fault_offset >= d->start &&
         (base < d->point.base || !d->has_point ||
-         (d->point.seal == SMALL_FILES_SEALED && check->fault_offset < d->point.offset))) {
+         (d->point.seal == SMALL_FILES_SEALED &&
+          check->fault_offset < d->point.offset))) {
         (void)snprintf(name, sizeof(name), "%020" PRId64 TXN_INDEX_SUFFIX,
                        base);
         dump_problem(d, name, 0, check->fault_offset, "the file %s",

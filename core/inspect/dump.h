@@ -28,10 +28,10 @@ struct dump_event {
     int64_t offset;        /* of the batch or record; of a problem, -1: none */
     int64_t end_offset;    /* a problem that loses [offset, this); else 0 */
     int64_t start_offset;  /* what lies below was deleted; -1: nothing was */
-    const struct batch_header *batch; /* DUMP_BATCH, DUMP_RECORD */
+    const struct batch_header *batch;    /* DUMP_BATCH, DUMP_RECORD */
     const struct control_marker *marker; /* DUMP_BATCH; NULL: it is not one */
-    const struct record *record;      /* DUMP_RECORD */
-    int64_t timestamp;                /* of the record */
+    const struct record *record;         /* DUMP_RECORD */
+    int64_t timestamp;                   /* of the record */
     const char *text;
 };
 

@@ -40,7 +40,8 @@ static bool index_check_fits(const struct index_check *check,
 }
 
 static void index_check_marker(struct index_check *check,
-                               const struct batch_header *marker, enum control_type type)
+                               const struct batch_header *marker,
+                               enum control_type type)
 {
     const struct aborted_txn *entry = check->at < check->entries.count
                                           ? &check->entries.items[check->at]
@@ -72,8 +73,8 @@ void index_check_note(struct index_check *check, const struct batch_header *h,
 {
     int64_t end = batch_last_offset(h) + 1;
 
-    if (h->base_offset != check->end || h->record_count == 0) {
-        check->complete_from = h->record_count == 0 ? end : h->base_offset;
+    if (h->base_offset != check->end || batch_stands_for_loss(h)) {
+        check->complete_from = batch_stands_for_loss(h) ? end : h->base_offset;
     }
     check->end = end;
     index_check_pass(check, h->base_offset, true);

@@ -15,7 +15,7 @@ struct index_check {
     struct aborted_list entries; /* the caller adds them before their markers */
     const char *fault; /* the first one, as "lacks ..."; the caller resets it */
     int64_t fault_offset;
-    int64_t end; /* of the last batch */
+    int64_t end;           /* of the last batch */
     struct open_txns open; /* private from here on */
     size_t at;
     int64_t complete_from;

@@ -40,8 +40,10 @@ static bool query_may_describe(void *arg, enum acl_resource resource,
                                struct str name)
 {
     struct query *query = arg;
-    struct query_decision *last =
-        resource == ACL_TOPIC ? &query->topic : resource == ACL_GROUP ? &query->group : &query->transactional_id;
+    struct query_decision *last = resource == ACL_TOPIC ? &query->topic
+                                  : resource == ACL_GROUP
+                                      ? &query->group
+                                      : &query->transactional_id;
     struct access access = {ACL_DESCRIBE, resource, name};
 
     if (last->bytes == 0 || !str_eq(name, str_sub(last->name, last->bytes))) {

@@ -9,8 +9,8 @@
 #include "log/producer_files_core.h"
 
 enum {
-    COMPACT_KEYS_MAX = 1536 << 10, /* in 48 MiB */
-    COMPACT_SLICE_BYTES = 1 << 20, /* some milliseconds */
+    COMPACT_KEYS_MAX = 1536 << 10,     /* in 48 MiB */
+    COMPACT_SLICE_BYTES = 1 << 20,     /* some milliseconds */
     COMPACT_ABORTED_OFFSETS = 1 << 16, /* whose aborts are in memory at once */
 };
 
@@ -184,8 +184,8 @@ static enum err compact_run_load_aborted(struct compact_run *run, int64_t from,
                                          struct why *why)
 {
     struct aborted_list *list = &run->aborted;
-    int64_t to = from + MIN(run->end_offset - from,
-                            (int64_t)COMPACT_ABORTED_OFFSETS);
+    int64_t to =
+        from + MIN(run->end_offset - from, (int64_t)COMPACT_ABORTED_OFFSETS);
     enum err err;
 
     list->count = 0;
@@ -214,7 +214,7 @@ static enum err compact_run_find_outcome(struct compact_run *run,
     }
     run->rules.is_aborted =
         has_data &&
- aborted_set_find(&run->aborted, h->producer_id, h->base_offset) != NULL;
+        aborted_set_find(&run->aborted, h->producer_id, h->base_offset) != NULL;
     run->rules.ends_batches =
         (h->attributes & BATCH_CONTROL) != 0 &&
         open_txns_find(&run->writer.ledger.open, h->producer_id) != NULL;

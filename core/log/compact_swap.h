@@ -21,9 +21,9 @@
 struct compact_writer {
     int64_t index_interval_bytes;
     struct txn_ledger ledger; /* after the batches so far */
-    bool skips_aborts; /* the caller lists them itself */
-    size_t bytes; /* gathered, not written yet */
-    uint8_t *out; /* private from here on */
+    bool skips_aborts;        /* the caller lists them itself */
+    size_t bytes;             /* gathered, not written yet */
+    uint8_t *out;             /* private from here on */
     size_t capacity;
     uint64_t unsynced_bytes;
 };

@@ -355,7 +355,9 @@ static void log_compact_look(struct log_compaction *c)
      */
     struct compact_limits limits = {
         .clean_end = MAX(c->clean_end, 0),
-        .safe_end = MIN(MIN(log->flush.stored.base, view_visible(&log->view).base), log_stable_end(log)),
+        .safe_end =
+            MIN(MIN(log->flush.stored.base, view_visible(&log->view).base),
+                log_stable_end(log)),
         .lag_ms_min = config->compaction_lag_ms_min,
         .lag_ms_max = config->compaction_lag_ms_max,
         .dirty_millionths_min = config->dirty_millionths_min};

@@ -166,10 +166,10 @@ struct log {
     int remove_tries;
     struct env_timer close_timer;
     bool flush_timer_set;
-    bool epochs_changed; /* and not yet handed to a flush */
-    bool roll_failed;    /* and that was told */
-    bool state_removed;  /* by the last log_replay(): wants a sync */
-    bool has_no_state;   /* it found none, and the log starts above 0 */
+    bool epochs_changed;   /* and not yet handed to a flush */
+    bool roll_failed;      /* and that was told */
+    bool state_removed;    /* by the last log_replay(): wants a sync */
+    bool has_no_state;     /* it found none, and the log starts above 0 */
     bool may_drop_markers; /* see log_allow_dropping_markers() */
     bool removing;
     bool broken;

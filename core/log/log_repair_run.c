@@ -152,15 +152,16 @@ static enum err repair_run_place(struct repair_run *run,
 
 static enum err repair_run_write(struct repair_run *run,
                                  const struct batch_header *h,
-                                 const void *batch, bool is_damaged, struct why *why)
+                                 const void *batch, bool is_damaged,
+                                 struct why *why)
 {
     enum err err = repair_run_place(run, h, why);
 
     run->low = batch_last_offset(h) + 1;
-    err = err ? err
-               : compact_writer_put(&run->writer,
-                                    run->fresh[run->fresh_count - 1], batch,
-                                    (uint32_t)h->bytes, why);
+    err =
+        err ? err
+            : compact_writer_put(&run->writer, run->fresh[run->fresh_count - 1],
+                                 batch, (uint32_t)h->bytes, why);
     return err ? err : repair_txns_note(run, h, is_damaged, why);
 }
 
@@ -263,10 +264,12 @@ static enum err repair_run_write_markers(struct repair_run *run, int64_t from,
                          .type = it->is_commit ? CONTROL_COMMIT : CONTROL_ABORT,
                          .timestamp = MARKER_STAND_IN_TIME});
         batch_set_base_offset(batch, it->marker_offset);
-        batch_set_leader_epoch(batch, log_epoch_of(run->log, it->marker_offset));
+        batch_set_leader_epoch(batch,
+                               log_epoch_of(run->log, it->marker_offset));
         err = batch_header_parse(batch, sizeof(batch), &h);
-        err = err ? err
-                  : repair_run_write_empty(run, from, h.base_offset, false, why);
+        err =
+            err ? err
+                : repair_run_write_empty(run, from, h.base_offset, false, why);
         err = err ? err : repair_run_write(run, &h, batch, false, why);
     }
     mem_free(txns);

@@ -48,7 +48,7 @@ struct repair_run {
     uint32_t fresh_count;
     struct producer_state producers; /* of the pieces' batches */
     struct repair_txns txns;
-    bool decided;                    /* compact_swap()'s */
+    bool decided; /* compact_swap()'s */
     bool swapped;
     /* Private from here on. */
     struct log_piece piece;

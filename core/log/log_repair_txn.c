@@ -37,7 +37,8 @@ enum err repair_txns_begin(struct repair_run *run, struct why *why)
 static void repair_txns_note_marker(struct repair_txns *txns,
                                     const struct batch_header *h)
 {
-    int64_t *offset = map_find(&txns->markers, repair_txns_key(&h->producer_id));
+    int64_t *offset =
+        map_find(&txns->markers, repair_txns_key(&h->producer_id));
 
     if (offset == NULL) {
         offset = MEM_NEW(int64_t);
@@ -69,9 +70,9 @@ static enum err repair_txns_copy(struct repair_run *run, struct segment *fresh,
     aborted_list_fini(&old);
     if (err == ERR_DAMAGED) {
         run->txns.is_in_doubt = true;
-        run->txns.doubt_from = MIN(
-            open->count > 0 ? open->items[0].first_offset : h->base_offset,
-            run->fresh[0]->base);
+        run->txns.doubt_from =
+            MIN(open->count > 0 ? open->items[0].first_offset : h->base_offset,
+                run->fresh[0]->base);
     }
     return err == ERR_DAMAGED ? ERR_NONE : err;
 }

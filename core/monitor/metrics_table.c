@@ -103,12 +103,25 @@ static const struct metric broker[BROKER_VALUES] = {
     [BROKER_QUORUM_END] = {"tidemark_quorum_last_index", "gauge",
                            "Last change of the metadata in this broker's log.",
                            NULL},
-    [BROKER_TRANSACTIONAL_IDS] = {"tidemark_transactional_ids", "gauge", "Transactional ids of the cluster.", NULL},
-    [BROKER_TRANSACTIONS_OPEN] = {"tidemark_transactions_open", "gauge", "Transactions of the cluster that are open or ending.", NULL},
-    [BROKER_TRANSACTION_AGE] = {"tidemark_transaction_oldest_age_seconds", "gauge", "Age of the oldest of them; 0: there is none.", NULL},
-    [BROKER_TRANSACTION_COMMITS] = {"tidemark_transaction_commits_total", "counter", "Transactions that this broker has committed as the controller.", NULL},
-    [BROKER_TRANSACTION_ABORTS] = {"tidemark_transaction_aborts_total", "counter", "Transactions that it has aborted, for any reason.", NULL},
-    [BROKER_TRANSACTION_TIMEOUTS] = {"tidemark_transaction_timeouts_total", "counter", "Transactions that it has aborted at their timeout.", NULL},
+    [BROKER_TRANSACTIONAL_IDS] = {"tidemark_transactional_ids", "gauge",
+                                  "Transactional ids of the cluster.", NULL},
+    [BROKER_TRANSACTIONS_OPEN] =
+        {"tidemark_transactions_open", "gauge",
+         "Transactions of the cluster that are open or ending.", NULL},
+    [BROKER_TRANSACTION_AGE] = {"tidemark_transaction_oldest_age_seconds",
+                                "gauge",
+                                "Age of the oldest of them; 0: there is none.",
+                                NULL},
+    [BROKER_TRANSACTION_COMMITS] =
+        {"tidemark_transaction_commits_total", "counter",
+         "Transactions that this broker has committed as the controller.",
+         NULL},
+    [BROKER_TRANSACTION_ABORTS] =
+        {"tidemark_transaction_aborts_total", "counter",
+         "Transactions that it has aborted, for any reason.", NULL},
+    [BROKER_TRANSACTION_TIMEOUTS] =
+        {"tidemark_transaction_timeouts_total", "counter",
+         "Transactions that it has aborted at their timeout.", NULL},
     [BROKER_DENIED] =
         {"tidemark_access_denied_total", "counter",
          "Denials of a right, one for each resource of a request.", NULL},
@@ -174,7 +187,11 @@ static const struct metric topics[TOPIC_VALUES] = {
                               "Bytes of records that were written, as they are "
                               "stored.",
                               NULL},
-    [TOPIC_UNSTABLE_RECORDS] = {"tidemark_topic_unstable_records", "gauge", "Offsets from the last stable offset to the high watermark, in the partitions that this broker leads.", NULL},
+    [TOPIC_UNSTABLE_RECORDS] =
+        {"tidemark_topic_unstable_records", "gauge",
+         "Offsets from the last stable offset to the high watermark, in the "
+         "partitions that this broker leads.",
+         NULL},
     [TOPIC_SENT_RECORDS] = {"tidemark_topic_sent_records_total", "counter",
                             "Records that were sent to consumers.", NULL},
     [TOPIC_SENT_BYTES] = {"tidemark_topic_sent_bytes_total", "counter",

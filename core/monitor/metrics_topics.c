@@ -33,7 +33,8 @@ static void metrics_add_partition(struct metrics *m,
     if (replica_leads(replica)) {
         int64_t stable = replica_last_stable_offset(replica);
 
-        m->sums[TOPIC_UNSTABLE_RECORDS] += (double)MAX(replica_high_watermark(replica) - stable, (int64_t)0);
+        m->sums[TOPIC_UNSTABLE_RECORDS] +=
+            (double)MAX(replica_high_watermark(replica) - stable, (int64_t)0);
     }
     traffic = replica_traffic(replica);
     m->sums[TOPIC_LOG_BYTES] += (double)replica_bytes(replica);

@@ -18,7 +18,8 @@ struct held {
 static struct held problems_find_held(const struct problems_options *options,
                                       const struct transaction *it)
 {
-    const struct topics *topics = &controller_state(options->controller)->topics;
+    const struct topics *topics =
+        &controller_state(options->controller)->topics;
     struct held held = {0};
 
     for (int32_t i = 0; i < it->partitions_count; i++) {
@@ -95,7 +96,8 @@ void problems_find_slow_transactions(struct problems *problems)
     const struct problems_options *options = problems->options;
     const struct transactions *all =
         &controller_state(options->controller)->transactions;
-    int64_t now_ms = env_wall_ms(loop_env(controller_loop(options->controller)));
+    int64_t now_ms =
+        env_wall_ms(loop_env(controller_loop(options->controller)));
     const struct transaction *it = NULL;
 
     while ((it = transactions_next_active(all, it)) != NULL) {

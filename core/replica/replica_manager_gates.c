@@ -133,8 +133,8 @@ struct local_gates replica_manager_list_gates(const struct local_topic *local,
     }
     gates.txns = mem_alloc(joined->count * sizeof(*gates.txns));
     for (uint32_t i = 0; i < joined->count; i++) {
-        gates.txns[gates.count++] = gates_describe(transactions_find_producer(&state->transactions,
-                                              joined->producer_ids[i]));
+        gates.txns[gates.count++] = gates_describe(transactions_find_producer(
+            &state->transactions, joined->producer_ids[i]));
     }
     return gates;
 }
@@ -307,7 +307,6 @@ static void gates_post_change(struct gates_post *post,
 void replica_manager_change_gates(struct replica_manager *manager,
                                   const struct state_result *result)
 {
-    const struct state *state = controller_state(manager->controller);
     struct gates_post post = {0};
 
     manager->txn_commands++;

@@ -210,10 +210,9 @@ void replica_assign(struct replica *replica, const struct topic *topic)
         replica->core.has_journal = topic->is_lanes || topic_has_lanes(topic);
         replica->needs_guest = lineup_count(topic->serializers) > 0;
     }
-    log_allow_dropping_markers(replica->log,
-                               partition != NULL &&
-                                   partition->isr_count ==
-                                       partition->replicas_count);
+    log_allow_dropping_markers(replica->log, partition != NULL &&
+                                                 partition->isr_count ==
+                                                     partition->replicas_count);
     /* Most changes of a topic concern only a few of its partitions. */
     if (partition == NULL || replica->core.role == REPLICA_IDLE ||
         partition->leader_epoch != replica->core.leader_epoch ||

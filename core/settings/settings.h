@@ -244,7 +244,7 @@ struct settings {
         uint32_t transaction_partitions;
         uint32_t transaction_offsets;
         uint32_t transaction_requests; /* that wait for one id */
-        int64_t slow_request_ms;      /* told of on stderr; 0: none */
+        int64_t slow_request_ms;       /* told of on stderr; 0: none */
         int64_t slow_transaction_ms;
         uint32_t plugin_threads;      /* 0: as many as loops */
         uint32_t plugin_memory_bytes; /* of each plugin, on each thread */

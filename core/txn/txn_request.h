@@ -51,7 +51,7 @@ struct txn_request {
     bool is_v2;
     bool is_commit;     /* TXN_END */
     int32_t timeout_ms; /* TXN_INIT */
-    int64_t serial; /* TXN_ADD_HOME; TXN_ABORT: only this one, unless 0 */
+    int64_t serial;     /* TXN_ADD_HOME; TXN_ABORT: only this one, unless 0 */
     const struct txn_partition *partitions;
     int32_t partitions_count;
     /* TXN_OFFSETS; txn_ask() sets both. group_err is the answer if the producer

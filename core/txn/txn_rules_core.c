@@ -134,7 +134,8 @@ static struct txn_verdict txn_judge_end(const struct txn_head *head,
     return verdict;
 }
 
-static struct txn_verdict txn_judge_abort(const struct txn_head *head, int64_t serial)
+static struct txn_verdict txn_judge_abort(const struct txn_head *head,
+                                          int64_t serial)
 {
     if (head->producer.id < 0) {
         return txn_answer(ERR_TRANSACTIONAL_ID_NOT_FOUND);

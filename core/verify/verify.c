@@ -118,8 +118,8 @@ static void verify_report_damage(struct verify_job *job)
     (void)log_damage_found(job->log, job->segment, &range, job->what.text);
 }
 
-/* The log rebuilds the file in the background. The slice is repeated, and is busy until
- * that is done. */
+/* The log rebuilds the file in the background. The slice is repeated, and is
+ * busy until that is done. */
 static void verify_rebuild_aborts(struct verify_job *job)
 {
     struct verify *verify = job->verify;
@@ -140,8 +140,8 @@ static void verify_done(struct work *work)
 {
     struct verify_job *job = container_of(work, struct verify_job, work);
     struct verify *verify = job->verify;
-    bool has_finding =
-        job->fault || job->has_bad_aborts || job->damage.end_offset > 0 || job->has_bad_state;
+    bool has_finding = job->fault || job->has_bad_aborts ||
+                       job->damage.end_offset > 0 || job->has_bad_state;
 
     if (job->log->state != LOG_OPEN || job->log->broken) {
         verify_end(job, why_set(&verify->why, ERR_CLOSED, "the log is closed"));
@@ -190,7 +190,8 @@ static void verify_run(struct work *work)
         verify->err = verify_indexes(job);
     }
     if (verify->begin <= MAX(job->segment->base, log_start_offset(job->log))) {
-        job->has_bad_state = !verify_state_is_sound(job->log, job->segment->base);
+        job->has_bad_state =
+            !verify_state_is_sound(job->log, job->segment->base);
         verify->err = verify->err ? verify->err : verify_aborts(job);
     }
 }

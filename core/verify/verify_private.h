@@ -50,8 +50,8 @@ struct verify_job {
     struct why what;              /* is wrong with that batch, or index */
     struct verify_batch *batches; /* mem_ */
     size_t count;
-    uint64_t position;  /* behind the last of them */
-    bool has_bad_state; /* a file of producers, named after the segment */
+    uint64_t position;   /* behind the last of them */
+    bool has_bad_state;  /* a file of producers, named after the segment */
     bool has_bad_aborts; /* its .txnindex */
 };
 

@@ -43,11 +43,11 @@ static inline void txn_write(struct one_log *one, const char *words)
         if (length == 1) {
             assert_int_equal(log_roll(one->log, NULL), ERR_NONE);
         } else if (length == 2) {
-            marker_write(marker, at[0] - '0', 0,
-                         &(struct control_marker){
-                             .type = at[1] == '+' ? CONTROL_COMMIT
-                                                  : CONTROL_ABORT,
-                             .timestamp = one->clock.wall_start_ms});
+            marker_write(
+                marker, at[0] - '0', 0,
+                &(struct control_marker){
+                    .type = at[1] == '+' ? CONTROL_COMMIT : CONTROL_ABORT,
+                    .timestamp = one->clock.wall_start_ms});
             copy_append(one, str_sub(marker, sizeof(marker)), 0);
         } else {
             txn_put(one, at[0] - '0', at[1], at[2]);

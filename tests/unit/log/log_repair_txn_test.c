@@ -1,0 +1,179 @@
+/* log_repair_txn_test.c - damage hits each batch of a log with transactions.
+ * Aborted values are capitals. */
+#include "aborts/txn_index.h"
+#include "unit/log/txn_logs.h"
+
+#define HISTORY                                                                \
+    "1aa 2bX 1+ | 2cY 1dd 2! 2ee 1+ 1fZ 2+ 2gg | 2+ 1hW 3ii 3+ 1! 3jV 3! 3kk " \
+    "3+ | 0zz"
+#define COMMITTED "adegikz"
+
+/* The value at each offset. */
+static const char values[] = "aX+Yd!e+Z+g+Wi+!V!k+";
+
+enum loss { LOSES_BATCH, LOSES_INDEXES, LOSES_STATES, LOSSES };
+
+static void begin(struct one_log *one)
+{
+    copy_open(one, 1, 1 << 20);
+    txn_write(one, HISTORY);
+}
+
+static void remove_if_there(struct one_log *one, int64_t base,
+                            const char *suffix)
+{
+    char path[NAMES_PATH_BYTES];
+
+    names_path(path, ONE_FOLDER, base, suffix);
+    if (disk_exists(one->disk, path)) {
+        copy_unlink(one, path);
+    }
+}
+
+/* Flips a bit in the batch, removes files, and starts again. */
+static void injure(struct one_log *one, int64_t offset, enum loss loss)
+{
+    uint32_t at = view_list_floor(view_list(&one->log->view), offset);
+    int64_t base = one->log->segments[at]->base;
+    int64_t end = log_end_offset(one->log);
+    struct segment_spot spot;
+
+    assert_int_equal(log_find_batch(one->log, at, offset, &spot), ERR_NONE);
+    copy_rot(one, at, spot.position + BATCH_HEADER_BYTES + 2);
+    one_close(one);
+    if (loss >= LOSES_INDEXES) {
+        remove_if_there(one, base, TXN_INDEX_SUFFIX);
+    }
+    if (loss >= LOSES_STATES) {
+        for (int64_t i = base + 1; i <= end; i++) {
+            remove_if_there(one, i, NAMES_DEEP);
+            remove_if_there(one, i, NAMES_SNAPSHOT);
+            remove_if_there(one, i, TXN_INDEX_SUFFIX);
+        }
+        (void)!disk_remove(one->disk, ONE_FOLDER "/" NAMES_STATE, NULL);
+    }
+    one_open(one, true);
+    one_show(one);
+    copy_scan(one);
+    assert_true(log_is_damaged(one->log));
+}
+
+static void assert_reads_a_beginning(struct one_log *one)
+{
+    const char *read = txn_read(one);
+
+    if (strncmp(read, COMMITTED, strcspn(read, "?")) != 0) {
+        fail_msg("a reader got %s", read);
+    }
+}
+
+static void a_repair_gives_exactly_the_committed_records(void **state)
+{
+    struct one_log source;
+
+    begin(&source);
+    for (int i = 0; i < (int)strlen(values) * LOSSES; i++) {
+        struct one_log one;
+
+        begin(&one);
+        injure(&one, i / LOSSES, i % LOSSES);
+        assert_reads_a_beginning(&one);
+        copy_restart(&one);
+        assert_reads_a_beginning(&one);
+        copy_heal(&one, &source);
+        assert_reads_a_beginning(&one);
+        one_settle(&one);
+        txn_assert_reads(&one, COMMITTED);
+        copy_end(&one);
+    }
+    copy_end(&source);
+}
+
+/* The later range is repaired first, while the earlier one stays. */
+static void a_repair_keeps_the_aborts_around_other_damage(void **state)
+{
+    struct one_log source;
+
+    begin(&source);
+    for (int i = 0; i < 2 * 7; i++) {
+        struct one_log one;
+        struct copy_repair it;
+
+        begin(&one);
+        copy_rot(&one, 2, segment_bytes(one.log->segments[2]) - 2);
+        injure(&one, 11 + i / 2, i % 2);
+        it = copy_repair_of(&one, 1);
+        assert_int_equal(copy_run(&it, &source), ERR_NONE);
+        assert_reads_a_beginning(&one);
+        copy_restart(&one);
+        assert_reads_a_beginning(&one);
+        copy_heal(&one, &source);
+        one_settle(&one);
+        txn_assert_reads(&one, COMMITTED);
+        copy_end(&one);
+    }
+    copy_end(&source);
+}
+
+static void accept_loss(struct one_log *one)
+{
+    struct copy_repair it = copy_repair_of(one, 0);
+
+    it.repair.accepts_loss = true;
+    assert_int_equal(copy_run(&it, NULL), ERR_NONE);
+    one_settle(one);
+}
+
+static void an_accepted_loss_keeps_the_outcomes(void **state)
+{
+    for (int offset = 0; values[offset] != '\0'; offset++) {
+        char rest[] = COMMITTED;
+        char *lost = strchr(rest, values[offset]);
+        struct one_log follower;
+        struct one_log one;
+
+        if (lost != NULL) {
+            memmove(lost, lost + 1, strlen(lost));
+        }
+        begin(&one);
+        injure(&one, offset, LOSES_BATCH);
+        accept_loss(&one);
+        txn_assert_reads(&one, rest);
+        begin(&follower);
+        injure(&follower, offset, LOSES_INDEXES);
+        copy_heal(&follower, &one);
+        txn_assert_reads(&follower, rest);
+        copy_end(&follower);
+        copy_end(&one);
+    }
+}
+
+static void a_lost_outcome_is_an_abort(void **state)
+{
+    for (int offset = 0; values[offset] != '\0'; offset++) {
+        struct one_log one;
+        const char *read;
+
+        begin(&one);
+        injure(&one, offset, LOSES_INDEXES);
+        accept_loss(&one);
+        read = txn_read(&one);
+        if (strpbrk(read, "VWXYZ?") != NULL || strchr(read, 'z') == NULL) {
+            fail_msg("without offset %d, a reader got %s", offset, read);
+        }
+        txn_assert_reads(&one, read);
+        copy_end(&one);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_repair_gives_exactly_the_committed_records),
+        cmocka_unit_test(a_repair_keeps_the_aborts_around_other_damage),
+        cmocka_unit_test(an_accepted_loss_keeps_the_outcomes),
+        cmocka_unit_test(a_lost_outcome_is_an_abort),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
