@@ -161,7 +161,7 @@ def test_a_backup_under_load_restores_whole_transactions(tmp_path, new):
         assert error == 0 and count >= before
         assert txn.stable_offset(raw, "h", "in") == (0, -1)
         for partition in 0, 1:
-            assert txn.read(raw, "out", partition) == [
+            assert txn.read(raw, "out", partition, until=count) == [
                 b"%d" % number for number in range(count)]
         waiting.bootstrap = copy.bootstrap
         with waiting:

@@ -96,12 +96,47 @@ static void each_new_cluster_id_succeeds_the_earlier_ones(void **unused)
     assert_false(uuid_succeeds(second, world_id('B')));
 }
 
+static void only_a_decided_commit_outlives_a_recovery(void **unused)
+{
+    struct recover_copy copies[] = {
+        {STR_LIT("t"), 0, world_id('T'), 10, 0, false},
+        {STR_LIT("t"), 1, world_id('T'), 11, 0, false}};
+    const struct transaction *left;
+    struct world w = {0};
+    struct transactions *all = &w.state.transactions;
+
+    world_init(&w, 3);
+    world_create(&w, 2, "123", 3);
+    assert_int_equal(world_isr(&w, 'T', "12"), ERR_NONE);
+    w.state.schema_version = STATE_SCHEMA_OF_FEATURES;
+    for (enum txn_state state = 0; state < TXN_STATES; state++) {
+        struct txn_head head = txn_head_none();
+        struct transaction *it;
+
+        head.producer = head.writer = (struct txn_producer){state, 0};
+        head.serial = 1;
+        head.state = state;
+        it = transactions_put(all, str_of(txn_state_name(state)), &head);
+        for (int32_t i = 0; txn_state_is_active(state) && i < 2; i++) {
+            transactions_add_partition(
+                all, it, (struct txn_partition){world_id('T'), i});
+        }
+    }
+    (void)recover(&w, copies, ARRAY_COUNT(copies));
+    assert_int_equal(transactions_count(all), 1);
+    left = transactions_find(all, STR_LIT("PrepareCommit"));
+    assert_int_equal(left->partitions_count, 1);
+    assert_int_equal(left->partitions[0].index, 1); /* the other is behind */
+    world_fini(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_partition_gets_its_fate),
         cmocka_unit_test(an_offline_partition_moves_here_after_an_election),
         cmocka_unit_test(unknown_folders_become_topics_that_delete_nothing),
+        cmocka_unit_test(only_a_decided_commit_outlives_a_recovery),
         cmocka_unit_test(each_new_cluster_id_succeeds_the_earlier_ones),
     };
 

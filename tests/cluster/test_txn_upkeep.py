@@ -1,0 +1,105 @@
+"""Repairs, fresh copies, compaction and recoveries keep the outcomes of
+transactions, and the operator's commands work on any broker."""
+import json
+
+import pytest
+
+import records
+import txn
+from cluster import until
+from placing import create_on
+from test_transactions import Producer
+from test_recover import recover
+from test_repair import MIB, overwrite, restart, segments, wait_whole
+
+
+def read(cluster, topic):
+    with cluster.leader(topic).connect() as connection:
+        return txn.read(connection, topic, until=2)
+
+
+def markers(node, topic):
+    return [txn.marker(b) for b in records.on_disk(node.data / "log", topic)
+            if txn.marker(b)]
+
+
+def damage_abort_marker(node, topic):
+    (path,) = segments(node, topic)
+    first = list(records.batches(path.read_bytes()))[:4]
+    assert txn.marker(first[-1]) == "abort"
+    overwrite(path, sum(b.size for b in first) - 1, 1)
+
+
+def test_aborts_survive_repairs_and_a_recovery(cluster):
+    one, two, three = cluster
+    create_on(one, "t", [1, 2, 3])
+    with Producer(cluster) as producer:
+        producer.send("t", b"a").commit().send("t", b"aborted")
+        other = cluster.others(cluster.controller())[0]
+        (row,) = map(json.loads, other.cli(
+            "transaction", "list", "--json").stdout.splitlines())
+        other.cli("transaction", "abort", row["transactional_id"], "--yes")
+        producer.init().send("t", b"b").commit().await_markers()
+    (index,) = (one.data / "log/t-0").glob("*.txnindex")
+    entries = index.read_bytes()
+
+    overwrite(index, 17, 1)  # the first offset
+    assert "txnindex" in one.cli("cluster", "verify").stdout
+    assert index.read_bytes() == entries
+
+    def damage():
+        damage_abort_marker(one, "t")
+        index.unlink()
+        three.lose_disk()
+    restart(cluster, damage)
+    wait_whole(cluster, "t")
+    until("all copies list the abort", lambda: entries * 3 == b"".join(
+        path.read_bytes() for node in cluster
+        for path in (node.data / "log/t-0").glob("*.txnindex")))
+    assert read(cluster, "t") == [b"a", b"b"]
+
+    with Producer(cluster) as producer:
+        producer.send("t", b"open")
+        until("broker 3 knows the transaction", lambda: three.sql(
+            "select * from transaction_partitions"))
+        for node in cluster:
+            node.kill()
+        recover(three, "--yes")
+        cluster.start(three)
+        producer.close()
+        assert producer.settled(producer.end_txn, True) != 0
+        producer.init().send("t", b"c").commit()
+    with three.connect() as connection:
+        assert txn.read(connection, "t", until=3) == [b"a", b"b", b"c"]
+
+
+@pytest.mark.slow
+def test_markers_stay_while_a_replica_is_absent(new_cluster):
+    cluster = new_cluster(3, **{"storage.retention_check": "50ms"}).start()
+    one, _, three = cluster
+    create_on(one, "t", [1, 2, 3], **{
+        "cleanup.policy": "compact", "delete.retention.ms": 0,
+        "min.cleanable.dirty.ratio": 0, "segment.bytes": MIB})
+
+    def compact():
+        """Rolls the log, and waits until the closed segments are compacted."""
+        cluster.produce("t", [bytes(MIB * 2 // 3)], key=b"padding")
+        base, path = segments(one, "t")[-1].stem, one.data / "log/t-0/compacted"
+        until("the log is compacted", lambda: int(base) == 0 or (
+            path.exists() and int(path.read_text().split()[-1]) >= int(base)))
+
+    with Producer(cluster) as producer:
+        producer.send("t", b"aborted", key=b"k")
+        three.stop()
+        producer.abort()
+        for number in range(20):
+            producer.send("t", b"%d" % number, key=b"k").commit()
+        producer.await_markers()
+    for _ in range(4):
+        compact()
+    assert len(markers(one, "t")) == 21
+    cluster.start().wait_in_sync("t")
+    until("the markers are gone", lambda: compact() or all(
+        markers(node, "t") == ["commit"] for node in cluster))
+    assert read(cluster, "t")[0] == b"19"
+    one.cli("cluster", "verify")
