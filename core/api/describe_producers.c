@@ -71,6 +71,7 @@ describe_producers_fill(const struct producer_entry *entry,
     out->producer_epoch = entry->epoch;
     out->coordinator_epoch = entry->coordinator_epoch;
     out->current_txn_start_offset = entry->txn_first_offset;
+    out->last_timestamp = entry->seen_ms; /* if only a marker is known */
     if (entry->count > 0) {
         const struct producer_batch *last = &entry->batches[entry->count - 1];
 

@@ -92,6 +92,18 @@ def test_a_producer_id_gives_no_access_to_its_transaction(
     assert calls.committed(boss, topic) == {}
 
 
+@protocols
+def test_a_plain_batch_does_not_replace_a_batch_of_a_transaction(
+        new, site, topic, producer):
+    """A plain batch needs no right on a transactional id, whatever its producer
+    id. The owner's batch must not be acknowledged as its duplicate."""
+    shop = producer("shop", topic, new=new)
+    with site.connect("rival") as rival:
+        calls.append(rival, topic, shop.batch(topic, b"x", attributes=0))
+    shop.succeed(shop.add_partitions, (topic, 0))
+    assert shop.produce(topic, b"a") == txn.OUT_OF_ORDER_SEQUENCE_NUMBER
+
+
 def test_a_forbidden_topic_joins_no_transaction(boss, topic, producer):
     rival = producer("rival", topic)
     assert rival.add_partitions((topic, 0), ("private", 0), ("absent", 0)) == [

@@ -9,6 +9,8 @@
 #include "base/must.h"
 #include "base/trace.h"
 #include "coord/coordinator.h"
+#include "txn/txn.h"
+#include "txn_link/txn_link.h"
 #include "lib/fixture.h"
 #include "net/net.h"
 #include "wire/api_versions.h"
@@ -44,6 +46,9 @@ struct api_world {
     struct replicas *replicas;
     struct controller *controller;
     struct coordinator *coordinator;
+    struct replica_manager *manager;
+    struct txn_link *link;
+    struct txn *txn;
     struct api *api;
     struct request_counts *counts;
     struct api_listener listener;
@@ -94,6 +99,18 @@ static inline void world_served(void *arg,
 
     w->coordinator = coordinator_open(&groups);
     options.coordinator = w->coordinator;
+    w->link = txn_link_open(w->controller, w->manager);
+    w->txn = txn_open(&(struct txn_options){.controller = w->controller,
+                                            .coordinator = w->coordinator,
+                                            .link = w->link,
+                                            .limits = {.ids = 1000,
+                                                       .timeout_ms_max = 900000,
+                                                       .id_expiry_ms = 900000,
+                                                       .id_bytes = 255,
+                                                       .partitions = 1000,
+                                                       .offsets = 1000,
+                                                       .requests = 100}});
+    options.txn = w->txn;
     w->api = api_open(&options);
     net_start(w->net);
     sem_post(&w->ready);
@@ -130,7 +147,8 @@ static inline void world_start(void *arg)
                                              .port = w->port};
     w->replicas = replicas_open(loop_env(loop_current()));
     topic_settings_init(&options.topic_defaults);
-    node_start_controller(&options, w->replicas, world_served, &w->controller);
+    w->manager = node_start_controller(&options, w->replicas, world_served,
+                                       &w->controller);
 }
 
 static inline void *world_thread(void *arg)
@@ -173,20 +191,27 @@ static inline void world_coordinator_closed(void *arg)
     struct api_world *w = arg;
 
     api_free(w->api);
+    txn_link_stop(w->link);
     controller_close(w->controller, world_controller_closed, w);
 }
 
-static inline void world_net_closed(void *arg)
+static inline void world_txn_closed(void *arg)
 {
     struct api_world *w = arg;
 
     coordinator_close(w->coordinator, world_coordinator_closed, w);
 }
 
+static inline void world_net_closed(void *arg)
+{
+    txn_close(((struct api_world *)arg)->txn, world_txn_closed, arg);
+}
+
 static inline void world_stop(struct mail *mail)
 {
     struct api_world *w = container_of(mail, struct api_world, stop);
 
+    txn_stop(w->txn);
     coordinator_stop(w->coordinator);
     net_close(w->net, 2000, world_net_closed, w);
 }
@@ -196,6 +221,7 @@ static inline void world_close(struct api_world *w)
     w->stop.deliver = world_stop;
     mail_send(loops_at(w->loops, 0), &w->stop);
     pthread_join(w->thread, NULL);
+    txn_link_free(w->link);
     loops_close(w->loops);
     sem_destroy(&w->ready);
     mem_free(w->counts);

@@ -5,8 +5,8 @@
 #include "base/must.h"
 #include "replica/replica_manager.h"
 
-/* Control loop. */
-static inline void node_start_controller(
+/* Control loop. The controller owns the manager. */
+static inline struct replica_manager *node_start_controller(
     const struct controller_options *options, struct replicas *replicas,
     void (*ready)(void *arg, const struct controller_report *),
     struct controller **out)
@@ -25,6 +25,7 @@ static inline void node_start_controller(
     manager = replica_manager_open(*out, &logs);
     must(controller_start(*out, replica_manager_calls(manager), ready, NULL) ==
          ERR_NONE);
+    return manager;
 }
 
 #endif
