@@ -1,5 +1,7 @@
 """Transactions end in every partition, whichever broker fails meanwhile."""
+import contextlib
 import uuid
+from concurrent import futures
 
 import pytest
 
@@ -267,3 +269,77 @@ def test_a_snapshot_brings_the_decision_to_a_leader(three):
         other.send(still_open, b"b").commit().await_markers()
     await_committed(three, decided, [b"a"])
     await_committed(three, still_open, [b"b"])
+
+
+def stable_offset(cluster, group, topic):
+    def ask():
+        answer = cluster.controller().call(
+            "OffsetFetch", 7, GroupId=group, RequireStable=True,
+            Topics=[{"Name": topic, "PartitionIndexes": [0]}])
+        return not answer["ErrorCode"] and answer["Topics"][0]["Partitions"][0]
+    part = until(f"the offset of {group}", ask)
+    return part["ErrorCode"], part["CommittedOffset"]
+
+
+@pytest.mark.parametrize("new", [
+    True, pytest.param(False, marks=pytest.mark.slow)])
+def test_a_new_controller_goes_on_in_each_state(three, new):
+    controller = three.controller()
+    leader, follower = three.others(controller)
+    topic = create(three, [leader, controller, follower])
+    brake = create(three, [leader, follower], **BOTH_COPIES)
+    with contextlib.ExitStack() as stack:
+        empty, *every = [stack.enter_context(Producer(three, new=new))
+                         for _ in range(6)]
+        done, undone, committing, aborting, still_open = every
+        for number, p in enumerate(every):
+            p.send(topic, b"%d" % number).send(brake, b"")
+            p.send_offsets(p.transactional_id, {(topic, 0): 7})
+        done.commit().await_markers()
+        undone.abort().await_markers()
+        three.network.cut(leader, follower)
+        assert committing.commit().state() == "PrepareCommit"
+        assert aborting.abort().state() == "PrepareAbort"
+        controller.kill()
+        three.network.heal()
+        three.wait_brokers()
+
+        assert [stable_offset(three, p.transactional_id, topic)
+                for p in every] == [(0, 7), (0, -1), (0, 7), (0, -1),
+                                    (txn.UNSTABLE_OFFSET_COMMIT, -1)]
+        still_open.commit()
+        for p in empty, *every:
+            p.send(topic, b"next").commit()
+        assert stable_offset(three, still_open.transactional_id, topic) == (
+            0, 7)
+    await_committed(three, topic, [b"0", b"2", b"4", *[b"next"] * 6])
+
+
+@pytest.mark.slow
+def test_a_new_controller_keeps_the_timeout(three):
+    controller = three.controller()
+    topic = create(three, three.others(controller))
+    with Producer(three) as p:
+        p.timeout_ms = 5000
+        p.init().send(topic, b"a")
+        controller.kill()
+        three.wait_brokers()
+        assert p.await_markers().state() == "CompleteAbort"
+        assert p.settled(p.end_txn, True) == txn.PRODUCER_FENCED
+    await_committed(three, topic, [])
+
+
+@pytest.mark.slow
+def test_a_controller_that_is_cut_off_reports_no_outcome(three):
+    controller = three.controller()
+    topic = create(three, three.others(controller))
+    with Producer(three) as done, Producer(three) as unknown:
+        done.send(topic, b"a").commit().await_markers()
+        unknown.send(topic, b"b").succeed(unknown.add_partitions, (topic, 0))
+        three.network.isolate(controller)
+        with futures.ThreadPoolExecutor() as pool:
+            ends = [pool.submit(p.end_txn, True) for p in (done, unknown)]
+            assert [end.result() for end in ends] == [txn.NOT_COORDINATOR] * 2
+        three.network.heal()
+        unknown.commit()
+    await_committed(three, topic, [b"a", b"b"])

@@ -4,7 +4,7 @@
  * front. What decodes encodes again; what is applied leaves a state whose
  * counts agree with what it holds, and rows that can be walked. It runs
  * twice: on the first schema, and on three brokers with a replicated topic and
- * its lanes. */
+ * its lanes. There, two bytes are a step of a transaction. */
 #include "base/must.h"
 #include "lib/partition_check.h"
 
@@ -50,6 +50,34 @@ static void check(const struct state *state)
     must(offsets == offsets_count(&state->offsets));
 }
 
+/* The indexes and counts of the transactions agree with their lists. */
+static void check_transactions(const struct transactions *all)
+{
+    const struct transaction *t = NULL;
+    int64_t count = 0;
+
+    while ((t = transactions_next_active(all, t)) != NULL) {
+        bool is_open = t->head.state == TXN_ONGOING;
+
+        must(is_open || (t->offsets_count == 0 && t->partitions_count > 0));
+        must(transactions_find_producer(all, t->head.writer.id) == t);
+        for (int32_t i = 0; i < t->offsets_count; i++) {
+            must(transaction_find_offset(all, t, t->offsets[i]->group_id,
+                                         t->offsets[i]->partition) ==
+                 t->offsets[i]);
+        }
+        count++;
+    }
+    must(count == all->active_count && (count > 0 || all->open_bytes == 0));
+    while ((t = transactions_next_idle(all, t)) != NULL) {
+        must(t->offsets_count == 0 && t->partitions_count == 0);
+        must(t->head.producer.epoch <= TXN_EPOCH_MAX);
+        must(transactions_find_producer(all, t->head.producer.id) == t);
+        count++;
+    }
+    must(count == (int64_t)transactions_count(all));
+}
+
 static void apply(struct state *state, struct rows *rows, struct str bytes)
 {
     struct state_result result;
@@ -80,6 +108,41 @@ static void apply_command(struct state *state, struct rows *rows,
          ERR_NONE);
     apply(state, rows, bytes);
     arena_reset(&arena);
+}
+
+/* Makes a step of two bytes that mostly fits its id, which random commands
+ * seldom do. */
+static void apply_step(struct state *state, struct rows *rows, uint8_t what,
+                       uint8_t how)
+{
+    struct str id = str_sub(&"abc"[what % 3], 1);
+    const struct transaction *t = transactions_find(&state->transactions, id);
+    struct txn_head head = t == NULL ? txn_head_none() : t->head;
+    struct command_change_transactions_partition partition = {.index =
+                                                                  how >> 7};
+    struct command_change_transactions_offset offset = {
+        .index = how >> 7, .offset = how, .metadata = id};
+    struct command_change_transactions_step step = {
+        .kind = (int8_t)(what / 3 % 8),
+        .id = id,
+        .producer_id = head.producer.id,
+        .epoch = head.producer.epoch,
+        .serial = head.serial + (how & 1),
+        .bump = (int8_t)(how >> 1 & 3),
+        .is_commit = (how & 8) != 0,
+        .timeout_ms = 1,
+        .partitions = &partition,
+        .partitions_count = 1,
+        .group_id = str_sub("g", how >> 4 & 1),
+        .offsets = &offset,
+        .offsets_count = 1};
+
+    memset(&partition.topic_id, 0xff, sizeof(struct uuid));
+    offset.topic_id = partition.topic_id;
+    apply_command(state, rows,
+                  (struct command){.type = COMMAND_CHANGE_TRANSACTIONS,
+                                   .change_transactions = {.steps = &step,
+                                                           .steps_count = 1}});
 }
 
 /* Ids are small or uniform, so that the fuzzer finds them. */
@@ -134,6 +197,10 @@ static void run(const uint8_t *data, size_t bytes, int32_t schema)
         if (is_cluster) {
             partition_check_all(&state);
         }
+        if (is_cluster && len == 2) {
+            apply_step(&state, &rows, data[1], data[2]);
+        }
+        check_transactions(&state.transactions);
         data += 1 + len;
         bytes -= 1 + len;
     }

@@ -11,6 +11,7 @@ import struct
 import pytest
 
 import clients
+import txn
 from calls import append, ask, commit, create, delete
 from records import batch
 from secure import BOSS, running, wait_for
@@ -64,11 +65,19 @@ def shop(tmp_path_factory):
                 joined["MemberId"],
                 assignment("wages", "orders", user_data=b"wages"))
             ])["ErrorCode"] == 0
+        for name in ("billing-job", "other-job"):
+            with txn.Producer(secure.bootstrap, name, timeout_ms=900000,
+                              connect=lambda _: secure.connect(BOSS)) as p:
+                p.init().add_partitions(("orders", 1), ("wages", 0))
+                for group in ("billing", "wages-group"):
+                    p.send_offsets(group, {("orders", 0): 1, ("wages", 0): 1})
         secure.add_user("hush", "--read", "wages")
         for user in ("ann", "ops"):
             secure.add_user(user, "--read", "orders*", "--group", "billing*",
                             *(["--role", "support"] if user == "ops" else []))
         secure.run("acl", "allow", "User:ops", "alter", "--cluster")
+        secure.run("acl", "allow", "User:ann", "describe",
+                   "--transactional-id", "billing*")
         secure.users = {u: secure.remote(u) for u in (BOSS, "ann", "ops")}
         yield secure
 
@@ -130,8 +139,12 @@ def test_each_table_has_a_rule_and_hides_other_topics_and_groups(shop):
         for i in range(0, len(queries), 16)) for user in (BOSS, "ops")}
     for name in ("wages-gone", "wages-group", "wages-live", "__lanes.wages"):
         assert name in shown[BOSS]
-    assert "billing-live" in shown["ops"]
+    assert "billing-live" in shown["ops"] and "billing-job" in shown["ops"]
     assert "wages" not in shown["ops"]
+    assert shop.users["ann"].rows(
+        "select transactional_id as id, group_id, topic from transactions "
+        "left join transaction_offsets using (transactional_id)") == [
+        {"id": "billing-job", "group_id": "billing", "topic": "orders"}]
     assert shop.users["ops"].rows(
         "select hex(assignment) as a, hex(subscription) as s "
         "from group_members") == [

@@ -1,0 +1,33 @@
+"""On a full volume no transaction begins, and open ones still end."""
+import calls
+import test_full
+import txn
+from test_full import MadeUp, fill, soon
+
+
+def test_transactions_end_on_a_full_volume(node):
+    folder = node.folder / "volume"
+    folder.mkdir()
+    node.data = folder / "data"
+    node.settings["node.data_dir"] = node.data
+    node.start(FULL_BYTES=test_full.BYTES, FULL_FOLDER=folder)
+    volume = MadeUp(folder)
+    with (node.connect() as raw,
+          txn.Producer(node.bootstrap, "commits", timeout_ms=600000) as one,
+          txn.Producer(node.bootstrap, "aborts", timeout_ms=600000) as two,
+          txn.Producer(node.bootstrap, "late") as late):
+        calls.create(raw, "t")
+        two.init().send("t", b"hidden")
+        one.init().send("t", b"shown").send_offsets("g", {("t", 0): 7})
+        fill(volume, but=512 << 10)
+        soon(lambda: late.init_producer_id() == txn.COORDINATOR_NOT_AVAILABLE)
+
+        one.commit().await_markers()
+        two.abort().await_markers()
+        assert txn.read(raw, "t") == [b"shown"]
+        assert txn.stable_offset(raw, "g", "t") == (0, 7)
+
+        (volume.seen / "filler").unlink()
+        late.init().send("t", b"late").commit()
+        assert txn.read(raw, "t", until=2) == [b"shown", b"late"]
+    node.kill()
