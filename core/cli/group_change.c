@@ -6,10 +6,10 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/must.h"
+#include "base/shell_word.h"
 #include "cli/cli_private.h"
 #include "cli/folder.h"
 #include "cli/group_show.h"
-#include "base/shell_word.h"
 #include "cli/print.h"
 #include <inttypes.h>
 #include <stdlib.h>

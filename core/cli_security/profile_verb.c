@@ -4,8 +4,8 @@
 #include "cli_security/security_commands.h"
 
 #include "base/mechanism.h"
-#include "base/text.h"
 #include "base/shell_word.h"
+#include "base/text.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "cli/profile_file.h"

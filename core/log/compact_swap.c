@@ -5,7 +5,6 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
-#include "log/log_private.h"
 #include "log/log_txn.h"
 #include "log/names.h"
 #include "log/scan.h"

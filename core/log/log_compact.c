@@ -270,6 +270,7 @@ static void log_compact_ended(struct log_compaction *c)
     if (c->succeeded) {
         log_compact_look(c); /* there may have been too many keys for one run */
     } else {
+        log_rebuild_aborts(log); /* the run may have found a damaged index */
         env_timer_set(log->env, &c->timer, COMPACT_AGAIN_MS);
     }
 }

@@ -11,7 +11,6 @@
  *   log_cut.c      truncation, the start, retention, removal of files
  *   log_compact.c  compaction: compact_run.c reads and writes
  *   log_piece.c    verified batches for the repair of another copy
- *   log_repair.c   a repair: log_repair_run.c reads and writes
  *   log_damage.c   the list of damaged ranges
  *   log_segments.c the record of closed segments and of the start
  *   log_txn.c      open and aborted transactions, the last stable offset
@@ -310,11 +309,6 @@ MUST_USE enum err log_mark_start(struct log *log, int64_t offset,
 /* log_txn.c */
 /* NULL: the log ignores transactions. */
 struct txn_ledger *log_ledger(const struct log *log);
-/* Any thread. Notes a batch at this position; reads `batch` only if it is a
- * marker. Returns whether it aborts a transaction. ledger: may be NULL. */
-bool log_txn_note(struct txn_ledger *ledger, const struct batch_header *h,
-                  const void *batch, uint64_t position,
-                  struct aborted_txn *aborted);
 /* The batch was written to the active segment, which does not count it yet. */
 void log_txn_wrote(struct log *log, const struct batch_header *h,
                    const void *batch);

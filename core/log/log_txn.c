@@ -19,25 +19,6 @@ struct txn_ledger *log_ledger(const struct log *log)
     return log->producers == NULL ? NULL : log->producers->ledger;
 }
 
-bool log_txn_note(struct txn_ledger *ledger, const struct batch_header *h,
-                  const void *batch, uint64_t position,
-                  struct aborted_txn *aborted)
-{
-    struct control_marker marker;
-
-    if (ledger == NULL || h->producer_id < 0) {
-        return false;
-    }
-    if (batch_is_transactional_data(h)) {
-        txn_ledger_note_data(ledger, h->producer_id, h->producer_epoch,
-                             h->base_offset, position);
-    }
-    return (h->attributes & BATCH_CONTROL) != 0 &&
-           txn_ledger_note_marker(ledger, h->producer_id, batch_last_offset(h),
-                                  aborted) &&
-           marker_parse(batch, h, &marker) && marker.type == CONTROL_ABORT;
-}
-
 void log_txn_wrote(struct log *log, const struct batch_header *h,
                    const void *batch)
 {

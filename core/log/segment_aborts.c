@@ -1,9 +1,11 @@
 /* segment_aborts.c - an abort_index, its file, and the lock around both. */
 #include "log/segment_aborts.h"
 
+#include "aborts/txn_ledger_core.h"
 #include "base/mem.h"
 #include "base/must.h"
 #include "log/log_txn.h"
+#include "wire/marker.h"
 
 struct segment_aborts {
     pthread_mutex_t lock; /* guards all but the file */
@@ -158,6 +160,25 @@ void segment_aborts_copy(struct segment *to, struct segment *from)
     aborts->is_damaged = copy.is_damaged;
     lazy_file_reset(&aborts->file);
     segment_aborts_unlock(aborts);
+}
+
+bool log_txn_note(struct txn_ledger *ledger, const struct batch_header *h,
+                  const void *batch, uint64_t position,
+                  struct aborted_txn *aborted)
+{
+    struct control_marker marker;
+
+    if (ledger == NULL || h->producer_id < 0) {
+        return false;
+    }
+    if (batch_is_transactional_data(h)) {
+        txn_ledger_note_data(ledger, h->producer_id, h->producer_epoch,
+                             h->base_offset, position);
+    }
+    return (h->attributes & BATCH_CONTROL) != 0 &&
+           txn_ledger_note_marker(ledger, h->producer_id, batch_last_offset(h),
+                                  aborted) &&
+           marker_parse(batch, h, &marker) && marker.type == CONTROL_ABORT;
 }
 
 enum err segment_note_abort(struct segment *segment,

@@ -44,6 +44,14 @@ MUST_USE enum err segment_aborts_search(struct segment *segment,
                                         struct abort_search *search,
                                         struct why *why);
 
+struct txn_ledger;
+
+/* Any thread. Notes a batch at this position; reads `batch` only if it is a
+ * marker. Returns whether it aborts a transaction. ledger: may be NULL. */
+bool log_txn_note(struct txn_ledger *ledger, const struct batch_header *h,
+                  const void *batch, uint64_t position,
+                  struct aborted_txn *aborted);
+
 /* For segment.c. The file; NULL: the segment has no aborts. */
 struct lazy_file *segment_aborts_file(const struct segment *segment);
 void segment_aborts_free(struct segment *segment);

@@ -3,6 +3,7 @@
 #ifndef REPAIR_REPAIR_JOB_H
 #define REPAIR_REPAIR_JOB_H
 
+#include "mend/log_repair.h"
 #include "repair/repair_core.h"
 #include "replica/replica.h"
 #include "rpc/mesh.h"

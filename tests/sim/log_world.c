@@ -29,6 +29,7 @@
 #include "lib/simenv.h"
 #include "log/lazy_file.h"
 #include "log/log_private.h"
+#include "mend/log_repair.h"
 #include "redo/redo.h"
 #include "wal/wal.h"
 #include <stdarg.h>

@@ -5,6 +5,7 @@
 #include "inspect/dump.h"
 #include "log/log_private.h"
 #include "log/names.h"
+#include "mend/log_repair.h"
 #include "unit/log/one_log.h"
 
 enum { COPY_PIECE_BYTES = 700 };

@@ -747,6 +747,7 @@ static void every_setting_keeps_its_limits(void **state)
         {"limits.producers", "1", "0", "1000000", "1000001"},
         {"limits.groups", "1", "0", "1000000", "1000001"},
         {"limits.slow_request", "0", "-1ms", "1d", "25h"},
+        {"limits.slow_transaction", "1ms", "0", "1d", "25h"},
         {"coordinator.initial_rebalance_delay", "0", "-1ms", "1h", "61m"},
         {"coordinator.session_min", "1ms", "0", "30m", "31m"},
         {"coordinator.session_max", "6s", "5s", "2147483647ms", "25d"},

@@ -14,11 +14,12 @@
  * Retention and compaction wait for a repair. A truncation or a close does not
  * wait: it cancels the repair, unless the swap has begun. A swap that fails
  * half way fails the log, and the next start completes it. */
-#include "log/log_repair_run.h"
+#include "mend/log_repair.h"
 
 #include "base/mem.h"
 #include "base/must.h"
 #include "log/names.h"
+#include "mend/log_repair_run.h"
 #include "wire/marker.h"
 
 enum {

@@ -1,5 +1,5 @@
 /* log_repair_run.c - checks pieces and merges them with old segments. */
-#include "log/log_repair_run.h"
+#include "mend/log_repair_run.h"
 
 #include "base/mem.h"
 #include "log/compact_batch_core.h"

@@ -1,4 +1,4 @@
-/* log_repair_txn.h - transactions in a repair. Private to log/.
+/* log_repair_txn.h - transactions in a repair. Private to mend/.
  *
  * The new segments get their .txnindex from their batches, beginning with the
  * transactions that were open at their base. Behind damage that stays, the
@@ -8,8 +8,8 @@
  * A start that has read past the damage may have missed a marker or a first
  * batch. The repair notices that by the state that was stored behind its
  * segments, and then replays the log from there. */
-#ifndef LOG_LOG_REPAIR_TXN_H
-#define LOG_LOG_REPAIR_TXN_H
+#ifndef MEND_LOG_REPAIR_TXN_H
+#define MEND_LOG_REPAIR_TXN_H
 
 #include "aborts/gap_markers_core.h"
 #include "base/map.h"

@@ -8,14 +8,14 @@
  * and a header with a wrong CRC stands for their offsets.
  *
  * The owner makes a run; then one disk thread at a time has it. Private to
- * log/. */
-#ifndef LOG_LOG_REPAIR_RUN_H
-#define LOG_LOG_REPAIR_RUN_H
+ * mend/. */
+#ifndef MEND_LOG_REPAIR_RUN_H
+#define MEND_LOG_REPAIR_RUN_H
 
 #include "compact/compact_core.h"
 #include "log/compact_swap.h"
 #include "log/log_piece.h"
-#include "log/log_repair_txn.h"
+#include "mend/log_repair_txn.h"
 #include "log/producer_state_core.h"
 
 struct repair_range {

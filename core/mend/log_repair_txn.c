@@ -1,9 +1,9 @@
 /* log_repair_txn.c - see log_repair_txn.h. */
-#include "log/log_repair_txn.h"
+#include "mend/log_repair_txn.h"
 
 #include "aborts/aborted_set_core.h"
 #include "base/mem.h"
-#include "log/log_repair_run.h"
+#include "mend/log_repair_run.h"
 #include "log/log_txn.h"
 #include "log/segment_aborts.h"
 #include "wire/marker.h"
