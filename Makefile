@@ -111,8 +111,8 @@ endef
 $(foreach f,$(FOLDERS),$(eval $(call FOLDER,$(f))))
 # A controller that attaches plugins needs replicas to start.
 $(call tests,unit/attach/*_test): $(OUT)/lib/replica.a
-# The tests of logs check their files as `log check` does.
-$(call tests,unit/log/*_test): $(OUT)/lib/inspect.a
+# The tests of logs check their files as `log check` does, and repair them.
+$(call tests,unit/log/*_test): $(OUT)/lib/inspect.a $(OUT)/lib/mend.a
 ARCHIVES := $(FOLDERS:%=$(OUT)/lib/%.a)
 UNIT := $(filter $(if $(T),$(OUT)/unit/$(T)_test $(OUT)/unit/$(T)/%,%),$(call tests,unit/*/*_test))
 # FAST=1 runs these programs only without sanitizers.  They take most of the time.
