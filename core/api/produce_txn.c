@@ -55,7 +55,7 @@ enum err produce_txn_check(struct produce_part *part, const struct topic *topic)
                                   "the same producer id and epoch");
     }
     request->partitions[request->partitions_count++] =
-        (struct gate_partition){topic->id, part->in->index};
+        (struct txn_partition){topic->id, part->in->index};
     return ERR_NONE;
 }
 

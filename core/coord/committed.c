@@ -9,6 +9,12 @@
  *   3. committed_settle(): an error of the command is everybody's, what it
  *      refused is a partition's; all of `proposed` goes home.
  *
+ * Steps of transactions are a second command of the batch, which is proposed
+ * behind the commits in the same turn and so shares their sync. Only the
+ * offsets of one group must keep their order across the two commands. So a
+ * commit stays for the next batch if pending offsets of its group came before
+ * it, and pending offsets stay if they came after a commit that does.
+ *
  * Invariants: (1) one batch is on its way at a time; (2) a commit is in one
  * of the two lists until it is answered. */
 #include "coord/committed.h"
@@ -16,7 +22,6 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
-#include "coord/committed_steps.h"
 #include "coord/coordinator_private.h"
 #include "coord/pending.h"
 #include "coord/reset_core.h"
@@ -93,10 +98,11 @@ static void committed_settle(struct committed *committed, struct list *settled)
 static bool committed_has_open(const struct committed *committed)
 {
     return !list_is_empty(&committed->open) ||
-           !list_is_empty(&committed->open_steps);
+           !list_is_empty(&committed->steps.open);
 }
 
-void committed_landed(struct committed *committed)
+/* A command of the batch is done. After the last one, the next batch leaves. */
+static void committed_landed(struct committed *committed)
 {
     if (--committed->in_flight == 0 && committed_has_open(committed)) {
         env_soon(committed->coordinator->env, &committed->soon);
@@ -123,6 +129,23 @@ static void committed_done(struct controller_change *change)
 
         coordinator_ask_answer(ask, ask->err);
     }
+    coordinator_change_done(coordinator);
+}
+
+static void committed_steps_done(struct controller_change *change)
+{
+    struct committed *committed =
+        container_of(change, struct committed, steps.change);
+    struct coordinator *coordinator = committed->coordinator;
+
+    if (change->err != ERR_NONE && change->err != ERR_FULL) {
+        trace_gated(&coordinator->failures, env_now_ms(coordinator->env),
+                    COORDINATOR_LINES_A_SECOND,
+                    "could not store a change of transactions: %s",
+                    change->why.text);
+    }
+    step_queue_settle(&committed->steps);
+    committed_landed(committed);
     coordinator_change_done(coordinator);
 }
 
@@ -153,13 +176,12 @@ static void committed_gather(struct committed *committed)
     struct map steps = {0};
 
     if (committed->open_count > 0) {
-        committed_steps_index(committed, &steps);
+        step_queue_index(&committed->steps, &steps);
     }
     list_each_safe(node, &committed->open)
     {
         struct committed_commit *commit = committed_commit_of(node);
-        const struct committed_step *step =
-            map_find(&steps, commit->ask.group_id);
+        const struct queued_step *step = map_find(&steps, commit->ask.group_id);
 
         bytes += commit->bytes;
         if ((count > 0 && bytes > COMMITTED_BATCH_BYTES) ||
@@ -203,17 +225,19 @@ static void committed_propose(struct committed *committed)
 
     committed_gather(committed);
     has_commits = committed->proposed_count > 0;
-    has_steps = committed_steps_gather(
-        committed, list_is_empty(&committed->open)
-                       ? UINT64_MAX
-                       : committed_commit_of(committed->open.next)->arrival);
+    has_steps = step_queue_gather(
+        &committed->steps, COMMITTED_BATCH_BYTES,
+        list_is_empty(&committed->open)
+            ? UINT64_MAX
+            : committed_commit_of(committed->open.next)->arrival);
     committed->in_flight = (uint32_t)has_commits + (uint32_t)has_steps;
     if (has_commits) {
         committed_make_command(committed);
         coordinator_change(committed->coordinator, &committed->change);
     }
     if (has_steps) {
-        coordinator_change(committed->coordinator, &committed->steps_change);
+        committed->steps.change.done = committed_steps_done;
+        coordinator_change(committed->coordinator, &committed->steps.change);
     }
 }
 
@@ -231,7 +255,7 @@ static void committed_turn(struct env_task *task)
         return;
     }
     if (!committed->coordinator->stopping &&
-        list_is_empty(&committed->open_steps) &&
+        list_is_empty(&committed->steps.open) &&
         gather_waits(&committed->gather, committed->open_count,
                      env_now_ms(env))) {
         env_timer_set(env, &committed->patience, GATHER_MS);
@@ -258,8 +282,8 @@ void committed_init(struct committed *committed,
     committed->patience.fire = committed_fire;
     list_init(&committed->open);
     list_init(&committed->proposed);
-    list_init(&committed->open_steps);
-    list_init(&committed->proposed_steps);
+    list_init(&committed->steps.open);
+    list_init(&committed->steps.proposed);
     list_init(&committed->held);
 }
 
@@ -272,7 +296,7 @@ void committed_refuse_open(struct committed *committed, enum err err)
     while ((node = list_pop(&committed->open)) != NULL) {
         coordinator_ask_answer(&committed_commit_of(node)->ask, err);
     }
-    committed_steps_refuse_open(committed, err);
+    step_queue_refuse_open(&committed->steps, err);
 }
 
 static bool committed_names(const struct list *commits, struct str group_id)
@@ -480,6 +504,18 @@ static void committed_commit_run(struct coordinator_ask *ask)
     }
 }
 
+void committed_add_step(struct coordinator *coordinator,
+                        struct queued_step *step)
+{
+    struct committed *committed = &coordinator->committed;
+
+    step->arrival = committed->arrivals++;
+    list_push(&committed->steps.open, &step->node);
+    if (committed->in_flight == 0) {
+        env_soon(coordinator->env, &committed->soon);
+    }
+}
+
 void committed_commit(struct committed_commit *commit)
 {
     coordinator_ask_start(&commit->ask, committed_commit_run);
@@ -619,7 +655,11 @@ static void committed_hide_pending(struct committed_fetch *fetch)
     const struct state *state = committed_state(coordinator);
     struct pending pending;
 
-    pending_init(&pending, state, &coordinator->committed);
+    pending_init(&pending, state);
+    list_each(node, &coordinator->committed.held)
+    {
+        pending_add(&pending, &committed_commit_of(node)->command);
+    }
     for (int32_t i = 0; i < fetch->groups_count; i++) {
         struct committed_group *group = &fetch->groups[i];
 

@@ -11,6 +11,7 @@
 
 #include "coord/coordinator.h"
 #include "coord/gather_core.h"
+#include "coord/step_queue.h"
 #include "meta/author_core.h"
 
 enum {
@@ -62,8 +63,8 @@ struct committed_commit {
  *         a command can be). */
 void committed_commit(struct committed_commit *commit);
 
-/* Control loop; for TxnOffsetCommit, whose offsets txn/ stores. Of the ask, only
- * coordinator, arena and group_id are used. Checks the member, sets each
+/* Control loop; for TxnOffsetCommit, whose offsets txn/ stores. Of the ask,
+ * only coordinator, arena and group_id are used. Checks the member, sets each
  * partition's error, and puts the other partitions into commit->command
  * (places_count of them; topics by id).
  * After ERR_NONE these offsets are pending for RequireStable, so that no
@@ -75,6 +76,12 @@ MUST_USE enum err committed_hold(struct committed_commit *commit);
 /* Control loop. Call it once after committed_hold() has succeeded: when the
  * state has the pending offsets, or when they will not be stored. */
 void committed_release(struct committed_commit *commit);
+
+/* Control loop. Stores a step of a transaction. It leaves at the end of this
+ * turn, or as soon as the batch under way is stored. Steps are applied in the
+ * order of the calls, and in order with the commits of their group. */
+void committed_add_step(struct coordinator *coordinator,
+                        struct queued_step *step);
 
 struct committed_group {
     struct str group_id;
@@ -111,12 +118,10 @@ struct committed {
     struct list held; /* by committed_hold() */
     uint32_t open_count;
     uint32_t proposed_count;
-    struct list open_steps; /* committed_steps.h */
-    struct list proposed_steps;
+    struct step_queue steps;
     uint64_t arrivals;  /* numbers the commits and the steps */
     uint32_t in_flight; /* commands of the batch */
     struct controller_change change;
-    struct controller_change steps_change;
     struct gather gather;
     struct env_task soon;
     struct env_timer patience; /* while the open batch waits for more */
@@ -125,9 +130,6 @@ struct committed {
 /* Nothing is open. */
 void committed_init(struct committed *committed,
                     struct coordinator *coordinator);
-
-/* A command of the batch is done. After the last one, the next batch leaves. */
-void committed_landed(struct committed *committed);
 
 /* Answers all commits and steps that have not been proposed yet with err. */
 void committed_refuse_open(struct committed *committed, enum err err);

@@ -9,8 +9,8 @@ struct pending_place {
     int64_t index; /* wide, so that the struct has no padding */
 };
 
-static void pending_add(struct pending *pending,
-                        const struct command_commit_offsets_commit *commit)
+void pending_add(struct pending *pending,
+                 const struct command_commit_offsets_commit *commit)
 {
     struct pending_place place = {.group_hash = map_hash(commit->group_id)};
 
@@ -24,16 +24,9 @@ static void pending_add(struct pending *pending,
     }
 }
 
-void pending_init(struct pending *pending, const struct state *state,
-                  const struct committed *committed)
+void pending_init(struct pending *pending, const struct state *state)
 {
     *pending = (struct pending){.state = state};
-    list_each(node, &committed->held)
-    {
-        pending_add(
-            pending,
-            &container_of(node, struct committed_commit, ask.node)->command);
-    }
 }
 
 void pending_fini(struct pending *pending)

@@ -7,15 +7,17 @@
 #ifndef COORD_PENDING_H
 #define COORD_PENDING_H
 
-#include "coord/committed.h"
+#include "meta/state_core.h"
 
 struct pending {
     const struct state *state; /* private, all of it */
     struct map held;           /* a set of places */
 };
 
-void pending_init(struct pending *pending, const struct state *state,
-                  const struct committed *committed);
+void pending_init(struct pending *pending, const struct state *state);
+/* Adds the offsets of a commit that committed_hold() holds. */
+void pending_add(struct pending *pending,
+                 const struct command_commit_offsets_commit *commit);
 void pending_fini(struct pending *pending);
 bool pending_has(const struct pending *pending, struct str group_id,
                  struct txn_partition partition);

@@ -18,7 +18,7 @@ struct gate_request *gate_request_new(struct str transactional_id, bool may_add,
                                       uint32_t partitions_max)
 {
     size_t bytes = sizeof(struct gate_request) +
-                   partitions_max * sizeof(struct gate_partition);
+                   partitions_max * sizeof(struct txn_partition);
     struct gate_request *request = mem_alloc(bytes + transactional_id.len + 1);
     char *id = (char *)request + bytes;
 
@@ -102,7 +102,7 @@ static void gate_join_return(struct mail *mail)
     struct gate_join *join = container_of(mail, struct gate_join, mail);
     struct replica *replica =
         replicas_find(join->joiner->replicas, join->partition.topic_id,
-                      join->partition.partition);
+                      join->partition.index);
 
     if (replica != NULL && replica->gates_epoch == join->leader_epoch) {
         gates_joined(gate_core_of(replica), join->producer_id, join->ticket,

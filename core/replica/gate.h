@@ -8,11 +8,7 @@
 
 #include "replica/gate_core.h"
 #include "replica/replicas.h"
-
-struct gate_partition {
-    struct uuid topic_id;
-    int32_t partition;
-};
+#include "txnmeta/transactions_core.h"
 
 /* The transactional batches of one Produce request, which share one Join. It
  * does not change once a batch has it, and any loop may hold a reference. */
@@ -22,7 +18,7 @@ struct gate_request {
     uint64_t owner; /* as in struct gate_txn */
     bool may_add;   /* Produce 12+. Otherwise the Join only verifies */
     int32_t partitions_count;
-    struct gate_partition partitions[];
+    struct txn_partition partitions[];
 };
 
 /* With one reference, and room for so many partitions. The id is copied. */
@@ -74,7 +70,7 @@ void gate_load(struct replica *replica, int32_t leader_epoch,
  * the control loop, and back. */
 struct gate_join {
     struct gate_request *request; /* NULL: the batch is a part */
-    struct gate_partition partition;
+    struct txn_partition partition;
     int32_t leader_epoch;
     int64_t producer_id; /* the client's */
     int16_t epoch;

@@ -4,7 +4,6 @@
 
 #include "base/mem.h"
 #include "base/trace.h"
-#include "coord/committed_steps.h"
 #include "txn_link/txn_link.h"
 
 enum { TXN_LINES_A_SECOND = 5 };
@@ -28,7 +27,7 @@ struct txn {
 
 /* A step on its way into the state. */
 struct txn_storing {
-    struct committed_step step;
+    struct queued_step step;
     struct txn *txn;
     struct txn_effect *effect;
 };
@@ -64,7 +63,7 @@ static void txn_free(struct txn *txn)
     closed(arg);
 }
 
-static void txn_stored(struct committed_step *step)
+static void txn_stored(struct queued_step *step)
 {
     struct txn_storing *storing = container_of(step, struct txn_storing, step);
     struct txn *txn = storing->txn;
@@ -83,11 +82,11 @@ static void txn_store(struct txn *txn, struct txn_effect *effect)
 
     storing->txn = txn;
     storing->effect = effect;
-    storing->step = (struct committed_step){.command = &effect->step,
-                                            .bytes = effect->step_bytes,
-                                            .done = txn_stored};
+    storing->step = (struct queued_step){.command = &effect->step,
+                                         .bytes = effect->step_bytes,
+                                         .done = txn_stored};
     txn->steps++;
-    committed_steps_add(txn->options.coordinator, &storing->step);
+    committed_add_step(txn->options.coordinator, &storing->step);
 }
 
 static void txn_round_done(struct txn_link_ended *ended)
@@ -95,9 +94,8 @@ static void txn_round_done(struct txn_link_ended *ended)
     struct txn_round *round = container_of(ended, struct txn_round, ended);
     struct txn *txn = round->txn;
 
-    txn_core_ended(&txn->core, ended->producer_id, ended->serial,
-                   (const void *)ended->left, ended->left_count,
-                   txn_clock(txn));
+    txn_core_ended(&txn->core, ended->producer_id, ended->serial, ended->left,
+                   ended->left_count, txn_clock(txn));
     list_remove(&round->node);
     mem_free(round);
     txn_perform(txn);
@@ -111,7 +109,7 @@ static void txn_round_start(struct txn *txn, const struct txn_effect *effect)
     round->ended = (struct txn_link_ended){
         .producer_id = effect->ended.producer_id,
         .serial = effect->ended.serial,
-        .partitions = (const void *)effect->ended.partitions,
+        .partitions = effect->ended.partitions,
         .partitions_count = effect->ended.partitions_count,
         .done = txn_round_done};
     list_push(&txn->rounds, &round->node);
@@ -254,7 +252,7 @@ static void txn_join(void *arg, struct txn_link_join *join)
                             .id = join->transactional_id,
                             .producer = {join->producer_id, join->epoch},
                             .serial = join->serial,
-                            .partitions = (const void *)join->partitions,
+                            .partitions = join->partitions,
                             .partitions_count = join->partitions_count}}};
     txn_ask(&own->ask);
 }

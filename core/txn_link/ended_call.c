@@ -152,7 +152,7 @@ struct txn_link_round {
     struct arena arena;
     struct ended_leg *legs;
     int32_t pending;
-    struct gate_partition *left;
+    struct txn_partition *left;
     int32_t left_count;
     struct env_task finish;
 };
@@ -198,8 +198,8 @@ static void ended_leg_finish(struct ended_leg *leg,
         if (reply == NULL || i >= reply->errors_count ||
             reply->errors[i] != ERR_NONE) {
             round->left[round->left_count++] =
-                (struct gate_partition){leg->body.partitions[i].topic_id,
-                                        leg->body.partitions[i].partition};
+                (struct txn_partition){leg->body.partitions[i].topic_id,
+                                       leg->body.partitions[i].partition};
         }
     }
     mesh_call_end(&leg->call);
@@ -297,7 +297,7 @@ static void ended_round_sort(struct txn_link_round *round)
             legs[i]->body.partitions[legs[i]->body.partitions_count++] =
                 (struct ended_call_partition){
                     .topic_id = ended->partitions[i].topic_id,
-                    .partition = ended->partitions[i].partition};
+                    .partition = ended->partitions[i].index};
         }
     }
 }

@@ -140,7 +140,7 @@ static void join_sender_replied(struct mesh_call *call)
 static void join_sender_list_homes(struct join_sender *sender,
                                    struct txn_link_join *join)
 {
-    struct gate_partition *homes;
+    struct txn_partition *homes;
     size_t count = 0;
 
     list_each(node, &sender->joins)
@@ -194,7 +194,7 @@ static void join_sender_call(struct join_sender *sender, int32_t to,
     for (int32_t i = 0; i < join->partitions_count; i++) {
         body.partitions[i] = (struct join_call_partition){
             .topic_id = join->partitions[i].topic_id,
-            .partition = join->partitions[i].partition};
+            .partition = join->partitions[i].index};
     }
     sender->call.to = to;
     sender->call.purpose = MESH_TXN;
@@ -314,7 +314,7 @@ void txn_link_reply(struct txn_link_join *join, enum err err)
 void join_call_serve(struct txn_link *link, struct mesh_request *request)
 {
     struct arena *arena = &request->arena;
-    struct gate_partition *partitions;
+    struct txn_partition *partitions;
     struct join_served *served;
     struct join_call body;
     struct reader reader;
@@ -329,8 +329,8 @@ void join_call_serve(struct txn_link *link, struct mesh_request *request)
     partitions =
         arena_array(arena, (size_t)body.partitions_count, sizeof(*partitions));
     for (int32_t i = 0; i < body.partitions_count; i++) {
-        partitions[i] = (struct gate_partition){body.partitions[i].topic_id,
-                                                body.partitions[i].partition};
+        partitions[i] = (struct txn_partition){body.partitions[i].topic_id,
+                                               body.partitions[i].partition};
     }
     served = ARENA_NEW(arena, struct join_served);
     served->link = link;

@@ -13,15 +13,15 @@ int64_t txn_link_index(const struct txn_link *link)
 
 const struct topic_partition *
 txn_link_find_partition(const struct txn_link *link,
-                        const struct gate_partition *partition)
+                        const struct txn_partition *partition)
 {
     const struct topic *topic = topics_find_id(
         &controller_state(link->controller)->topics, partition->topic_id);
 
-    return topic == NULL || partition->partition < 0 ||
-                   partition->partition >= topic->partitions_count
+    return topic == NULL || partition->index < 0 ||
+                   partition->index >= topic->partitions_count
                ? NULL
-               : &topic->partitions[partition->partition];
+               : &topic->partitions[partition->index];
 }
 
 static void txn_link_wait_woken(struct waiter *waiter)

@@ -51,7 +51,7 @@ struct txn_link_join {
     int16_t epoch;
     int64_t serial; /* of TXN_LINK_PART */
     /* May repeat a partition, or name one that was deleted: skip those. */
-    const struct gate_partition *partitions;
+    const struct txn_partition *partitions;
     int32_t partitions_count;
     struct arena *arena; /* for the coordinator, until the reply */
 };
@@ -76,13 +76,13 @@ void txn_link_reply(struct txn_link_join *join, enum err err);
 struct txn_link_ended {
     int64_t producer_id; /* under which the transaction has joined */
     int64_t serial;
-    const struct gate_partition *partitions; /* copied */
+    const struct txn_partition *partitions; /* copied */
     int32_t partitions_count;
     /* Later, when all leaders have answered or failed. */
     void (*done)(struct txn_link_ended *ended);
     /* Out, borrowed during done: the partitions that are not confirmed. Ask for
      * them again after a pause. A deleted partition counts as confirmed. */
-    const struct gate_partition *left;
+    const struct txn_partition *left;
     int32_t left_count;
 
     struct txn_link_round *round; /* private; NULL: none is under way */

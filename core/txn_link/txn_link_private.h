@@ -44,7 +44,7 @@ int64_t txn_link_index(const struct txn_link *link);
 /* The partition in this broker's state; NULL: it does not exist. */
 const struct topic_partition *
 txn_link_find_partition(const struct txn_link *link,
-                        const struct gate_partition *partition);
+                        const struct txn_partition *partition);
 
 /* join_call.c */
 /* For struct gate_joiner; arg: the link. */

@@ -470,6 +470,129 @@ static void groups_that_only_commit_are_counted_too(void **state)
     mem_free(node);
 }
 
+/* Steps of one transaction and plain commits, which all arrive in one turn of
+ * the control loop. The n-th letter of `order` stores the offset n: 's' as a
+ * step, 'c' as a commit. An init goes before them, and the decision behind. */
+static struct mixed {
+    const char *order;
+    struct node *node;
+    struct call call;
+    int open;
+    struct command_change_transactions_offset offsets[8];
+    struct command_change_transactions_step commands[8];
+    struct queued_step steps[8];
+    struct committed_partition partitions[8];
+    struct committed_topic topics[8];
+    struct committed_commit commits[8];
+    struct arena arena;
+} mixed;
+
+static void mixed_answered(enum err err)
+{
+    must(err == ERR_NONE);
+    if (--mixed.open == 0) {
+        call_return(&mixed.call);
+    }
+}
+
+static void mixed_stored(struct queued_step *step)
+{
+    mixed_answered(step->err);
+}
+
+static void mixed_committed(struct coordinator_ask *ask)
+{
+    mixed_answered(ask->err);
+}
+
+static void mixed_step(int n, enum txn_step_kind kind)
+{
+    bool is_init = kind == TXN_STEP_INIT;
+
+    mixed.offsets[n] = (struct command_change_transactions_offset){
+        .topic_id = mixed.node->topic_id, .offset = n, .metadata = STR_LIT("")};
+    mixed.commands[n] = (struct command_change_transactions_step){
+        .kind = (int8_t)kind,
+        .id = STR_LIT("id"),
+        .producer_id = is_init ? -1 : 0,
+        .epoch = is_init ? -1 : 0,
+        .serial = !is_init,
+        .is_commit = true,
+        .timeout_ms = 1,
+        .group_id = STR_LIT("g"),
+        .offsets = &mixed.offsets[n],
+        .offsets_count = kind == TXN_STEP_OFFSETS};
+    mixed.steps[n] = (struct queued_step){.command = &mixed.commands[n],
+                                          .done = mixed_stored};
+    committed_add_step(mixed.node->coordinator, &mixed.steps[n]);
+}
+
+static void mixed_commit(int n)
+{
+    mixed.partitions[n].offset = n;
+    mixed.topics[n] =
+        (struct committed_topic){.name = STR_LIT("topic"),
+                                 .partitions = &mixed.partitions[n],
+                                 .partitions_count = 1};
+    mixed.commits[n] = (struct committed_commit){
+        .ask = {.coordinator = mixed.node->coordinator,
+                .arena = &mixed.arena,
+                .group_id = STR_LIT("g"),
+                .done = mixed_committed},
+        .in = {.member_id = STR_LIT(""), .generation = -1},
+        .retention_ms = -1,
+        .topics = &mixed.topics[n],
+        .topics_count = 1};
+    committed_commit(&mixed.commits[n]);
+}
+
+static void mixed_run(struct call *call)
+{
+    int count = (int)strlen(mixed.order);
+
+    mixed.open = count + 2;
+    mixed_step(0, TXN_STEP_INIT);
+    for (int n = 1; n <= count; n++) {
+        if (mixed.order[n - 1] == 's') {
+            mixed_step(n, TXN_STEP_OFFSETS);
+        } else {
+            mixed_commit(n);
+        }
+    }
+    mixed_step(count + 1, TXN_STEP_DECIDE);
+}
+
+static void mixed_done(struct call *call)
+{
+    arena_reset(&mixed.arena);
+    mixed.node->open--;
+    node_next(mixed.node);
+}
+
+static void mixed_script(struct node *node)
+{
+    if (node->step == 1) {
+        mixed.node = node;
+        mixed.call = (struct call){.run = mixed_run, .done = mixed_done};
+        node->open++;
+        call_start(&mixed.call, controller_loop(node->controller));
+    } else if (node->step == 2) {
+        node_fetch(node, "g", "a");
+    } else {
+        node_end(node);
+    }
+}
+
+static void commits_and_steps_of_a_group_keep_their_order(void **state)
+{
+    static const char *const orders[] = {"scs", "csc"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(orders); i++) {
+        mixed = (struct mixed){.order = orders[i]};
+        node_play(mixed_script, "a fetches: NONE topic 0=3 \"\" NONE\n");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -482,6 +605,7 @@ int main(void)
         cmocka_unit_test(
             what_has_expired_is_removed_by_a_clock_that_is_believed),
         cmocka_unit_test(an_answer_has_a_bound),
+        cmocka_unit_test(commits_and_steps_of_a_group_keep_their_order),
         cmocka_unit_test(groups_that_only_commit_are_counted_too),
     };
 
