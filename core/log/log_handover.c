@@ -11,29 +11,10 @@
 
 #include "base/mem.h"
 #include "base/must.h"
-#include "log/names.h"
 #include "log/producer_files_core.h"
 
 /* The address is the key of all exports: they take one disk thread at most. */
 static const char log_export_key;
-
-bool log_load_producers(const struct log *log, int64_t base,
-                        struct producer_state *state)
-{
-    char path[NAMES_PATH_BYTES];
-    char *bytes = NULL;
-    size_t count = 0;
-    int64_t offset = -1;
-    bool is_loaded;
-
-    names_path(path, log->folder, base, NAMES_DEEP);
-    is_loaded = !small_files_load_state(log->env->disk, path, &offset, &bytes,
-                                        &count, NULL) &&
-                offset == base &&
-                !producer_files_decode_deep(state, str_sub(bytes, count));
-    mem_free(bytes);
-    return is_loaded;
-}
 
 /* Without any stored state, it adds the batches to the state from memory. */
 static enum err log_export_replay(const struct log_export *export,
@@ -124,18 +105,6 @@ void log_export_producers(struct log_export *export)
                                  .key = (uint64_t)(uintptr_t)&log_export_key};
     log_pin(log);
     env_work(log->env, &export->work);
-}
-
-bool log_remembers_producers(struct log *log, int64_t offset)
-{
-    return log->producers == NULL || log->producers->remembers == NULL ||
-           log->producers->remembers(log->producers, offset);
-}
-
-bool log_lacks_producers(const struct log *log)
-{
-    return log->has_no_state && log->segment_count > 0 &&
-           log->end_offset == log->segments[0]->base;
 }
 
 /* Stores the producers as of the log's end; durable on return. */

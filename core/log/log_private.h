@@ -396,7 +396,6 @@ MUST_USE enum err log_replay_segment(struct log_notes *notes,
                                      struct segment *segment, int64_t high,
                                      struct why *why);
 
-/* log_handover.c */
 /* Whether memory has the producers' state as of offset. */
 bool log_remembers_producers(struct log *log, int64_t offset);
 /* Any thread. Loads the state that was stored at a segment's base. False: there

@@ -18,6 +18,7 @@
 #include "base/trace.h"
 #include "log/log_txn.h"
 #include "log/names.h"
+#include "log/producer_files_core.h"
 #include "log/scan.h"
 #include "log/segment_aborts.h"
 #include <stdlib.h>
@@ -45,6 +46,36 @@ struct log_states {
     char *running; /* the bytes of producer-state, if it is in the list */
     size_t running_bytes;
 };
+
+bool log_load_producers(const struct log *log, int64_t base,
+                        struct producer_state *state)
+{
+    char path[NAMES_PATH_BYTES];
+    char *bytes = NULL;
+    size_t count = 0;
+    int64_t offset = -1;
+    bool is_loaded;
+
+    names_path(path, log->folder, base, NAMES_DEEP);
+    is_loaded = !small_files_load_state(log->env->disk, path, &offset, &bytes,
+                                        &count, NULL) &&
+                offset == base &&
+                !producer_files_decode_deep(state, str_sub(bytes, count));
+    mem_free(bytes);
+    return is_loaded;
+}
+
+bool log_remembers_producers(struct log *log, int64_t offset)
+{
+    return log->producers == NULL || log->producers->remembers == NULL ||
+           log->producers->remembers(log->producers, offset);
+}
+
+bool log_lacks_producers(const struct log *log)
+{
+    return log->has_no_state && log->segment_count > 0 &&
+           log->end_offset == log->segments[0]->base;
+}
 
 static void log_states_push(struct log_states *states, struct log_stored state)
 {

@@ -34,7 +34,7 @@ def test_an_operator_finds_and_aborts_a_transaction(start_broker):
         return run(*args, "--data", data, status=status)
 
     def sql(query):
-        return [tuple(row.values()) for row in rows(cli("sql", "--json", query))]
+        return [tuple(r.values()) for r in rows(cli("sql", "--json", query))]
 
     assert "No transaction is open" in cli("transaction", "list").stdout
     with (Connection(broker.bootstrap) as raw,
@@ -53,8 +53,9 @@ def test_an_operator_finds_and_aborts_a_transaction(start_broker):
         assert "orders-0" in table[1] and "CompleteCommit" in table[2]
         assert sql("select last_stable_offset, high_watermark from partitions "
                    "where topic = 'orders'") == [(2, 4), (0, 0)]
-        assert sql("select producer_id, transaction_first_offset from producers "
-                   "where transaction_first_offset >= 0") == [(stuck.id, 2)]
+        assert sql("select producer_id, transaction_first_offset "
+                   "from producers where transaction_first_offset >= 0") == [
+                       (stuck.id, 2)]
         metrics = pages.metrics()
         assert value(metrics, "transactions_open") == 1
         assert value(metrics, "transaction_oldest_age_seconds") > 0
@@ -81,7 +82,8 @@ def test_an_operator_finds_and_aborts_a_transaction(start_broker):
     metrics = pages.metrics()
     assert [value(metrics, name) for name in (
         "transactions_open", "transaction_commits_total",
-        "transaction_aborts_total", "transaction_timeouts_total")] == [0, 1, 1, 0]
+        "transaction_aborts_total", "transaction_timeouts_total")] == [
+            0, 1, 1, 0]
     assert value(metrics, "problems", kind="transaction") == 0
     partition = f"{data}/log/orders-0"
     assert [r["marker"] for r in rows(run("log", "dump", partition, "--json"))

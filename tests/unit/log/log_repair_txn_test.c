@@ -120,7 +120,7 @@ static void accept_loss(struct one_log *one)
     struct copy_repair it = copy_repair_of(one, 0);
 
     it.repair.accepts_loss = true;
-    assert_int_equal(copy_run(&it, NULL), ERR_NONE);
+    assert_int_equal(copy_run(&it, one), ERR_NONE);
     one_settle(one);
 }
 
@@ -166,6 +166,43 @@ static void a_lost_outcome_is_an_abort(void **state)
     }
 }
 
+/* Each closed segment goes with all its files, and is repaired or given up. */
+static void a_lost_segment_shows_no_aborted_record(void **state)
+{
+    static const char *const suffixes[] = {NAMES_LOG,      NAMES_INDEX,
+                                           NAMES_TIMES,    NAMES_DEEP,
+                                           NAMES_SNAPSHOT, TXN_INDEX_SUFFIX};
+    struct one_log source;
+
+    begin(&source);
+    for (uint32_t i = 0; i < 2 * 3; i++) {
+        struct one_log one;
+        const char *read = COMMITTED;
+
+        begin(&one);
+        one_close(&one);
+        for (size_t k = 0; k < ARRAY_COUNT(suffixes); k++) {
+            remove_if_there(&one, source.log->segments[i / 2]->base,
+                            suffixes[k]);
+        }
+        one_open(&one, true);
+        one_show(&one);
+        assert_reads_a_beginning(&one);
+        if (i % 2 == 0) {
+            copy_heal(&one, &source);
+            one_settle(&one);
+        } else {
+            accept_loss(&one);
+            read = txn_read(&one);
+            assert_null(strpbrk(read, "VWXYZ?"));
+            assert_non_null(strchr(read, 'z'));
+        }
+        txn_assert_reads(&one, read);
+        copy_end(&one);
+    }
+    copy_end(&source);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -173,6 +210,7 @@ int main(void)
         cmocka_unit_test(a_repair_keeps_the_aborts_around_other_damage),
         cmocka_unit_test(an_accepted_loss_keeps_the_outcomes),
         cmocka_unit_test(a_lost_outcome_is_an_abort),
+        cmocka_unit_test(a_lost_segment_shows_no_aborted_record),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

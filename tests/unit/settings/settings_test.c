@@ -803,14 +803,14 @@ static void the_list_of_settings_fits_a_terminal(void **state)
     assert_int_equal(fclose(out), 0);
     assert_non_null(strstr(
         text,
-        "\ndefaults.partitions                  1         Number of partitions "
-        "of a topic that is created\n"
-        "                                               without one.\n"
-        "                                               Values: number from 1 "
-        "to 100000\n"
-        "                                               Example: defaults = { "
-        "partitions = 3 }\n"
-        "                                               Kafka: "
+        "\ndefaults.partitions                      1         Number of "
+        "partitions of a topic that is created\n"
+        "                                                   without one.\n"
+        "                                                   Values: number "
+        "from 1 to 100000\n"
+        "                                                   Example: defaults "
+        "= { partitions = 3 }\n"
+        "                                                   Kafka: "
         "num.partitions\n"));
     free(text);
 }
