@@ -242,6 +242,8 @@ static bool state_txn_advance(struct state_step *step,
 {
     struct txn_step change = state_txn_step(c);
     int64_t producer_id = step->state->producer_id_next;
+    bool has_partitions =
+        transaction != NULL && transaction->partitions_count > 0;
 
     *head = transaction == NULL ? txn_head_none() : transaction->head;
     if (!txn_head_accepts(head, &change) ||
@@ -253,7 +255,7 @@ static bool state_txn_advance(struct state_step *step,
         return false;
     }
     txn_head_apply(head, &change, producer_id);
-    if (change.kind == TXN_STEP_DECIDE && transaction->partitions_count == 0) {
+    if (change.kind == TXN_STEP_DECIDE && !has_partitions) {
         change.kind = TXN_STEP_COMPLETE; /* there is no marker to wait for */
         txn_head_apply(head, &change, -1);
     }

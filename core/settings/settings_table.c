@@ -210,8 +210,9 @@ const struct setting settings_scalars[] = {
             "1000", "Largest number of consumer groups."),
     SETTING("limits.transactional_ids", INT, limits.transactional_ids,
             "1000000", 1, 100 * MILLION, NULL, "5000000",
-            "Largest number of transactional ids. New ids are also refused "
-            "when all ids together have 256 bytes for each allowed one."),
+            "Largest number of transactional ids. A million take about 400 MB "
+            "on each broker. Long ids reach the limit sooner: on average, an "
+            "id may have 256 bytes."),
     SETTING("limits.transactional_id_length", SIZE,
             limits.transactional_id_bytes, "2KiB", 1, INT16_MAX, NULL, "8KiB",
             "Longest transactional id."),

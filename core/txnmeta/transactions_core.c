@@ -4,6 +4,7 @@
 
 #include "base/fingerprint.h"
 #include "base/mem.h"
+#include "base/must.h"
 
 #define KEY_OF(value) str_sub((const void *)&(value), sizeof(value))
 
@@ -381,6 +382,7 @@ static void transactions_free_offset(struct transactions *all,
     struct txn_offset **at = &oldest;
 
     while (*at != offset) {
+        must(*at != NULL);
         at = &(*at)->later;
     }
     *at = offset->later;

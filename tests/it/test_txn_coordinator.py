@@ -79,6 +79,11 @@ def test_limits_are_named_in_the_log_and_sql_shows_what_passed(site):
         "limits.transactional_ids": 2, "limits.transactional_id_length": 8,
         "limits.transaction_partitions": 1, "limits.transaction_offsets": 1,
         "coordinator.transaction_timeout_max": "10m"})
+    with Connection(broker.bootstrap) as raw:
+        shown = raw.call("DescribeConfigs", 4, Resources=[{
+            "ResourceType": 4, "ResourceName": "1",
+            "ConfigurationKeys": ["transaction.max.timeout.ms"]}])
+    assert [c["Value"] for c in shown["Results"][0]["Configs"]] == ["600000"]
     p = make("one", timeout_ms=600000).init()
     make("two").init()
     p.send("t", b"a").send_offsets("g", {("t", 1): 5})

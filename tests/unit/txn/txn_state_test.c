@@ -14,6 +14,14 @@ static int64_t committed(void **state, const char *name)
     return offset == NULL ? -1 : offset->offset;
 }
 
+static struct str oldest_idle(const struct state *state)
+{
+    const struct transaction *oldest =
+        transactions_next_idle(&state->transactions, NULL);
+
+    return oldest == NULL ? STR_LIT("") : oldest->id;
+}
+
 /* Writes all rows so far to a new meta.db, edits it, and loads it. */
 static enum err reload(void **state, const char *edit)
 {
@@ -42,6 +50,7 @@ static enum err reload(void **state, const char *edit)
                          w->state.transactions.open_bytes);
         assert_int_equal(loaded.transactions.active_count,
                          w->state.transactions.active_count);
+        assert_true(str_eq(oldest_idle(&loaded), oldest_idle(&w->state)));
         state_fini(&loaded);
     }
     fixture_remove(folder);
@@ -148,6 +157,14 @@ static void the_tables_give_back_each_state(void **state)
         transactions_count(&((struct world *)*state)->state.transactions), 0);
 }
 
+static void the_oldest_id_is_still_the_first_after_a_load(void **state)
+{
+    store(state, "init b");
+    DO("wait 1");
+    store(state, "init a");
+    assert_int_equal(reload(state, ""), ERR_NONE);
+}
+
 static void edited_tables_are_refused(void **state)
 {
     static const char *const edits[] = {
@@ -174,6 +191,7 @@ int main(void)
         WORLD_TEST(of_two_transactions_the_later_offset_wins),
         WORLD_TEST(a_topic_is_deleted_under_an_open_transaction),
         WORLD_TEST(the_tables_give_back_each_state),
+        WORLD_TEST(the_oldest_id_is_still_the_first_after_a_load),
         WORLD_TEST(edited_tables_are_refused),
     };
 
