@@ -84,7 +84,8 @@ def committed(cluster, topic, index=0):
 
 def await_committed(cluster, topic, values):
     """A new leader's high watermark can be behind for a moment."""
-    until(f"{topic} shows {values}", lambda: committed(cluster, topic) == values)
+    until(f"{topic} shows {values}",
+          lambda: committed(cluster, topic) == values)
 
 
 def markers(node, topic, index=0):
