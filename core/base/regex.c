@@ -267,7 +267,9 @@ static void regex_atom(struct regex *re, int depth)
     } else if (regex_skip(re, "$")) {
         regex_insert_op(re, re->count, OP_END, 0);
     } else {
-        re->failed = re->failed || memchr("*+?{", re->rest.ptr[0], 4) != NULL;
+        re->failed = re->failed || regex_is_at(re, "*") ||
+                     regex_is_at(re, "+") || regex_is_at(re, "?") ||
+                     regex_is_at(re, "{");
         regex_set(re);
     }
 }
