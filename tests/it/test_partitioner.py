@@ -11,6 +11,7 @@ import pytest
 
 import clients
 import records
+import txn
 from calls import append, produce, producer_id
 from clients import Record
 from wire import Connection
@@ -257,13 +258,9 @@ def test_the_broker_decides_as_plugin_run_does(folder, start_broker):
     assert set(homes.values()) == set(range(PARTITIONS))
 
 
-def test_a_transactional_batch_is_refused_with_the_remedy(broker):
-    with Connection(broker.bootstrap) as raw:
-        part = produce(raw, "orders", records.batch(
-            [b"{}"], producer=(producer_id(raw), 0, 0),
-            attributes=records.TRANSACTIONAL), TransactionalId="t")
-    assert part["ErrorCode"] == INVALID_TXN_STATE
-    assert "remove transactional.id" in part["ErrorMessage"]
+def test_a_transactional_batch_needs_an_open_transaction(broker):
+    with txn.Producer(broker.bootstrap, "t") as p:
+        assert p.init().produce("orders", b"{}") == INVALID_TXN_STATE
 
 
 def test_the_configs_of_a_topic_name_its_partitioner(broker):
