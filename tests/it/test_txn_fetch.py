@@ -102,7 +102,8 @@ def test_aborts_are_listed_by_their_first_batch_in_the_answer(
 
 def delete_records(raw, topic, offset):
     answer = raw.call("DeleteRecords", 2, TimeoutMs=10000, Topics=[{
-        "Name": topic, "Partitions": [{"PartitionIndex": 0, "Offset": offset}]}])
+        "Name": topic,
+        "Partitions": [{"PartitionIndex": 0, "Offset": offset}]}])
     assert answer["Topics"][0]["Partitions"][0]["ErrorCode"] == 0, answer
 
 
