@@ -274,6 +274,15 @@ static bool producer_state_has_part(const struct producer_entry *entry,
     return behind < (1 << 30);
 }
 
+/* Parts count from 0 in each transaction, also if their client has sent batches
+ * outside of one. */
+static bool producer_state_begins_parts(const struct producer_entry *entry,
+                                        const struct batch_header *batch)
+{
+    return (batch->attributes & BATCH_TRANSACTIONAL) != 0 &&
+           lane_id_is(batch->producer_id) && entry->txn_first_offset < 0;
+}
+
 enum err producer_state_check(const struct producer_state *state,
                               const struct batch_header *batch, bool *duplicate,
                               int64_t *base_offset)
@@ -286,7 +295,8 @@ enum err producer_state_check(const struct producer_state *state,
         return ERR_NONE;
     }
     entry = producer_state_entry(state, batch->producer_id);
-    if (entry == NULL || entry->epoch < 0) {
+    if (entry == NULL || entry->epoch < 0 ||
+        producer_state_begins_parts(entry, batch)) {
         return lane_id_is(batch->producer_id) && batch->base_sequence != 0
                    ? ERR_OUT_OF_ORDER_SEQUENCE_NUMBER
                    : ERR_NONE;
@@ -422,7 +432,8 @@ static void producer_state_apply(struct producer_state *state,
                                 batch_last_offset(batch)) {
         return;
     }
-    if (batch->producer_epoch != entry->epoch) {
+    if (batch->producer_epoch != entry->epoch ||
+        producer_state_begins_parts(entry, batch)) {
         producer_state_begin_epoch(entry, batch->producer_epoch);
     }
     if (entry->count == PRODUCER_STATE_DEPTH) {

@@ -102,8 +102,8 @@ struct chain_result {
     struct str *plain_values;
 };
 
-/* In a transactional batch, drop and dead letter become reject. The result and
- * the tallies' texts are in the arena. Tallies are valid after an error too.
+/* The result and the tallies' texts are in the arena. Tallies are valid after
+ * an error too.
  * Errors: ERR_UNSUPPORTED (a member is absent and its on_error is not mark or
  *         pass; why is its `absence`), ERR_TOO_LARGE (over bytes_max),
  *         ERR_CORRUPT (the records cannot be read). */

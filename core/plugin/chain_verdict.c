@@ -89,10 +89,6 @@ static void chain_verdict_set(struct chain_pass *pass, enum chain_fate fate,
     struct chain_run *run = pass->run;
     struct chain_verdict *verdict = &run->verdicts[pass->at];
 
-    if (fate > CHAIN_MARKED &&
-        (run->input->header->attributes & BATCH_TRANSACTIONAL) != 0) {
-        fate = CHAIN_REJECT;
-    }
     pass->member->tally.fates[fate]++;
     if (fate == CHAIN_KEEP || pass->member->is_shadow) {
         return;

@@ -276,7 +276,11 @@ enum err cut_parts(const struct cut_source *source,
 void cut_number(uint8_t *batch, const struct cut_producer *producer)
 {
     bool is_idempotent = producer->id >= 0;
+    int attributes =
+        bytes_get_i16(batch + BATCH_ATTRIBUTES_AT) & ~BATCH_TRANSACTIONAL;
 
+    attributes |= producer->is_transactional ? BATCH_TRANSACTIONAL : 0;
+    bytes_put_i16(batch + BATCH_ATTRIBUTES_AT, (int16_t)attributes);
     bytes_put_i64(batch + BATCH_PRODUCER_ID_AT, producer->id);
     bytes_put_i16(batch + BATCH_PRODUCER_EPOCH_AT,
                   is_idempotent ? producer->epoch : -1);

@@ -77,9 +77,10 @@ struct cut_producer {
     int64_t id; /* -1: none; then neither epoch nor sequence counts */
     int16_t epoch;
     int32_t sequence;
+    bool is_transactional;
 };
 
-/* Writes the producer into a part, in place, and its checksum. */
+/* Writes the producer, the transactional bit and the checksum into a part. */
 void cut_number(uint8_t *batch, const struct cut_producer *producer);
 
 #endif

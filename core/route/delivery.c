@@ -102,6 +102,7 @@ static void delivery_append(const struct route *route,
         .timeout_ms = DELIVERY_TIMEOUT_MS,
         .through_guest = true,
         .on_disk = true,
+        .serial = delivery->serial,
         .written = delivery->written == NULL ? NULL : delivery_written,
         .done = delivery_appended,
     };
@@ -356,9 +357,20 @@ static void delivery_send_bundled(const struct route *route,
                                       .partition = to->partition,
                                       .leader_id = to->leader,
                                       .leader_epoch = to->leader_epoch,
+                                      .serial = delivery->serial,
                                       .batch = delivery->batch},
                              .done = delivery_bundle_replied};
     bundle_add(delivery_link(route, to->via), &delivery->bundled);
+}
+
+/* Only a bundle has room for a serial. A serial proves feature level 8, even if
+ * this broker only passes the part on and its own metadata is behind. */
+static bool delivery_takes_bundle(const struct route *route,
+                                  const struct delivery *delivery)
+{
+    return !str_is_null(delivery->batch) &&
+           (delivery->serial != 0 ||
+            route_image(route)->feature_level >= STATE_SCHEMA_OF_FEATURES);
 }
 
 void delivery_start(const struct route *route, struct delivery *delivery)
@@ -366,8 +378,7 @@ void delivery_start(const struct route *route, struct delivery *delivery)
     delivery->is_remote = delivery->to.leader != route_node_id(route);
     if (!delivery->is_remote) {
         delivery_start_here(route, delivery);
-    } else if (!str_is_null(delivery->batch) &&
-               route_image(route)->feature_level >= STATE_SCHEMA_OF_FEATURES) {
+    } else if (delivery_takes_bundle(route, delivery)) {
         delivery_send_bundled(route, delivery);
     } else {
         delivery_send(route, delivery);

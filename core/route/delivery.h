@@ -37,6 +37,7 @@ enum delivery_wait {
 struct delivery {
     struct delivery_target to;
     struct str batch; /* borrowed; offsets are written into it. May be null */
+    int64_t serial;   /* of a transactional batch; otherwise 0 */
     int64_t producer_id;     /* of a probe */
     enum delivery_wait wait; /* only on the leader's broker */
     /* The batch is in the log; done follows. May be NULL, and must be unless

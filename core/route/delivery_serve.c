@@ -11,13 +11,15 @@ static bool delivery_target_is_valid(const struct delivery_target *to)
     return to->partition >= 0 && to->leader >= 0;
 }
 
-/* Whether the bytes are exactly one batch with a right checksum. */
-static bool delivery_batch_is_valid(struct str batch)
+/* Whether the bytes are exactly one batch with a right checksum, which is
+ * transactional if and only if it has a serial. */
+static bool delivery_batch_is_valid(struct str batch, int64_t serial)
 {
     struct batch_header header;
 
     return !batch_parse(batch.ptr, batch.len, &header) &&
-           (size_t)header.bytes == batch.len;
+           (size_t)header.bytes == batch.len && serial >= 0 &&
+           ((header.attributes & BATCH_TRANSACTIONAL) != 0) == (serial != 0);
 }
 
 /* --- one part or probe --- */
@@ -61,7 +63,7 @@ static bool delivery_decode_part(struct reader *reader, struct arena *arena,
                                             .leader_epoch = part.leader_epoch};
     delivery->batch = part.batch;
     delivery->wait = DELIVERY_WITH_PARTS;
-    return !reader_finish(reader) && delivery_batch_is_valid(part.batch);
+    return !reader_finish(reader) && delivery_batch_is_valid(part.batch, 0);
 }
 
 /* False: the request is malformed. */
@@ -190,7 +192,7 @@ static void delivery_bundled_start(const struct route *route,
     struct delivery_bundled *part;
 
     if (!delivery_target_is_valid(&to) ||
-        !delivery_batch_is_valid(sent->batch)) {
+        !delivery_batch_is_valid(sent->batch, sent->serial)) {
         delivery_bundle_note(bundle, index, ERR_CORRUPT_MESSAGE);
         return;
     }
@@ -199,6 +201,7 @@ static void delivery_bundled_start(const struct route *route,
     part->delivery =
         (struct delivery){.to = to,
                           .batch = str_sub(part->batch, sent->batch.len),
+                          .serial = sent->serial,
                           .wait = DELIVERY_WITH_PARTS,
                           .done = delivery_bundled_done};
     part->bundle = bundle;

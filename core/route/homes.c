@@ -137,8 +137,16 @@ static void homes_check(struct env_timer *timer)
 
 /* No error means "deleted": a replica is also removed when it moves to another
  * broker. Only the metadata tells, when the part is sent again. */
-static enum lane_part_result homes_result(enum err err)
+static enum lane_part_result homes_result(enum err err, int64_t serial)
 {
+    if (serial != 0 &&
+        (err == ERR_INVALID_TXN_STATE || err == ERR_INVALID_PRODUCER_EPOCH ||
+         err == ERR_INVALID_PRODUCER_ID_MAPPING)) {
+        return LANE_PART_ENDED;
+    }
+    if (serial != 0 && err == ERR_POLICY_VIOLATION) {
+        return LANE_PART_LOST; /* limits.transaction_partitions */
+    }
     if (err == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER ||
         err == ERR_INVALID_PRODUCER_EPOCH) {
         return LANE_PART_REFUSED;
@@ -153,7 +161,8 @@ static void homes_delivered(struct delivery *delivery)
     struct home *home = part->home;
 
     list_remove(&part->node);
-    part->result = homes_result(delivery->err);
+    part->err = delivery->err;
+    part->result = homes_result(delivery->err, part->serial);
     if (home != NULL && part->result == LANE_PART_BUSY) {
         home_pause(home);
     } else if (home != NULL && part->result == LANE_PART_STORED) {
@@ -288,12 +297,18 @@ void homes_send(struct homes *homes, struct receipt_home address,
         part->done(part);
         return;
     }
+    if (home_was_replaced(home) && part->serial != 0) {
+        part->result = LANE_PART_LOST;
+        part->done(part);
+        return;
+    }
     if (home_was_replaced(home)) {
         /* The part's numbers belong to the deleted topic. */
         cut_number((uint8_t *)(uintptr_t)batch.ptr,
                    &(struct cut_producer){.id = -1});
     }
     part->delivery = (struct delivery){.batch = batch,
+                                       .serial = part->serial,
                                        .wait = is_urgent ? DELIVERY_AT_ONCE
                                                          : DELIVERY_WITH_PARTS,
                                        .written = is_own ? homes_written : NULL,

@@ -2,6 +2,7 @@
  *
  * A home is a partition of the lane's topic or of its dead letters. If those
  * were deleted, their parts go to the new TOPIC.dlq, without a producer id.
+ * No abort could hide such a part, so in a transaction it is LANE_PART_LOST.
  *
  * The parts of a home are pipelined, and all that are
  * in flight take the same way, so they arrive in order. After a failure or a
@@ -28,11 +29,13 @@ struct homes_options {
 
 /* A part or a probe on its way. Caller's memory, in use until done. */
 struct homes_part {
+    int64_t serial;      /* of a part's transaction; 0: none */
     bool is_one_of_many; /* its batch has LINGER_PARTS_MANY parts or more */
     /* Only for the lane's own partition: the part is in the log. */
     void (*written)(struct homes_part *part);
     void (*done)(struct homes_part *part);
     enum lane_part_result result; /* out, of a part */
+    enum err err;                 /* out, of a part that was delivered */
     struct lane_probe probe;      /* out, of a probe */
 
     struct delivery delivery; /* private from here on */

@@ -9,6 +9,7 @@
 #include "route/hosted_private.h"
 
 #include "attach/plugin_manager.h"
+#include "base/mem.h"
 #include "base/must.h"
 
 enum {
@@ -53,11 +54,16 @@ static void hosted_refuse(struct route_append *asker, enum err err)
     call_return(&asker->call);
 }
 
+void hosted_note_refusal(struct hosted *hosted)
+{
+    hosted->wary_until_ms = env_now_ms(hosted->env) + HOSTED_WARY_MS;
+}
+
 void hosted_refuse_waiting(struct hosted *hosted, enum err err)
 {
     struct list waiting;
 
-    hosted->wary_until_ms = env_now_ms(hosted->env) + HOSTED_WARY_MS;
+    hosted_note_refusal(hosted);
     list_init(&waiting);
     list_move(&hosted->waiting, &waiting);
     while (!list_is_empty(&waiting)) {
@@ -147,6 +153,52 @@ void hosted_run(struct hosted *hosted)
         replica_set_full(hosted->replica, lane_is_full(hosted->lane));
     }
     hosted_free_maybe(hosted);
+}
+
+/* --- gates --- */
+
+struct hosted_ending {
+    struct job_result result;
+    int64_t client_id;
+    int64_t serial;
+    int16_t epoch;
+};
+
+static void hosted_ended(struct hosted *hosted, struct job_result *result)
+{
+    struct hosted_ending *ending =
+        container_of(result, struct hosted_ending, result);
+
+    lane_gate_closed(hosted->lane, ending->client_id, ending->serial,
+                     ending->epoch, &hosted->effects);
+    mem_free(ending);
+}
+
+/* Waiting batches of the transaction are refused, so the lane never sees a
+ * serial after its end. A lane that opens later asks for the open gates. */
+void hosted_gate_closed(struct replica_guest *guest, int64_t client_id,
+                        int64_t serial, int16_t epoch)
+{
+    struct hosted *hosted = container_of(guest, struct hosted, guest);
+    struct hosted_ending *ending;
+
+    list_each_safe(node, &hosted->waiting)
+    {
+        struct route_append *asker =
+            container_of(node, struct route_append, node);
+        const struct gate_admission *admission = &asker->admission;
+
+        if (admission->serial == serial &&
+            admission->producer_id == client_id) {
+            hosted_refuse(asker, lane_gate_error(admission->epoch, epoch));
+        }
+    }
+    if (hosted->lane != NULL) {
+        ending = MEM_NEW(struct hosted_ending);
+        *ending = (struct hosted_ending){
+            .client_id = client_id, .serial = serial, .epoch = epoch};
+        hosted_report(hosted, &ending->result, hosted_ended);
+    }
 }
 
 /* --- time --- */

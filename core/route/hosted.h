@@ -17,5 +17,8 @@ struct job;
 struct hosted *hosted_get(struct route_append *append);
 /* A batch has come for it. */
 void hosted_take(struct hosted *hosted, struct route_append *append);
+/* A batch got a retriable error before the lane saw it. The next batch of its
+ * client must not take its place. */
+void hosted_note_refusal(struct hosted *hosted);
 
 #endif

@@ -216,6 +216,7 @@ static void hosted_write(struct job *job)
         .timeout_ms = INT32_MAX, /* hosted_tick() keeps the client's */
         .through_guest = true,
         .is_in_order = true,
+        .serial = job->request.serial,
         .on_disk = true,
         .written = hosted_write_waits,
         .done = hosted_written,
@@ -250,11 +251,32 @@ void hosted_home_ready(void *arg, struct receipt_home home)
     hosted_report(arg, &ready->result, hosted_home_resumed);
 }
 
+/* The text of the refusal, in case the lane fails the batch for this part. */
+static void hosted_explain_loss(const struct job_send *send)
+{
+    struct job *job = send->job;
+    const struct receipt_part *part = &job->parts[send - job->sends];
+
+    job->decision.err = why_set(
+        &job->refusal.why, ERR_POLICY_VIOLATION,
+        "partition %d of %s%s cannot take records of this transaction (%s): "
+        "abort the transaction",
+        (int)part->home.partition, job->hosted->topic,
+        uuid_is_zero(part->home.topic) ? "" : ".dlq",
+        send->part.err == ERR_POLICY_VIOLATION
+            ? "limits.transaction_partitions is reached"
+            : "it was replaced, or has lost earlier records");
+}
+
 static void hosted_part_came(struct hosted *hosted, struct job_result *result)
 {
     struct job_send *send = container_of(result, struct job_send, result);
     struct job *job = send->job;
 
+    if (job->request.serial != 0 && (send->part.result == LANE_PART_LOST ||
+                                     send->part.result == LANE_PART_REFUSED)) {
+        hosted_explain_loss(send);
+    }
     lane_sent(hosted->lane, &job->request, (int32_t)(send - job->sends),
               send->part.result, &hosted->effects);
 }
@@ -305,10 +327,14 @@ static void hosted_send(struct job *job, const struct lane_effect *effect)
     int64_t id = hosted_part_id(hosted, part->home, effect->producer_id);
 
     must(!str_is_null(send->batch));
-    cut_number((uint8_t *)(uintptr_t)send->batch.ptr,
-               &(struct cut_producer){
-                   .id = id, .epoch = part->epoch, .sequence = part->sequence});
+    cut_number(
+        (uint8_t *)(uintptr_t)send->batch.ptr,
+        &(struct cut_producer){.id = id,
+                               .epoch = part->epoch,
+                               .sequence = part->sequence,
+                               .is_transactional = job->request.serial != 0});
     job->in_flight++;
+    send->part.serial = job->request.serial;
     send->part.is_one_of_many = effect->parts_count >= LINGER_PARTS_MANY;
     send->part.written = hosted_part_waits;
     send->part.done = hosted_part_done;

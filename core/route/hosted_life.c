@@ -7,7 +7,7 @@
  *    act on entries that the next leader does not have.
  *    It also waits until followers have cut both to this leader's. Otherwise a
  *    whole batch could return with the next leader after its retry was split.
- * 3. It learns both, and takes the batches that have waited.
+ * 3. It learns both and the open gates, and takes the batches that have waited.
  *
  * It ends when the replica closes or its leader epoch does. All clients get an
  * answer; work in flight comes back to a released job, and the last job frees
@@ -111,6 +111,11 @@ static void hosted_fail(struct hosted *hosted, const struct why *why)
     hosted_refuse_waiting(hosted, ERR_KAFKA_STORAGE_ERROR);
 }
 
+static int64_t hosted_open_serial(const void *replica, int64_t producer_id)
+{
+    return gate_open_serial(replica, producer_id);
+}
+
 /* Builds the lane's state from the journal's entries and from its own log. */
 static enum err hosted_seed(struct hosted *hosted, const struct str *entries,
                             size_t count, struct why *why)
@@ -124,6 +129,9 @@ static enum err hosted_seed(struct hosted *hosted, const struct str *entries,
     options.saves_runs =
         route_image(hosted->route)->feature_level >= STATE_SCHEMA_OF_FEATURES;
     lane = lane_open(&options);
+    lane_seed_gates(lane,
+                    &(struct lane_gates){.open_serial = hosted_open_serial,
+                                         .arg = hosted->replica});
     for (size_t i = 0; i < count; i++) {
         enum err err = lane_seed_journal(lane, entries[i], why);
 
@@ -251,6 +259,7 @@ struct hosted *hosted_get(struct route_append *append)
     }
     hosted = MEM_NEW(struct hosted);
     hosted->guest.closing = hosted_closing;
+    hosted->guest.gate_closed = hosted_gate_closed;
     hosted->route = append->route;
     hosted->replica = append->replica;
     hosted->env = loop_env(loop_current());

@@ -76,6 +76,9 @@ void hosted_refuse_waiting(struct hosted *hosted, enum err err);
 void hosted_report(struct hosted *hosted, struct job_result *result,
                    void (*report)(struct hosted *hosted,
                                   struct job_result *result));
+/* As replica_guest.gate_closed has it. */
+void hosted_gate_closed(struct replica_guest *guest, int64_t client_id,
+                        int64_t serial, int16_t epoch);
 /* Answers the requests whose time is over. */
 void hosted_tick(struct env_timer *timer);
 

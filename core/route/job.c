@@ -32,11 +32,14 @@ struct job *job_new(struct hosted *hosted, struct route_append *asker,
         .producer_id = header->producer_id,
         .producer_epoch = header->producer_epoch,
         .base_sequence = header->base_sequence,
+        .serial = asker->admission.serial,
         .count = header->record_count,
         .bytes = (uint32_t)header->bytes,
         .crc = asker->source.payload_header.crc,
         /* Newer clients know what to do after a rejection (KIP-467). */
         .may_skip = asker->rules.produce_version < REFUSAL_PRODUCE_VERSION,
+        .begins_at_zero =
+            asker->gate_request != NULL && asker->gate_request->may_add,
         .may_retry_late = asker->may_retry_late,
     };
     list_init(&job->node);

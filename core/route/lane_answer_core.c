@@ -121,7 +121,7 @@ void lane_release_source(struct lane *lane, struct lane_batch *batch,
     batch->source = NULL;
     lane_release(lane, source, out);
     if (client != NULL && --client->live == 0) {
-        list_push(&lane->idle, &client->idle);
+        lane_client_file(lane, client);
     }
 }
 

@@ -111,7 +111,8 @@ static void lane_check_client(const struct lane *lane,
         lane_check_batch(lane, client, lane_batch_of(node), &sums);
     }
     must(client->live == sums.live && client->cutting == sums.cutting);
-    must((client->live == 0) == !list_is_empty(&client->idle));
+    must((client->live == 0 && client->serial == 0) ==
+         !list_is_empty(&client->idle));
     must(client->receipts_writing == sums.receipts_writing);
     must(client->wholes_writing == sums.wholes_writing);
     must(client->wholes_unstored == sums.wholes_unstored);
@@ -136,4 +137,8 @@ void lane_check(const struct lane *lane)
         bytes += container_of(node, struct lane_request, node)->bytes;
     }
     must(lane->bytes == bytes);
+    list_each(node, &lane->plain)
+    {
+        must(lane_batch_of(node)->source != NULL);
+    }
 }

@@ -25,6 +25,14 @@ struct lane_client *lane_client_add(struct lane *lane, int64_t id)
     return client;
 }
 
+void lane_client_file(struct lane *lane, struct lane_client *client)
+{
+    list_remove(&client->idle);
+    if (client->live == 0 && client->serial == 0) {
+        list_push(&lane->idle, &client->idle);
+    }
+}
+
 void lane_batch_free(struct lane_batch *batch)
 {
     list_remove(&batch->node);
@@ -137,13 +145,14 @@ void lane_client_drop_from(struct lane_client *client, int32_t sequence)
     }
 }
 
-/* Parts get numbers of a new epoch wherever the client had some. */
-static void lane_client_begin_parts(struct lane_client *client)
+/* Numbers that are used again need a new epoch, unless a marker has made the
+ * homes forget them. */
+void lane_client_begin_parts(struct lane_client *client)
 {
-    if (client->streams_count > 0) {
+    if (client->streams_count > 0 && client->serial == 0) {
         client->part_epoch = lane_epoch_next(client->part_epoch);
-        client->streams_count = 0;
     }
+    client->streams_count = 0;
 }
 
 /* Forgets a batch that is in no log and no journal. */
@@ -160,7 +169,7 @@ static void lane_client_cancel(struct lane *lane, struct lane_batch *batch,
         batch->client = NULL;
         batch->is_taken_back = true;
         if (--client->live == 0) {
-            list_push(&lane->idle, &client->idle);
+            lane_client_file(lane, client);
         }
         return;
     }
@@ -169,11 +178,9 @@ static void lane_client_cancel(struct lane *lane, struct lane_batch *batch,
     lane_batch_free(batch);
 }
 
-/* Cancels what has not had its turn and lies behind `after`. */
-static void lane_client_cancel_behind(struct lane *lane,
-                                      struct lane_client *client,
-                                      const struct list *after, enum err err,
-                                      struct lane_effects *out)
+void lane_client_cancel_behind(struct lane *lane, struct lane_client *client,
+                               const struct list *after, enum err err,
+                               struct lane_effects *out)
 {
     while (client->arriving.prev != after) {
         lane_client_cancel(lane, lane_batch_of(client->arriving.prev), err,
@@ -401,6 +408,9 @@ struct lane_stream *lane_stream_put(struct lane_client *client,
         client->streams_count++;
         *stream = (struct lane_stream){
             .now = {.home = home, .epoch = client->part_epoch}};
+        if (client->serial != 0) {
+            stream->now.epoch = client->epoch;
+        }
     }
     return stream;
 }

@@ -213,7 +213,8 @@ static enum err lane_try_resume(struct lane_client *client,
     return ERR_NOT_LEADER_OR_FOLLOWER;
 }
 
-/* Adds the client of a request. Errors: as lane_try_resume(). */
+/* Adds the client of a request. Errors: as lane_try_resume(), and
+ * ERR_OUT_OF_ORDER_SEQUENCE_NUMBER. */
 static enum err lane_meet_client(struct lane *lane,
                                  const struct lane_request *request,
                                  struct lane_client **out)
@@ -223,10 +224,15 @@ static enum err lane_meet_client(struct lane *lane,
     lane_client_make_room(lane, lane->options.clients_max - 1);
     client = lane_client_add(lane, request->producer_id);
     client->epoch = request->producer_epoch;
+    client->serial = request->serial;
+    lane_client_file(lane, client);
+    *out = client;
+    if (request->begins_at_zero && request->base_sequence != 0) {
+        return ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    }
     client->is_resuming = request->base_sequence != 0;
     client->next_sequence = request->base_sequence;
     client->last_tried = request->base_sequence;
-    *out = client;
     return client->is_resuming ? ERR_NOT_LEADER_OR_FOLLOWER : ERR_NONE;
 }
 
@@ -298,7 +304,9 @@ void lane_arrive(struct lane *lane, struct lane_request *request,
     if (client == NULL) {
         err = lane_meet_client(lane, request, &client);
     } else {
-        err = lane_check_sequence(lane, client, request, &batch, out);
+        err = lane_txn_enter(lane, client, request->serial, out);
+        err =
+            err ? err : lane_check_sequence(lane, client, request, &batch, out);
     }
     client->seen_ms = lane->now_ms;
     if (err != ERR_NONE) {

@@ -44,11 +44,18 @@
  * **A plugin that was detached.** The lane stays, so that idempotent producers
  * go on. The caller answers LANE_ASK with LANE_STAYS.
  *
+ * **Transactions.** A transactional batch arrives with the serial of its gate,
+ * which is open at that moment, and the caller reports each gate that closes:
+ * lane_gate_closed(). The batch's receipt, its LANE_WRITE and its parts carry
+ * the serial. Parts have the client's epoch and count from 0 in each
+ * transaction. A client is never forgotten while its gate is open.
+ *
  * **Recovery**, at start or with a new leader: wait until the high watermarks
  * of the lane's log and of its journal are at their ends. Then lane_open(),
- * lane_seed_journal() for each record of the journal in order, lane_seed_log()
- * for each producer that the log knows, lane_seeded(). When a client returns,
- * LANE_PROBE asks the homes which of its parts they have.
+ * lane_seed_gates(), lane_seed_journal() for each record of
+ * the journal in order, lane_seed_log() for each producer that the log knows,
+ * lane_seeded(). When a client returns, LANE_PROBE asks the homes which of its
+ * parts they have.
  *
  * Invariants; lane_check() asserts them as far as memory tells:
  *   1. the batches of a client are in the order of their sequences;
@@ -60,7 +67,8 @@
  *   4. a batch whose receipt is on disk gets no error but REQUEST_TIMED_OUT (or
  *      INVALID_PRODUCER_EPOCH when the client has a newer epoch): after any
  *      other the client could send its records again as new ones. The
- *      exception is LANE_FAILED, where no retry could succeed;
+ *      exceptions are LANE_FAILED and LANE_PART_LOST, where no retry could
+ *      succeed, and the end of its transaction;
  *   5. a batch is written when the client's fifth batch before it is settled.
  *      So a lane that remembers five batches knows all that may lack a part.
  *
@@ -100,13 +108,15 @@ struct lane_request {
     int64_t producer_id; /* -1: none */
     int16_t producer_epoch;
     int32_t base_sequence;
+    int64_t serial;      /* of its transaction; 0: it is not transactional */
     int32_t count;       /* of records */
     uint32_t bytes;      /* that the caller holds for it */
     uint32_t crc;        /* of the batch as it was sent */
     bool answer_written; /* acks 0 or 1: answer when all is written, not when it
                             is below the high watermarks */
     bool may_skip; /* its client may skip the numbers of a rejected batch */
-    bool may_retry_late;  /* see lane_arrive() */
+    bool begins_at_zero; /* KIP-890: an unknown client was not just forgotten */
+    bool may_retry_late; /* see lane_arrive() */
     bool follows_refusal; /* the caller may just have refused an earlier batch
                              of this client, which the lane never saw */
     bool is_answered;     /* private from here on */
@@ -124,13 +134,15 @@ enum lane_effect_kind {
      * where another retry may succeed, LANE_FAILED otherwise. */
     LANE_CUT,
     /* Append the request's batch to the lane's log as it is, without a check of
-     * its sequence; then lane_wrote(). */
+     * its sequence; then lane_wrote(). A batch with a serial is refused unless
+     * that gate is open in the turn that appends. */
     LANE_WRITE,
     /* Append `value` to the journal, as a record; then lane_journaled(). Apart
      * from the memo, a receipt is smaller than its batch; an entry of a note
      * has about note_bytes, or the receipts of one client. */
     LANE_JOURNAL,
-    /* Send parts[index] of the request to its home; then lane_sent(). */
+    /* Send parts[index] of the request to its home, with the request's serial;
+     * then lane_sent(). */
     LANE_SEND,
     /* Ask `home` for the last committed part of producer_id; then
      * lane_probed(). */
@@ -214,6 +226,10 @@ enum lane_part_result {
                           was written, no connection. The home gets nothing more
                           until lane_home_ready(); then the part comes again */
     LANE_PART_DELETED, /* the home does not exist any more: counts as stored */
+    LANE_PART_ENDED,   /* its transaction is over. The request waits until the
+                          lane's own gate closes */
+    LANE_PART_LOST,    /* the home cannot take it in this transaction: the batch
+                          fails with POLICY_VIOLATION */
 };
 
 enum lane_probe_result {
@@ -231,11 +247,29 @@ struct lane_probe {
     int64_t since_ms; /* it may have forgotten parts up to this wall time */
 };
 
+/* The gates of the lane's partition. */
+struct lane_gates {
+    /* The serial of the client's open gate; 0: it has none. */
+    int64_t (*open_serial)(const void *arg, int64_t producer_id);
+    const void *arg;
+};
+
+/* The answer to a batch whose gate has closed with markers of marker_epoch. */
+static inline enum err lane_gate_error(int16_t epoch, int16_t marker_epoch)
+{
+    return epoch < marker_epoch ? ERR_INVALID_PRODUCER_EPOCH
+                                : ERR_INVALID_TXN_STATE;
+}
+
 /* options: copied. */
 struct lane *lane_open(const struct lane_options *options);
 /* Frees the lane. Requests that it still has are forgotten. */
 void lane_close(struct lane *lane);
 
+/* Before the journal: the lane drops the receipts of transactions without an
+ * open gate. gates: copied, and asked until lane_seeded(). Without this call,
+ * no gate is open. */
+void lane_seed_gates(struct lane *lane, const struct lane_gates *gates);
 /* The value of a record of the journal.
  * Errors: as receipt_decode(); nothing was taken. */
 MUST_USE enum err lane_seed_journal(struct lane *lane, struct str value,
@@ -252,7 +286,8 @@ void lane_seeded(struct lane *lane, int64_t now_ms);
  * lane; NOT_LEADER_OR_FOLLOWER to the first try to skip a rejected batch, and
  * to the first try of an unknown client that does not begin with sequence 0.
  * With may_retry_late, DUPLICATE_SEQUENCE_NUMBER to a batch that is older than
- * the client's last five and known to be stored. */
+ * the client's last five and known to be stored. INVALID_TXN_STATE to a batch
+ * without a serial whose client is in a transaction. */
 void lane_arrive(struct lane *lane, struct lane_request *request,
                  int64_t now_ms, struct lane_effects *out);
 /* The result of LANE_ASK and LANE_CUT; they may come in any order. */
@@ -285,6 +320,12 @@ void lane_home_ready(struct lane *lane, struct receipt_home home,
  * whose home is busy: a retry sends them. */
 void lane_leave(struct lane *lane, struct lane_request *request,
                 struct lane_effects *out);
+/* The client's transaction is decided, either way. Answers its waiting requests
+ * with lane_gate_error(), and drops its receipts and parts. The results of
+ * effects that are under way must still be reported; their requests are
+ * released then. */
+void lane_gate_closed(struct lane *lane, int64_t producer_id, int64_t serial,
+                      int16_t marker_epoch, struct lane_effects *out);
 /* Forgets clients that were silent for too long, goes on with a note. Now and
  * then, with retention; no timer is needed for it. */
 void lane_tick(struct lane *lane, int64_t now_ms, struct lane_effects *out);

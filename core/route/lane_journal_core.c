@@ -37,6 +37,7 @@ static struct receipt lane_receipt_of(const struct lane_batch *batch)
 {
     return (struct receipt){.producer_id = batch->client->id,
                             .producer_epoch = batch->epoch,
+                            .serial = batch->client->serial,
                             .base_sequence = batch->base_sequence,
                             .count = batch->count,
                             .generation = batch->generation,
@@ -102,6 +103,7 @@ static size_t lane_note_client(const struct lane *lane,
     *out = (struct receipt_client){
         .producer_id = client->id,
         .producer_epoch = client->epoch,
+        .serial = client->serial,
         .next_sequence = lane_client_certain_sequence(client),
         .part_epoch = client->part_epoch,
         .seen_ms = client->seen_ms,
@@ -207,6 +209,13 @@ static void lane_note_written(struct lane *lane,
     }
 }
 
+/* Whether the write is a restart that still counts for the client. */
+static bool lane_journal_restarts(const struct lane_journal_write *write,
+                                  const struct lane_client *client)
+{
+    return !write->is_dropped && client != NULL && client->serial == 0;
+}
+
 /* The write is on disk. */
 static void lane_journal_done(struct lane *lane,
                               const struct lane_journal_write *write,
@@ -223,7 +232,7 @@ static void lane_journal_done(struct lane *lane,
         write->batch->phase = LANE_KNOWN;
         client->receipts_writing--;
         lane_parts_go(lane, write->batch, out);
-    } else if (client != NULL) {
+    } else if (lane_journal_restarts(write, client)) {
         lane_stream_restarted(lane, client, &write->restart, true, out);
     }
 }
@@ -245,7 +254,7 @@ static void lane_journal_undo(struct lane *lane,
     client = lane_client_find(lane, write->client_id);
     if (write->batch != NULL) {
         lane_client_take_back(lane, write->batch, err, out);
-    } else if (client != NULL) {
+    } else if (lane_journal_restarts(write, client)) {
         lane_stream_restarted(lane, client, &write->restart, false, out);
     }
 }

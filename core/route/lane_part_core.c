@@ -233,6 +233,16 @@ void lane_parts_leave(struct lane *lane, struct lane_batch *batch)
     }
 }
 
+void lane_parts_withdraw(struct lane *lane, struct lane_batch *batch)
+{
+    for (int32_t i = 0; i < batch->parts_count; i++) {
+        if (batch->states[i].state == LANE_PART_HELD ||
+            batch->states[i].state == LANE_PART_QUEUED) {
+            lane_part_miss(lane, &batch->states[i]);
+        }
+    }
+}
+
 /* A busy home can stay so for days: parts wait for it as long as somebody
  * waits for them. A retry brings the bytes again. */
 static void lane_part_go(struct lane *lane, struct lane_part *part,
@@ -285,7 +295,7 @@ void lane_parts_number(struct lane *lane, struct lane_batch *batch)
             batch_sequence_add(part->sequence, part->count);
         batch->states[i].order = lane->order++;
         lane_part_move(lane, &batch->states[i], LANE_PART_HELD);
-        batch->client->has_parts = true;
+        batch->client->has_parts |= !lane_batch_is_in_txn(batch);
     }
 }
 
@@ -453,6 +463,28 @@ static void lane_part_restart(struct lane *lane, struct lane_part *part,
     lane_journal_restart(lane, &restart, out);
 }
 
+/* No retry can store the part in this transaction, so the client must abort. */
+static void lane_part_lose(struct lane *lane, struct lane_part *part,
+                           struct lane_effects *out)
+{
+    lane_part_miss(lane, part);
+    part->batch->has_failed = true;
+    lane_answer_all(lane, part->batch, ERR_POLICY_VIOLATION, out);
+}
+
+/* A home has lost records of the transaction, unless an earlier leader's part
+ * has arrived since the refusal. A second refusal settles that. */
+static void lane_part_refused_in_txn(struct lane *lane, struct lane_part *part,
+                                     struct lane_effects *out)
+{
+    if (part->was_refused) {
+        lane_part_lose(lane, part, out);
+    } else {
+        part->was_refused = true;
+        lane_part_go(lane, part, out);
+    }
+}
+
 /* The home does not take the part as it is numbered. */
 static void lane_part_refused(struct lane *lane, struct lane_part *part,
                               struct lane_effects *out)
@@ -469,6 +501,10 @@ static void lane_part_refused(struct lane *lane, struct lane_part *part,
             numbers->sequence != part->sent_sequence ||
             earlier == LANE_EARLIER_MOVING) {
             lane_part_go(lane, part, out);
+            return;
+        }
+        if (earlier == LANE_EARLIER_STORED && lane_batch_is_in_txn(batch)) {
+            lane_part_refused_in_txn(lane, part, out);
             return;
         }
         if (earlier == LANE_EARLIER_STORED && stream != NULL &&
@@ -507,6 +543,12 @@ void lane_sent(struct lane *lane, struct lane_request *request, int32_t index,
         break;
     case LANE_PART_REFUSED:
         lane_part_refused(lane, part, out);
+        break;
+    case LANE_PART_ENDED:
+        lane_part_miss(lane, part);
+        break;
+    case LANE_PART_LOST:
+        lane_part_lose(lane, part, out);
         break;
     }
     lane_batch_follow(lane, batch, out);

@@ -6,6 +6,7 @@
  *   lane_part_core.c     parts on the way to their homes
  *   lane_probe_core.c    asks homes about the parts of an earlier leader
  *   lane_journal_core.c  writes of the journal; notes
+ *   lane_txn_core.c      the transaction of a client begins and ends
  *   lane_seed_core.c     recovery
  *   lane_effects_core.c  the list of effects
  *   lane_check_core.c    what holds in every state */
@@ -50,6 +51,7 @@ struct lane_part {
     enum lane_part_state state;
     enum lane_presumed presumed;
     bool is_missing;    /* IDLE, and the home does not have it for certain */
+    bool was_refused;   /* in a transaction, behind stored parts */
     int64_t order;      /* of sending */
     int16_t sent_epoch; /* the numbers of the last SEND */
     int32_t sent_sequence;
@@ -58,7 +60,7 @@ struct lane_part {
 struct lane_batch {
     struct list node;           /* in client->arriving or client->batches */
     struct list asked;          /* in lane->asked */
-    struct lane_client *client; /* NULL: no producer id, or was taken back */
+    struct lane_client *client; /* NULL: no producer id, taken back, dropped */
     int16_t epoch;
     int32_t base_sequence;
     int32_t count;
@@ -118,7 +120,9 @@ struct lane_client {
     int64_t id;
     int16_t epoch; /* -1: none yet */
     int32_t next_sequence;
-    struct sequence_run stored; /* of this epoch; nothing in it is presumed */
+    int64_t serial; /* of its open gate and of all its batches; 0: none */
+    /* Of this epoch and transaction; nothing in it is presumed. */
+    struct sequence_run stored;
     enum lane_skip skip;
     int32_t skip_to;   /* the sequence behind the rejected batch */
     uint32_t skip_crc; /* of the batch that has tried */
@@ -143,7 +147,7 @@ struct lane_client {
     struct lane_stream *streams; /* by home */
     int32_t streams_count;
     int32_t streams_capacity;
-    struct list idle; /* in lane->idle while live is 0 */
+    struct list idle; /* in lane->idle while live and serial are 0 */
     struct list note; /* in lane->noted or lane->unnoted */
 };
 
@@ -160,6 +164,7 @@ struct lane_journal_write {
     uint64_t number;
     int64_t client_id;        /* receipt, restart */
     struct lane_batch *batch; /* receipt */
+    bool is_dropped;          /* a receipt whose transaction has ended */
     bool is_note;
     bool is_first; /* of the note's */
     bool is_last;
@@ -168,12 +173,13 @@ struct lane_journal_write {
 
 struct lane {
     struct lane_options options;
+    struct lane_gates gates; /* until lane_seeded() */
     int64_t now_ms;
     struct map clients;   /* by id */
     struct list idle;     /* clients, the longest silent first */
     struct map homes;     /* that were busy or probed, by struct receipt_home */
     struct list asked;    /* batches, in the order of the lane */
-    struct list plain;    /* batches without a producer id */
+    struct list plain;    /* batches without a client */
     struct list requests; /* all that were not released */
     uint64_t bytes;       /* of them */
     int64_t order;        /* of the next part */
@@ -214,11 +220,19 @@ static inline bool lane_epoch_is_after(int16_t a, int16_t b)
     return a != b && ((a - b) & INT16_MAX) < (1 << 14);
 }
 
-/* No client retries for so long, and homes have forgotten the batch's parts. */
+/* Whether the batch belongs to an open transaction. */
+static inline bool lane_batch_is_in_txn(const struct lane_batch *batch)
+{
+    return batch->client != NULL && batch->client->serial != 0;
+}
+
+/* No client retries for so long, and homes have forgotten the batch's parts.
+ * They never forget those of an open transaction. */
 static inline bool lane_batch_is_expired(const struct lane *lane,
                                          const struct lane_batch *batch)
 {
-    return lane->now_ms - batch->append_time_ms >= lane->options.expiration_ms;
+    return !lane_batch_is_in_txn(batch) &&
+           lane->now_ms - batch->append_time_ms >= lane->options.expiration_ms;
 }
 
 /* From its place in client->arriving, client->batches or lane->plain. */
@@ -260,6 +274,9 @@ void lane_set_source(struct lane_batch *batch, struct lane_request *request);
 struct lane_client *lane_client_find(const struct lane *lane, int64_t id);
 struct lane_client *lane_client_add(struct lane *lane, int64_t id);
 void lane_client_forget(struct lane *lane, struct lane_client *client);
+/* After a change of live or serial: the client is in lane->idle, as the newest,
+ * if it may be forgotten. */
+void lane_client_file(struct lane *lane, struct lane_client *client);
 /* Forgets the longest silent ones until there are at most so many. */
 void lane_client_make_room(struct lane *lane, uint32_t count);
 /* Forgets those that have been silent for expiration_ms. */
@@ -267,6 +284,12 @@ void lane_client_expire(struct lane *lane);
 /* The client has a newer epoch: its sequences begin at 0. */
 void lane_client_begin(struct lane *lane, struct lane_client *client,
                        int16_t epoch, struct lane_effects *out);
+/* The client's next parts count from 0 for each home. */
+void lane_client_begin_parts(struct lane_client *client);
+/* Cancels the batches that have not had their turn and lie behind `after`. */
+void lane_client_cancel_behind(struct lane *lane, struct lane_client *client,
+                               const struct list *after, enum err err,
+                               struct lane_effects *out);
 /* After any change of the client: answers requests, forgets old batches, asks
  * homes, and writes the batches whose turn it is. Batches may be gone. */
 void lane_client_follow(struct lane *lane, struct lane_client *client,
@@ -302,6 +325,8 @@ void lane_parts_go(struct lane *lane, struct lane_batch *batch,
 /* Somebody does not wait any more: gives up parts that wait for a busy home, if
  * nobody else does. */
 void lane_parts_leave(struct lane *lane, struct lane_batch *batch);
+/* Gives up all parts that are held or queued. */
+void lane_parts_withdraw(struct lane *lane, struct lane_batch *batch);
 /* Brings client->holes up to date, after the batch has changed. */
 void lane_parts_count_holes(struct lane_batch *batch);
 /* The part is at its home, on disk. */
@@ -341,6 +366,16 @@ void lane_probe_client(struct lane *lane, struct lane_client *client,
 /* The home is not busy any more: sends the probes that waited for it. */
 void lane_probe_resume(struct lane *lane, struct lane_home *home,
                        struct lane_effects *out);
+
+/* lane_txn_core.c */
+/* Drops all batches of the client, and answers their requests with err. Its
+ * next batches belong to `serial`, which may be 0. */
+void lane_txn_switch(struct lane *lane, struct lane_client *client,
+                     int64_t serial, enum err err, struct lane_effects *out);
+/* A request with this serial has arrived.
+ * Errors: ERR_INVALID_TXN_STATE (it has none, but the client has). */
+MUST_USE enum err lane_txn_enter(struct lane *lane, struct lane_client *client,
+                                 int64_t serial, struct lane_effects *out);
 
 /* lane_journal_core.c */
 void lane_journal_receipt(struct lane *lane, struct lane_batch *batch,

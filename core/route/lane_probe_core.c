@@ -63,13 +63,13 @@ static void lane_probe_give_up(struct lane *lane, struct lane_batch *batch)
 /* Clients retry from their oldest open batch. A batch that is left out has
  * failed at the client, or its home has lost a committed part. Either way no
  * retry brings its parts, and clients without a time-out would wait for ever.
- */
+ * A transaction has a time-out, and must not commit without those parts. */
 void lane_probe_count_retry(struct lane *lane, struct lane_batch *batch)
 {
     struct list *batches = &batch->client->batches;
     bool is_earlier = true;
 
-    if (batch->phase != LANE_KNOWN) {
+    if (batch->phase != LANE_KNOWN || lane_batch_is_in_txn(batch)) {
         return;
     }
     batch->retries = MIN(batch->retries + 1, (int32_t)LANE_RETRIES_ALONE);
@@ -180,7 +180,8 @@ static bool lane_probe_knew_client(const struct lane_client *client,
 
 /* Whether a part counts as stored although the home did not confirm it. A batch
  * that the client has repeated is probably not acknowledged, so only a deleted
- * home excuses its part. */
+ * home excuses its part. The same holds in a transaction, whose parts no home
+ * forgets. */
 static enum lane_presumed lane_probe_presume(const struct lane_part *part,
                                              const struct lane_probe *probe)
 {
@@ -189,7 +190,7 @@ static enum lane_presumed lane_probe_presume(const struct lane_part *part,
     if (probe->result == LANE_PROBE_DELETED) {
         return LANE_PRESUMED_FORGOTTEN;
     }
-    if (batch->was_repeated) {
+    if (batch->was_repeated || lane_batch_is_in_txn(batch)) {
         return LANE_PRESUMED_NOT;
     }
     if (probe->result == LANE_PROBE_UNSUPPORTED) {

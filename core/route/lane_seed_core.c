@@ -1,11 +1,41 @@
 /* lane_seed_core.c - a lane after a start, or with a new leader: what its
- * journal and its log know, put together by epoch and sequence. */
+ * journal and its log know, put together by epoch and sequence. Of a
+ * transaction without an open gate, only the next sequence is kept. */
 #include "route/lane_private.h"
 
 #include "base/mem.h"
 #include "wire/lane_id.h"
 
 #include <stdlib.h>
+
+void lane_seed_gates(struct lane *lane, const struct lane_gates *gates)
+{
+    lane->gates = *gates;
+}
+
+static int64_t lane_seed_open_serial(const struct lane *lane,
+                                     const struct lane_client *client)
+{
+    return lane->gates.open_serial == NULL
+               ? 0
+               : lane->gates.open_serial(lane->gates.arg, client->id);
+}
+
+/* The client's next batches have this serial, which may be 0. Returns false if
+ * their transaction has ended. */
+static bool lane_seed_serial(struct lane *lane, struct lane_client *client,
+                             int64_t serial)
+{
+    bool has_ended =
+        serial != 0 && serial != lane_seed_open_serial(lane, client);
+    struct lane_effects none = {0};
+
+    if (has_ended || serial != client->serial) {
+        lane_txn_switch(lane, client, has_ended ? 0 : serial,
+                        ERR_INVALID_TXN_STATE, &none);
+    }
+    return !has_ended;
+}
 
 static struct lane_client *lane_seed_client(struct lane *lane, int64_t id,
                                             int16_t epoch)
@@ -17,6 +47,7 @@ static struct lane_client *lane_seed_client(struct lane *lane, int64_t id,
         client = lane_client_add(lane, id);
     }
     if (epoch > client->epoch) {
+        (void)lane_seed_serial(lane, client, 0);
         lane_client_begin(lane, client, epoch, &none);
     }
     return client;
@@ -55,6 +86,12 @@ static void lane_seed_receipt(struct lane *lane, const struct receipt *receipt)
     if (receipt->producer_epoch < client->epoch) {
         return;
     }
+    client->next_sequence =
+        batch_sequence_add(receipt->base_sequence, receipt->count);
+    client->seen_ms = MAX(client->seen_ms, receipt->append_time_ms);
+    if (!lane_seed_serial(lane, client, receipt->serial)) {
+        return;
+    }
     sequence_run_add(&client->stored, receipt->stored.first,
                      receipt->stored.count);
     lane_client_drop_from(client, receipt->base_sequence);
@@ -74,15 +111,26 @@ static void lane_seed_receipt(struct lane *lane, const struct receipt *receipt)
         stream->now.epoch = part->epoch;
         stream->now.next_sequence =
             batch_sequence_add(part->sequence, part->count);
-        if (lane_epoch_is_after(part->epoch, client->part_epoch)) {
+        if (client->serial == 0 &&
+            lane_epoch_is_after(part->epoch, client->part_epoch)) {
             client->part_epoch = part->epoch;
         }
-        client->has_parts = true;
+        client->has_parts |= client->serial == 0;
     }
-    client->next_sequence =
-        batch_sequence_add(receipt->base_sequence, receipt->count);
-    client->seen_ms = MAX(client->seen_ms, receipt->append_time_ms);
     lane_client_trim(client);
+}
+
+/* The batches and numbers that a note has of the client. */
+static void lane_seed_noted_parts(struct lane *lane, struct lane_client *client,
+                                  const struct receipt_client *in)
+{
+    for (int32_t i = 0; i < in->receipts_count; i++) {
+        lane_seed_receipt(lane, &in->receipts[i]);
+    }
+    for (int32_t i = 0; i < in->streams_count; i++) {
+        lane_stream_put(client, in->streams[i].home)->now = in->streams[i];
+    }
+    client->stored = in->stored;
 }
 
 static void lane_seed_note(struct lane *lane, const struct receipt_note *note)
@@ -97,19 +145,19 @@ static void lane_seed_note(struct lane *lane, const struct receipt_note *note)
             lane_client_forget(lane, client);
         }
         client = lane_seed_client(lane, in->producer_id, in->producer_epoch);
-        for (int32_t k = 0; k < in->receipts_count; k++) {
-            lane_seed_receipt(lane, &in->receipts[k]);
-        }
-        for (int32_t k = 0; k < in->streams_count; k++) {
-            lane_stream_put(client, in->streams[k].home)->now = in->streams[k];
+        if (lane_seed_serial(lane, client, in->serial)) {
+            lane_seed_noted_parts(lane, client, in);
         }
         /* A client that took a new epoch has no streams; homes remember them.
          */
         client->has_parts =
-            in->streams_count > 0 ||
+            (in->streams_count > 0 && in->serial == 0) ||
             lane_epoch_is_after(in->part_epoch, note->first_epoch);
-        client->next_sequence = in->next_sequence;
-        client->stored = in->stored;
+        /* A damaged note must not put it before the client's receipts. */
+        if (list_is_empty(&client->batches) ||
+            lane_is_before(client->next_sequence, in->next_sequence)) {
+            client->next_sequence = in->next_sequence;
+        }
         client->part_epoch = in->part_epoch;
         client->seen_ms = in->seen_ms;
     }
@@ -130,7 +178,7 @@ enum err lane_seed_journal(struct lane *lane, struct str value, struct why *why)
             break;
         case RECEIPT_RESTART:
             client = lane_client_find(lane, entry.restart.producer_id);
-            if (client != NULL) {
+            if (client != NULL && client->serial == 0) {
                 lane_stream_restart(lane, client, &entry.restart);
             }
             break;
@@ -167,6 +215,40 @@ static void lane_seed_own_parts(struct lane *lane, struct lane_client *client,
     }
 }
 
+/* Whether a retry of the client may repeat the batches that the log has. */
+static bool lane_seed_is_current(struct lane *lane, struct lane_client *client,
+                                 const struct producer_entry *entry)
+{
+    int64_t serial = lane_seed_open_serial(lane, client);
+
+    if (entry->txn_first_offset < 0) {
+        return client->serial == 0;
+    }
+    /* Without an open gate, the marker is on its way. */
+    return serial != 0 && lane_seed_serial(lane, client, serial);
+}
+
+/* After a marker, the log keeps one batch only for its sequence. */
+static void lane_seed_batches(struct lane_client *client,
+                              const struct producer_entry *entry)
+{
+    sequence_run_add(&client->stored, entry->older.first, entry->older.count);
+    for (uint8_t i = 0; i < entry->count; i++) {
+        const struct producer_batch *seen = &entry->batches[i];
+        struct lane_batch *batch;
+
+        if (seen->last_offset < entry->txn_first_offset) {
+            continue;
+        }
+        batch = lane_seed_batch(
+            client, lane_distance(seen->last_sequence, seen->offset_delta),
+            seen->offset_delta + 1);
+        batch->is_stored = true;
+        batch->offset = seen->last_offset - seen->offset_delta;
+        batch->append_time_ms = seen->timestamp;
+    }
+}
+
 /* Whole batches of the client. */
 static void lane_seed_wholes(struct lane *lane,
                              const struct producer_entry *entry)
@@ -180,16 +262,8 @@ static void lane_seed_wholes(struct lane *lane,
     if (entry->epoch < client->epoch) {
         return;
     }
-    sequence_run_add(&client->stored, entry->older.first, entry->older.count);
-    for (uint8_t i = 0; i < entry->count; i++) {
-        const struct producer_batch *seen = &entry->batches[i];
-        struct lane_batch *batch = lane_seed_batch(
-            client, lane_distance(seen->last_sequence, seen->offset_delta),
-            seen->offset_delta + 1);
-
-        batch->is_stored = true;
-        batch->offset = seen->last_offset - seen->offset_delta;
-        batch->append_time_ms = seen->timestamp;
+    if (lane_seed_is_current(lane, client, entry)) {
+        lane_seed_batches(client, entry);
     }
     next =
         batch_sequence_add(entry->batches[entry->count - 1].last_sequence, 1);
@@ -211,7 +285,8 @@ void lane_seed_log(struct lane *lane, const struct producer_entry *entry)
     }
     client = lane_client_find(lane, lane_id_client(entry->producer_id));
     if (client != NULL &&
-        lane_id_partition(entry->producer_id) == lane->options.partition) {
+        lane_id_partition(entry->producer_id) == lane->options.partition &&
+        (entry->txn_first_offset >= 0) == (client->serial != 0)) {
         lane_seed_own_parts(lane, client, entry);
     }
 }
@@ -262,20 +337,20 @@ void lane_seeded(struct lane *lane, int64_t now_ms)
     size_t count = map_count(&lane->clients);
     struct lane_client **clients =
         (struct lane_client **)mem_alloc(count * sizeof(*clients));
+    struct str key;
+    void *client;
     size_t at = 0;
 
     lane->now_ms = now_ms;
-    for (at = 0; at < count; at++) {
-        struct lane_client *client =
-            container_of(list_pop(&lane->idle), struct lane_client, idle);
-
+    lane->gates = (struct lane_gates){0};
+    for (size_t i = 0; map_next(&lane->clients, &at, &key, &client); i++) {
         lane_client_trim(client);
         lane_seed_parts(lane, client);
-        clients[at] = client;
+        clients[i] = client;
     }
     qsort((void *)clients, count, sizeof(*clients), lane_seed_order);
     for (at = 0; at < count; at++) {
-        list_push(&lane->idle, &clients[at]->idle);
+        lane_client_file(lane, clients[at]);
     }
     mem_free((void *)clients);
     /* An idle log may know clients that the lane had forgotten. */

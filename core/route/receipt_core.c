@@ -5,7 +5,12 @@
 #include "wire/lane_id.h"
 #include "wire/receipts.h"
 
-enum { RECEIPT_VERSION = 0, RECEIPT_VERSION_MEMO = 1, RECEIPT_VERSION_RUN = 2 };
+enum {
+    RECEIPT_VERSION = 0,
+    RECEIPT_VERSION_MEMO = 1,
+    RECEIPT_VERSION_RUN = 2,
+    RECEIPT_VERSION_SERIAL = 3,
+};
 
 /* The topics that an entry names, each once. */
 struct receipt_topics {
@@ -83,6 +88,7 @@ static void receipt_write_batch(struct writer *w, int8_t version,
                                 .count = receipt->count,
                                 .generation = receipt->generation,
                                 .append_time_ms = receipt->append_time_ms,
+                                .serial = receipt->serial,
                                 .stored_first = receipt->stored.first,
                                 .stored_count = receipt->stored.count,
                                 .parts = parts,
@@ -131,6 +137,7 @@ receipt_note_client(struct writer *w, int8_t version,
         .next_sequence = client->next_sequence,
         .part_epoch = client->part_epoch,
         .seen_ms = client->seen_ms,
+        .serial = client->serial,
         .stored_first = client->stored.first,
         .stored_count = client->stored.count,
         .streams = arena_array(w->arena, (size_t)client->streams_count,
@@ -189,15 +196,20 @@ static int8_t receipt_choose_version(const struct receipt_entry *entry)
     bool has_memo = entry->kind == RECEIPT_BATCH && entry->batch.memo.len > 0;
     bool has_run =
         entry->kind == RECEIPT_BATCH && entry->batch.stored.count > 0;
+    bool has_serial = entry->kind == RECEIPT_BATCH && entry->batch.serial != 0;
 
     for (int32_t i = 0;
          entry->kind == RECEIPT_NOTE && i < entry->note.clients_count; i++) {
         const struct receipt_client *client = &entry->note.clients[i];
 
+        has_serial = has_serial || client->serial != 0;
         has_run = has_run || client->stored.count > 0;
         for (int32_t k = 0; k < client->receipts_count; k++) {
             has_memo = has_memo || client->receipts[k].memo.len > 0;
         }
+    }
+    if (has_serial) {
+        return RECEIPT_VERSION_SERIAL;
     }
     if (has_run) {
         return RECEIPT_VERSION_RUN;
@@ -289,6 +301,13 @@ static enum err receipt_check_stored(const struct receipt_reading *reading,
                : receipt_wrong(reading, "stored sequences", stored.count);
 }
 
+static enum err receipt_check_serial(const struct receipt_reading *reading,
+                                     int64_t serial)
+{
+    return serial >= 0 ? ERR_NONE
+                       : receipt_wrong(reading, "transaction", serial);
+}
+
 /* limit: records of the whole batch. */
 static enum err receipt_read_runs(const struct receipt_reading *reading,
                                   struct str bytes, int32_t limit,
@@ -360,6 +379,7 @@ static enum err receipt_read_batch(struct receipt_reading *reading,
                             .count = in.count,
                             .generation = in.generation,
                             .append_time_ms = in.append_time_ms,
+                            .serial = in.serial,
                             .memo = in.memo,
                             .stored = {in.stored_first, in.stored_count},
                             .parts_count = MAX(in.parts_count, 0)};
@@ -369,6 +389,7 @@ static enum err receipt_read_batch(struct receipt_reading *reading,
         err = receipt_wrong(reading, "records of a batch", in.count);
     }
     err = err ? err : receipt_check_stored(reading, out->stored);
+    err = err ? err : receipt_check_serial(reading, in.serial);
     out->parts = arena_array(reading->arena, (size_t)out->parts_count,
                              sizeof(*out->parts));
     for (int32_t i = 0; i < out->parts_count && err == ERR_NONE; i++) {
@@ -406,6 +427,26 @@ static enum err receipt_read_restart(struct receipt_reading *reading,
                                   in.old_sequence);
 }
 
+/* One of the client's receipts in a note. */
+static enum err receipt_read_noted(const struct receipt_reading *reading,
+                                   const struct journal_note_client *client,
+                                   int32_t index, struct receipt *out)
+{
+    struct receipt_reading inner = *reading;
+    struct reader r;
+    enum err err;
+
+    reader_init(&r, client->batches[index].ptr, client->batches[index].len);
+    err = receipt_read_batch(&inner, &r, out);
+    if (err == ERR_NONE && out->producer_id != client->producer_id) {
+        return receipt_wrong(reading, "producer id", out->producer_id);
+    }
+    if (err == ERR_NONE && out->serial != client->serial) {
+        return receipt_wrong(reading, "transaction", out->serial);
+    }
+    return err;
+}
+
 static enum err receipt_read_client(struct receipt_reading *reading,
                                     const struct journal_note_client *in,
                                     struct receipt_client *out)
@@ -419,10 +460,12 @@ static enum err receipt_read_client(struct receipt_reading *reading,
                                 .next_sequence = in->next_sequence,
                                 .part_epoch = in->part_epoch,
                                 .seen_ms = in->seen_ms,
+                                .serial = in->serial,
                                 .stored = {in->stored_first, in->stored_count},
                                 .streams_count = MAX(in->streams_count, 0),
                                 .receipts_count = MAX(in->batches_count, 0)};
     err = err ? err : receipt_check_stored(reading, out->stored);
+    err = err ? err : receipt_check_serial(reading, in->serial);
     out->streams = arena_array(reading->arena, (size_t)out->streams_count,
                                sizeof(*out->streams));
     out->receipts = arena_array(reading->arena, (size_t)out->receipts_count,
@@ -441,16 +484,7 @@ static enum err receipt_read_client(struct receipt_reading *reading,
         }
     }
     for (int32_t i = 0; i < out->receipts_count && err == ERR_NONE; i++) {
-        struct receipt_reading inner = *reading;
-        struct reader r;
-
-        reader_init(&r, in->batches[i].ptr, in->batches[i].len);
-        err = receipt_read_batch(&inner, &r, &out->receipts[i]);
-        if (err == ERR_NONE &&
-            out->receipts[i].producer_id != in->producer_id) {
-            err = receipt_wrong(reading, "producer id",
-                                out->receipts[i].producer_id);
-        }
+        err = receipt_read_noted(reading, in, i, &out->receipts[i]);
     }
     return err;
 }
@@ -500,8 +534,8 @@ enum err receipt_decode(struct str value, struct arena *arena,
                        value.len);
     }
     if (kind < RECEIPT_BATCH || kind > RECEIPT_NOTE || version < 0 ||
-        version >
-            (kind == RECEIPT_RESTART ? RECEIPT_VERSION : RECEIPT_VERSION_RUN)) {
+        version > (kind == RECEIPT_RESTART ? RECEIPT_VERSION
+                                           : RECEIPT_VERSION_SERIAL)) {
         return why_set(why, ERR_UNSUPPORTED,
                        "this version does not know entries of kind %d in "
                        "version %d: a newer one wrote it",

@@ -53,6 +53,7 @@ struct receipt_part {
 struct receipt {
     int64_t producer_id; /* the client's */
     int16_t producer_epoch;
+    int64_t serial; /* of its transaction; 0: none */
     int32_t base_sequence;
     int32_t count;          /* of records */
     int64_t generation;     /* log index of the plugin's attachment */
@@ -85,6 +86,7 @@ struct receipt_stream {
 struct receipt_client {
     int64_t producer_id;
     int16_t producer_epoch;
+    int64_t serial;        /* of its streams and receipts; 0: no transaction */
     int32_t next_sequence; /* of its next batch */
     int16_t part_epoch;    /* the highest that its parts have had */
     int64_t seen_ms;       /* wall clock */

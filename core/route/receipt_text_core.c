@@ -45,6 +45,14 @@ static void receipt_say_part(struct writer *w, const struct receipt_part *part)
                                 part->epoch, part->sequence));
 }
 
+static void receipt_say_serial(struct writer *w, int64_t serial)
+{
+    if (serial != 0) {
+        receipt_say(w, arena_printf(w->arena, ", in transaction %lld",
+                                    (long long)serial));
+    }
+}
+
 static void receipt_say_batch(struct writer *w, const struct receipt *receipt)
 {
     int32_t count = 0;
@@ -57,6 +65,7 @@ static void receipt_say_batch(struct writer *w, const struct receipt *receipt)
                              receipt->producer_epoch, receipt->base_sequence,
                              receipt->count, receipt->count == 1 ? "" : "s",
                              (long long)receipt->generation));
+    receipt_say_serial(w, receipt->serial);
     for (int32_t i = 0; i < receipt->parts_count; i++) {
         receipt_say_part(w, &receipt->parts[i]);
         count += receipt->parts[i].count;
@@ -74,6 +83,7 @@ static void receipt_say_client(struct writer *w,
                                 "; producer %lld epoch %d next sequence %d",
                                 (long long)client->producer_id,
                                 client->producer_epoch, client->next_sequence));
+    receipt_say_serial(w, client->serial);
     for (int32_t i = 0; i < client->streams_count; i++) {
         const struct receipt_stream *stream = &client->streams[i];
 

@@ -1,7 +1,7 @@
 /* route.c - records that a topic's plugin sends to their partitions.
  *
  * route_append() goes to the loop that owns the partition, where its lane takes
- * the batch (hosted.c). */
+ * the batch (hosted.c). A transactional batch passes its gate first. */
 #include "route/route.h"
 
 #include "base/mem.h"
@@ -68,6 +68,35 @@ struct delivery_loop *route_deliveries(const struct route *route)
     return route->loops[loop_index(loop_current())];
 }
 
+static void route_admitted(struct gate_admission *admission)
+{
+    struct route_append *append =
+        container_of(admission, struct route_append, admission);
+
+    if (admission->err == ERR_NONE) {
+        hosted_take(hosted_get(append), append);
+        return;
+    }
+    if (admission->err == ERR_NOT_ENOUGH_REPLICAS &&
+        replica_leads(append->replica)) {
+        hosted_note_refusal(hosted_get(append));
+    }
+    append->err = admission->err;
+    call_return(&append->call);
+}
+
+static void route_admit(struct route_append *append)
+{
+    append->admission = (struct gate_admission){
+        .replica = append->replica,
+        .request = append->gate_request,
+        .producer_id = append->source.header.producer_id,
+        .epoch = append->source.header.producer_epoch,
+        .timeout_ms = append->timeout_ms,
+        .done = route_admitted};
+    gate_admit(&append->admission);
+}
+
 static void route_run(struct call *call)
 {
     struct route_append *append = container_of(call, struct route_append, call);
@@ -75,9 +104,11 @@ static void route_run(struct call *call)
     if (!replica_leads(append->replica)) {
         append->err = ERR_NOT_LEADER_OR_FOLLOWER;
         call_return(call);
-        return;
+    } else if (append->gate_request != NULL) {
+        route_admit(append);
+    } else {
+        hosted_take(hosted_get(append), append);
     }
-    hosted_take(hosted_get(append), append);
 }
 
 static void route_returned(struct call *call)
@@ -92,6 +123,7 @@ void route_append(struct route_append *append)
     append->err = ERR_NONE;
     append->refusal = (struct refusal){0};
     append->moved = false;
+    append->admission.serial = 0;
     append->call.run = route_run;
     append->call.done = route_returned;
     list_init(&append->node);

@@ -12,7 +12,7 @@
 #include "cluster/controller.h"
 #include "meta/topic_core.h"
 #include "plugin/plugin.h"
-#include "replica/replicas.h"
+#include "replica/gate.h"
 #include "route/cut_core.h"
 #include "route/refusal.h"
 
@@ -53,7 +53,7 @@ struct route_append {
     struct cut_source source; /* the checked batch and its records */
     /* Of the topic. The refusal is allocated in rules.keep. */
     struct validate_rules rules;
-    bool needs_check; /* some keys or timestamps break the rules as sent */
+    bool needs_check;    /* some keys or timestamps break the rules as sent */
     bool may_retry_late; /* as in struct replica_append */
     /* For gate_admit(); borrowed. NULL: the batch is not transactional. */
     struct gate_request *gate_request;
@@ -70,16 +70,17 @@ struct route_append {
     int64_t base_offset;    /* of the batch, unless it moved */
     int64_t log_start_offset;
 
-    struct call call; /* private from here on */
+    struct call call;                /* private from here on */
+    struct gate_admission admission; /* its serial is 0 without a gate */
     int64_t arrived_ms;
     int64_t deadline_ms;
     struct list node;
 };
 
 /* Any loop. Answers by mail.
- * Errors (in append->err): those of replica_append(), lane_arrive(), what the
- * plugin's on_error says; ERR_REQUEST_TIMED_OUT: the batch goes on, and a retry
- * will hear what became of it. */
+ * Errors (in append->err): those of replica_append(), gate_admit(),
+ * lane_arrive(), what the plugin's on_error says; ERR_REQUEST_TIMED_OUT: the
+ * batch goes on, and a retry will hear what became of it. */
 void route_append(struct route_append *append);
 
 #endif

@@ -301,10 +301,11 @@ static enum err sift_keep_whole(struct sift *sift)
     }
     job->batch = (uint8_t *)(uintptr_t)batch.ptr;
     job->batch_bytes = (uint32_t)batch.len;
-    cut_number(job->batch,
-               &(struct cut_producer){.id = job->request.producer_id,
-                                      .epoch = job->request.producer_epoch,
-                                      .sequence = job->request.base_sequence});
+    cut_number(job->batch, &(struct cut_producer){
+                               .id = job->request.producer_id,
+                               .epoch = job->request.producer_epoch,
+                               .sequence = job->request.base_sequence,
+                               .is_transactional = job->request.serial != 0});
     return ERR_NONE;
 }
 

@@ -56,11 +56,12 @@ static void join_sender_unshare(struct join_sender *sender)
     }
 }
 
-/* The error for the producer. */
+/* The error for the producer. A limit keeps its own code, because a lane takes
+ * INVALID_TXN_STATE for the end of the transaction. */
 static enum err join_call_translate(enum err err)
 {
     if (err == ERR_NONE || err == ERR_INVALID_PRODUCER_ID_MAPPING ||
-        err == ERR_INVALID_PRODUCER_EPOCH) {
+        err == ERR_INVALID_PRODUCER_EPOCH || err == ERR_POLICY_VIOLATION) {
         return err;
     }
     if (err == ERR_PRODUCER_FENCED) {

@@ -43,11 +43,29 @@ static void read_as_memo(struct str bytes)
     arena_reset(&arena);
 }
 
+/* Clients with an odd id are in their first transaction. */
+static int64_t open_serial(const void *arg, int64_t producer_id)
+{
+    (void)arg;
+    return producer_id % 2;
+}
+
+static void close_gates(struct lane *lane)
+{
+    struct lane_effects effects = {0};
+
+    for (int64_t id = 1; id < 16; id += 2) {
+        lane_gate_closed(lane, id, 1, 0, &effects);
+    }
+    must(effects.count == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct lane_options options = LANE_OPTIONS;
     struct lane *lane = lane_open(&options);
 
+    lane_seed_gates(lane, &(struct lane_gates){.open_serial = open_serial});
     while (bytes >= 2) {
         size_t len = MIN((size_t)bytes_get_u16(data), bytes - 2);
         struct str entry = str_sub(data + 2, len);
@@ -59,6 +77,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
         bytes -= 2 + len;
     }
     lane_seeded(lane, 1);
+    lane_check(lane);
+    close_gates(lane);
     lane_check(lane);
     lane_close(lane);
     return 0;

@@ -153,7 +153,7 @@ static void verdicts_name_plugin_line_and_reason(void **state)
     assert_int_equal(f.members[1].tally.failures, 0);
     assert_int_equal(f.members[2].tally.records, 2);
     f.options.attributes = BATCH_TRANSACTIONAL;
-    assert_string_equal(produce("a drop"), "A! drop:reject");
+    assert_string_equal(produce("a drop"), "A! drop:drop");
 }
 
 static void an_unchanged_batch_is_not_copied(void **state)

@@ -223,14 +223,18 @@ static void a_part_gets_its_number_when_it_is_sent(void **state)
     build(f, 10, CODEC_NONE);
     assert_int_equal(cut_parts(&f->source, &part, 1, &f->arena, &out),
                      ERR_NONE);
-    cut_number((uint8_t *)(uintptr_t)out.ptr,
-               &(struct cut_producer){.id = 99, .epoch = 3, .sequence = 12});
+    cut_number(
+        (uint8_t *)(uintptr_t)out.ptr,
+        &(struct cut_producer){
+            .id = 99, .epoch = 3, .sequence = 12, .is_transactional = true});
     assert_int_equal(batch_parse(out.ptr, out.len, &header), ERR_NONE);
+    assert_int_equal(header.attributes, BATCH_TRANSACTIONAL);
     assert_int_equal(header.producer_id, 99);
     assert_int_equal(header.producer_epoch, 3);
     assert_int_equal(header.base_sequence, 12);
     cut_number((uint8_t *)(uintptr_t)out.ptr, &(struct cut_producer){.id = -1});
     assert_int_equal(batch_parse(out.ptr, out.len, &header), ERR_NONE);
+    assert_int_equal(header.attributes, 0);
     assert_int_equal(header.producer_id, -1);
     assert_int_equal(header.producer_epoch, -1);
     assert_int_equal(header.base_sequence, -1);

@@ -8,19 +8,25 @@
  *                             before the first event; the partition is 0
  *   arrive r [id=7] [epoch=0] [seq=0] [n=1] [early]   r names the request
  *            [wary]           it follows a refusal
+ *            [txn=1]          the serial of its open gate
+ *            [kip890]         each transaction has its own epoch
+ *            [late]           it may be a late retry
+ *   closed id=7 txn=1 [epoch=0]           that gate closes; the markers' epoch
  *   stays r    rejected r     what the plugin says, or:
  *   split r 1:0-2 2:3,5 x:4   records of each home; x: of another topic
  *   hopeless r                a retry can never be cut
  *   written r at=10    stored r at=10    failed r     a whole batch
  *   journaled N        unjournaled N                  a write of the journal
  *   sent r I stored    part I; also: written refused busy deleted
+ *                             ended lost
  *   probed 1 id=7 [epoch=0] last=4        a home's last committed part; or:
  *   probed 1 id=7 unknown [since=MS]      also: busy unsupported deleted
  *   ready 1                   a home that was busy
  *   leave r    tick    abandon
  *   after MS                  time passes
- *   restart                   the lane is gone; its journal has what was
- *                             journaled. Then what its log knows:
+ *   restart [id=7 txn=1]      the lane is gone; its journal has what was
+ *                             journaled, and this gate is open. Then what its
+ *                             log knows; open=N: a transaction is open at N
  *   log id=7 [epoch=0] seq=0 n=3 at=0 [seen=MS]   a whole batch
  *   log part=7 [epoch=0] seq=0 n=3        a part that the lane sent itself
  *   seeded
@@ -64,6 +70,8 @@ struct transcript {
     struct str writes[TRANSCRIPT_WRITES];  /* not there yet, by number */
     int journal_count;
     int journal_start;
+    int64_t open_id; /* of the gate that is open at a restart */
+    int64_t open_serial;
     int64_t now_ms;
     char text[TRANSCRIPT_BYTES];
     size_t len;
@@ -139,12 +147,16 @@ static void transcript_journal(struct transcript *t,
 
     must(effect->write < TRANSCRIPT_WRITES);
     must(receipt_decode(effect->value, &arena, &entry, NULL) == ERR_NONE);
+    mem_free((void *)(uintptr_t)t->writes[effect->write].ptr);
     t->writes[effect->write] = str_sub(
         mem_dup(effect->value.ptr, effect->value.len), effect->value.len);
     transcript_say(t, "    journal %d: ", (int)effect->write);
     if (entry.kind == RECEIPT_BATCH) {
         transcript_say(t, "receipt of %d for %d", (int)entry.batch.producer_id,
                        entry.batch.base_sequence);
+        if (entry.batch.serial != 0) {
+            transcript_say(t, " txn=%d", (int)entry.batch.serial);
+        }
         for (int32_t i = 0; i < entry.batch.parts_count; i++) {
             const struct receipt_part *part = &entry.batch.parts[i];
 
@@ -245,6 +257,9 @@ static void transcript_arrive(struct transcript *t, const char *line)
         .producer_epoch = (int16_t)transcript_number(line, "epoch", 0),
         .base_sequence = (int32_t)transcript_number(line, "seq", 0),
         .count = (int32_t)transcript_number(line, "n", 1),
+        .serial = transcript_number(line, "txn", 0),
+        .may_retry_late = strstr(line, " late") != NULL,
+        .begins_at_zero = strstr(line, " kip890") != NULL,
         .bytes = 100,
         .follows_refusal = strstr(line, " wary") != NULL,
         .answer_written = strstr(line, " early") != NULL};
@@ -282,8 +297,8 @@ static void transcript_split(struct transcript *t, const char *line)
 
 static void transcript_sent(struct transcript *t, const char *line)
 {
-    static const char *const results[] = {"written", "stored", "refused",
-                                          "busy", "deleted"};
+    static const char *const results[] = {
+        "written", "stored", "refused", "busy", "deleted", "ended", "lost"};
     char word[32];
     int result = 0;
     int32_t index;
@@ -346,10 +361,20 @@ static void transcript_wrote(struct transcript *t, const char *line, char verb)
     lane_wrote(t->lane, transcript_request(t, line), &wrote, &t->effects);
 }
 
-static void transcript_restart(struct transcript *t)
+static int64_t transcript_open_serial(const void *arg, int64_t producer_id)
+{
+    const struct transcript *t = arg;
+
+    return producer_id == t->open_id ? t->open_serial : 0;
+}
+
+static void transcript_restart(struct transcript *t, const char *line)
 {
     lane_close(t->lane);
     t->lane = lane_open(&t->options);
+    t->open_id = transcript_number(line, "id", -1);
+    t->open_serial = transcript_number(line, "txn", 0);
+    lane_seed_gates(t->lane, &(struct lane_gates){transcript_open_serial, t});
     for (int i = t->journal_start; i < t->journal_count; i++) {
         must(lane_seed_journal(t->lane, t->journal[i], NULL) == ERR_NONE);
     }
@@ -365,6 +390,7 @@ static void transcript_log(struct transcript *t, const char *line)
             part >= 0 ? lane_id_of(0, part) : transcript_number(line, "id", 0),
         .epoch = (int16_t)transcript_number(line, "epoch", 0),
         .seen_ms = transcript_number(line, "seen", t->now_ms),
+        .txn_first_offset = transcript_number(line, "open", -1),
         .count = 1,
         .batches = {{.last_sequence =
                          (int32_t)transcript_number(line, "seq", 0) + count - 1,
@@ -430,6 +456,11 @@ static void transcript_event(struct transcript *t, const char *line)
                         &t->effects);
     } else if (strcmp(verb, "leave") == 0) {
         lane_leave(t->lane, transcript_request(t, line), &t->effects);
+    } else if (strcmp(verb, "closed") == 0) {
+        lane_gate_closed(t->lane, transcript_number(line, "id", 0),
+                         transcript_number(line, "txn", 0),
+                         (int16_t)transcript_number(line, "epoch", 0),
+                         &t->effects);
     } else if (strcmp(verb, "tick") == 0) {
         lane_tick(t->lane, t->now_ms, &t->effects);
     } else if (strcmp(verb, "abandon") == 0) {
@@ -437,7 +468,7 @@ static void transcript_event(struct transcript *t, const char *line)
     } else if (strcmp(verb, "after") == 0) {
         t->now_ms += atoi(word);
     } else if (strcmp(verb, "restart") == 0) {
-        transcript_restart(t);
+        transcript_restart(t, line);
     } else if (strcmp(verb, "log") == 0) {
         transcript_log(t, line);
     } else {

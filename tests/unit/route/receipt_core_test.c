@@ -101,12 +101,13 @@ static void assert_entry(const struct receipt_entry *entry, const char *bytes,
 static void a_receipt_has_bytes_and_a_text(void **state)
 {
     (void)state;
-    assert_entry(&(struct receipt_entry){.kind = RECEIPT_BATCH, .batch = batch},
-                 "0100" BATCH_BYTES,
-                 "receipt: producer 7 epoch 2 sequence 10, 6 records, plugin "
-                 "attached at log index 5; partition 3 gets 1-2 as epoch 1 "
-                 "sequence 40; partition 0 of topic AQIDBAAAAAAAAAAAAAAAAA gets "
-                 "0,4 as epoch 1 sequence 0; 2 dropped");
+    assert_entry(
+        &(struct receipt_entry){.kind = RECEIPT_BATCH, .batch = batch},
+        "0100" BATCH_BYTES,
+        "receipt: producer 7 epoch 2 sequence 10, 6 records, plugin "
+        "attached at log index 5; partition 3 gets 1-2 as epoch 1 "
+        "sequence 40; partition 0 of topic AQIDBAAAAAAAAAAAAAAAAA gets "
+        "0,4 as epoch 1 sequence 0; 2 dropped");
 }
 
 static void only_a_receipt_with_a_memo_has_version_1(void **state)
@@ -209,6 +210,39 @@ static void assert_refused(struct str bytes, enum err err, const char *text)
     arena_reset(&arena);
 }
 
+static void only_a_receipt_of_a_transaction_has_version_3(void **state)
+{
+    struct receipt_entry entry = {.kind = RECEIPT_BATCH, .batch = batch};
+
+    (void)state;
+    entry.batch.serial = 9;
+    assert_entry(&entry,
+                 "0103" BATCH_BYTES "00000000" /* memo */
+                 "0000000000000000"            /* stored sequences */
+                 "0000000000000009",
+                 "receipt: producer 7 epoch 2 sequence 10, 6 records, plugin "
+                 "attached at log index 5, in transaction 9; partition 3 gets "
+                 "1-2 as epoch 1 sequence 40; partition 0 of topic "
+                 "AQIDBAAAAAAAAAAAAAAAAA gets 0,4 as epoch 1 sequence 0; 2 "
+                 "dropped");
+}
+
+static void a_note_has_only_receipts_of_its_clients_transaction(void **state)
+{
+    struct receipt_client client = clients[0];
+    const struct receipt_entry entry = {
+        .kind = RECEIPT_NOTE, .note = {.clients = &client, .clients_count = 1}};
+    struct arena arena = {0};
+    struct str bytes;
+
+    (void)state;
+    client.serial = 9;
+    assert_int_equal(receipt_encode(&entry, &arena, &bytes), ERR_NONE);
+    assert_refused(bytes, ERR_MALFORMED,
+                   "an entry of the journal contradicts itself: transaction 0");
+    arena_reset(&arena);
+}
+
 static void what_is_not_an_entry_is_refused_with_a_reason(void **state)
 {
     struct receipt_entry entry = {.kind = RECEIPT_BATCH, .batch = batch};
@@ -226,9 +260,9 @@ static void what_is_not_an_entry_is_refused_with_a_reason(void **state)
                    "a receipt is cut short or too long");
     assert_refused(str_sub(copy, bytes.len + 1), ERR_MALFORMED,
                    "a receipt is cut short or too long");
-    copy[1] = 3;
+    copy[1] = 4;
     assert_refused(str_sub(copy, bytes.len), ERR_UNSUPPORTED,
-                   "this version does not know entries of kind 1 in version 3: "
+                   "this version does not know entries of kind 1 in version 4: "
                    "a newer one wrote it");
     copy[1] = 0;
     copy[0] = 4;
@@ -304,6 +338,8 @@ int main(void)
         cmocka_unit_test(a_restart_has_bytes_and_a_text),
         cmocka_unit_test(a_note_has_bytes_and_a_text),
         cmocka_unit_test(a_part_that_is_stored_keeps_no_runs),
+        cmocka_unit_test(only_a_receipt_of_a_transaction_has_version_3),
+        cmocka_unit_test(a_note_has_only_receipts_of_its_clients_transaction),
         cmocka_unit_test(what_is_not_an_entry_is_refused_with_a_reason),
         cmocka_unit_test(an_entry_that_contradicts_itself_is_refused),
         cmocka_unit_test(ids_of_lanes_are_above_those_of_clients),

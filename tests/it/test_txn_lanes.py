@@ -1,0 +1,213 @@
+"""Transactions through partitioners and serializers, on the wire."""
+import uuid
+
+import pytest
+
+import calls
+import records
+import txn
+from serving import serving
+from sifting import stored_batches
+from txn import protocols
+from txn_lanes import HOMES, PLUGINS, SETTINGS, committed, mixed, placed
+
+pytestmark = pytest.mark.ours
+
+LANE_ID_SHIFT = 42
+POLICY_VIOLATION = 44
+
+
+class Shop:
+    """The broker, and the declared topics of all tests."""
+
+    def __init__(self, served):
+        self.served, self.topics = served, {}
+
+    def declare(self, topic, settings=SETTINGS):
+        self.topics[topic] = settings
+        self.served.config("topics = { %s }" % ", ".join(
+            f"{name} = {{ {text} }}" for name, text in self.topics.items()))
+        self.served.run("apply", "--yes")
+        return topic
+
+    def committed(self, topic):
+        with self.served.connect() as raw:
+            return committed(lambda *_: raw, topic)
+
+    def kill(self, *producers):
+        self.served.broker.kill()
+        self.served.broker.restart()
+        for one in producers:
+            one.close()
+
+
+@pytest.fixture(scope="module")
+def shop(tmp_path_factory):
+    with serving(tmp_path_factory.mktemp("txn-lanes"), PLUGINS,
+                 **{"limits.transaction_partitions": 6}) as served:
+        yield Shop(served)
+
+
+@pytest.fixture
+def topic(shop):
+    return shop.declare("t" + uuid.uuid4().hex[:8])
+
+
+@pytest.fixture
+def producer(shop):
+    made = []
+
+    def make(name=None, **options):
+        made.append(txn.Producer(shop.served.broker.bootstrap,
+                                 name or uuid.uuid4().hex, **options))
+        return made[-1].init()
+
+    yield make
+    for one in made:
+        one.close()
+
+
+def repeat(p, topic, data):
+    """The error of a batch that is sent once more."""
+    return p.settled(lambda: p.produce_batch(topic, data)["ErrorCode"])
+
+
+@protocols
+def test_an_abort_hides_and_a_commit_shows_once(shop, topic, producer, new):
+    p, shown = producer(new=new), []
+    for n, commits in enumerate((False, True, True, False, False, True)):
+        batches = [(0, mixed(n)), (0, [b"keep 0 whole", b"change 0 whole"]),
+                   (0, [b"drop 0 all"]), (0, mixed(-n)),
+                   (2, [b"keep 1 from-two"]), (1, [b"keep 1 whole"])]
+        for lane, values in batches:
+            p.send(topic, *values, partition=lane)
+        assert shop.committed(topic) == placed(shown)
+        if commits:
+            shown += [value for _, values in batches for value in values]
+        (p.commit() if commits else p.abort()).await_markers()
+        assert shop.committed(topic) == placed(shown)
+
+
+def test_a_home_gets_a_marker_for_each_lane(shop, topic, producer):
+    p = producer().init()
+    for _ in range(2):
+        for lane in range(HOMES):
+            p.send(topic, b"keep 1 a", partition=lane)
+        p.commit().await_markers()
+    with shop.served.connect() as raw:
+        batches = stored_batches(raw, topic, 1)
+    ids = [p.id | 1 << LANE_ID_SHIFT, p.id, p.id | 3 << LANE_ID_SHIFT]
+    assert [(b.producer_id, txn.marker(b)) for b in batches] == 2 * [
+        (one, kind) for kind in (None, "commit") for one in ids]
+    assert all(b.attributes & records.TRANSACTIONAL for b in batches)
+    assert {b.producer_epoch for b in batches} == {p.epoch} != {0}
+    assert [b.sequence for b in batches if not txn.marker(b)] == [
+        0, 0, 0, 0, 1, 0]
+
+
+def test_a_retry_is_a_duplicate_only_in_its_transaction(shop, topic, producer):
+    p = producer()
+    data = p.batch(topic, *mixed("a"))
+    p.send(topic, *mixed("a"))
+    assert repeat(p, topic, data) == 0
+    p.commit()
+    assert repeat(p, topic, data) == txn.INVALID_TXN_STATE
+    p.succeed(p.add_partitions, (topic, 0))
+    assert repeat(p, topic, data) == txn.OUT_OF_ORDER_SEQUENCE_NUMBER
+    p.send(topic, b"drop 0 all").commit().await_markers()
+    assert shop.committed(topic) == placed(mixed("a"))
+
+
+def test_earlier_parts_of_the_same_id_are_not_duplicates(shop, topic, producer):
+    p = producer()
+    data = p.batch(topic, *mixed("a"), attributes=0)
+    assert p.produce_batch(topic, data, TransactionalId=None)["ErrorCode"] == 0
+    p.sequences[topic, 0] += len(mixed("a"))
+    p.send(topic, *mixed("b")).commit().await_markers()
+    assert shop.committed(topic) == placed(mixed("a") + mixed("b"))
+
+
+@protocols
+def test_a_rejected_or_fenced_batch_writes_nothing(shop, topic, producer, new):
+    p = producer(new=new).send(topic, *mixed("a"))
+    assert p.produce(topic, b"keep 1 b", b"bad 1 b") == txn.INVALID_RECORD
+    p.abort().send(topic, *mixed("c"))
+    successor = producer(p.transactional_id, new=new)
+    assert p.produce(topic, *mixed("d")) == txn.INVALID_PRODUCER_EPOCH
+    successor.send(topic, *mixed("e")).commit().await_markers()
+    assert shop.committed(topic) == placed(mixed("e"))
+
+
+@protocols
+def test_a_transaction_goes_on_after_a_kill(shop, topic, producer, new):
+    p = producer(new=new)
+    p.send(topic, *mixed("a")).send(topic, b"keep 0 a").abort().await_markers()
+    shop.kill(p)
+    sent = []
+    for values in (mixed("b"), [b"keep 0 b"]):
+        sent.append(p.batch(topic, *values))
+        p.send(topic, *values)
+    shop.kill(p)
+    p.send(topic, *mixed("c"))
+    assert [repeat(p, topic, data) for data in sent] == [0, 0]
+    p.commit().await_markers()
+    assert shop.committed(topic) == placed(
+        [*mixed("b"), b"keep 0 b", *mixed("c")])
+
+
+@pytest.mark.parametrize("commits", [False, True])
+def test_plugins_change_in_a_transaction(shop, producer, commits):
+    topic = shop.declare(f"changing{commits}", "partitions = 3")
+    p = producer()
+    steps = [
+        (None, [b"keep 1 plain"]),
+        (SETTINGS, mixed("attached")),
+        (SETTINGS.replace('"obey"', '{ "obey", on_error = "dead_letter" }'),
+         [b"bad 1 replaced", b"keep 2 replaced"]),
+        ('partitions = 3, serializers = { "msgpack" }',
+         [b'"coded"']),
+        ("partitions = 3", [b"keep 1 detached"])]
+    sent = []
+    for settings, values in steps:
+        if settings:
+            shop.declare(topic, settings)
+        assert not any(repeat(p, topic, data) for data in sent)
+        sent.append(p.batch(topic, *values))
+        p.send(topic, *values)
+    (p.commit() if commits else p.abort()).await_markers()
+    assert shop.committed(topic) == ([
+        [b"keep 1 plain", b"keep 0 attached", b'"coded"', b"keep 1 detached"],
+        [b"keep 1 attached", b"CHANGE 1 ATTACHED"],
+        [b"keep 2 attached", b"keep 2 replaced"],
+        [b"dead 1 attached", b"bad 1 replaced"]] if commits else placed([]))
+
+
+def test_an_abort_overtakes_batches_at_the_plugin(shop, topic, producer):
+    p = producer().send(topic, *mixed("a"))
+    with shop.served.connect() as raw:
+        frames, values = [], 1000 * mixed("b")
+        for _ in range(4):
+            frames.append(raw.frame(
+                "Produce", 9, TransactionalId=p.transactional_id,
+                **calls.to_produce(topic, p.batch(topic, *values))))
+            p.sequences[topic, 0] += len(values)
+        raw.socket.sendall(b"".join(frames))
+        p.abort()
+        errors = [raw.receive("Produce", 9, raw.correlation - n)["Responses"][
+            0]["PartitionResponses"][0]["ErrorCode"] for n in (3, 2, 1, 0)]
+    assert set(errors) <= {0, txn.INVALID_TXN_STATE}
+    p.init().send(topic, *mixed("c")).commit().await_markers()
+    assert shop.committed(topic) == placed(mixed("c"))
+
+
+def test_a_home_counts_towards_the_limit_of_partitions(shop, topic, producer):
+    other = shop.declare("six", "partitions = 6")
+    p = producer()
+    p.succeed(p.add_partitions, (topic, 0), *((other, n) for n in range(5)))
+    part = p.produce_batch(topic, p.batch(topic, b"keep 0 a", b"keep 1 a"))
+    assert part["ErrorCode"] == POLICY_VIOLATION
+    assert part["ErrorMessage"] == (
+        f"partition 1 of {topic} cannot take records of this transaction "
+        "(limits.transaction_partitions is reached): abort the transaction")
+    p.abort().init().send(topic, *mixed("b")).commit().await_markers()
+    assert shop.committed(topic) == placed(mixed("b"))
