@@ -790,9 +790,11 @@ static void a_batch_too_large_for_a_link_is_refused(void **state)
 {
     struct partition p;
     struct one_append a = {.partition = &p};
+    uint8_t header[BATCH_HEADER_BYTES] = {0}; /* only this much is read */
 
     partition_open(&p, 1, true);
     a.append = (struct replica_append){.replica = p.replica,
+                                       .batch = header,
                                        .bytes = (120 << 20) + 1,
                                        .acks = 1,
                                        .done = append_done};
