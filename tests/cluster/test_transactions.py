@@ -11,6 +11,7 @@ import records
 import txn
 from cluster import RETRIABLE, Cluster, until
 from placing import create_on, moves, reassign
+from test_membership import commit_until_the_log_is_cut
 
 BOTH_COPIES = {"min.insync.replicas": 2}
 
@@ -149,14 +150,13 @@ def test_a_broker_fails_in_each_phase(three, victim, fault, phase, new, commit):
           follower.on_disk(topic) == controller.on_disk(topic))
 
 
-@txn.protocols
+@pytest.mark.parametrize("new", [
+    True, pytest.param(False, marks=pytest.mark.slow)])
 def test_one_request_writes_to_100_partitions(three, new):
-    topic = "wide"
-    if not three.partition(topic):
-        three.create(topic, 100, factor=1)
+    topic = three.create(uuid.uuid4().hex, 100, factor=1)
+    three.wait_in_sync(topic)
     led = {n: [p["PartitionIndex"] for p in n.metadata(topic)["Topics"][0][
         "Partitions"] if p["LeaderId"] == n.id] for n in three}
-    before = [committed(three, topic, i) for i in range(100)]
     with Producer(three, new=new) as p:
         for value in b"aborted", b"committed":
             if not new:
@@ -168,9 +168,11 @@ def test_one_request_writes_to_100_partitions(three, new):
             p.end(value == b"committed")
         p.await_markers()
     for node, indexes in led.items():
-        for i in indexes:
-            assert committed(three, topic, i) == [*before[i], b"committed"]
-            assert markers(node, topic, i)[-2:] == ["abort", "commit"]
+        with node.connect() as connection:
+            for i in indexes:
+                assert txn.read(connection, topic, i) == [b"committed"]
+                assert markers(node, topic, i) == ["abort", "commit"]
+    calls.delete(three[1], topic)
 
 
 def produce_to_all(p, node, topic, indexes, value):
@@ -249,7 +251,11 @@ def test_a_batch_is_refused_while_no_controller_answers(three):
 
 
 @pytest.mark.slow
-def test_a_snapshot_brings_the_decision_to_a_leader(three):
+def test_a_snapshot_brings_the_decision_to_a_leader(new_cluster):
+    three = new_cluster()
+    for node in three:  # a small volume keeps few old entries
+        node.spawn(FULL_FOLDER=node.disk, FULL_BYTES=200 << 20)
+    three.wait_brokers()
     late = three.others(three.controller())[0]
     decided, still_open = create(three, [late]), create(three, [late])
     with Producer(three) as p, Producer(three) as other:
@@ -258,12 +264,7 @@ def test_a_snapshot_brings_the_decision_to_a_leader(three):
         three.wait_brokers()
         p.commit()
         other.succeed(other.add_partitions, (still_open, 0))
-        megabyte = [{"Name": decided, "Partitions": [
-            {"PartitionIndex": 0, "CommittedMetadata": "x" * 4000}] * 260}]
-        for _ in range(100):  # the quorum keeps 64 MiB below a checkpoint
-            until("a commit", lambda: three.controller().call(
-                "OffsetCommit", 7, GroupId="g", Topics=megabyte)[
-                    "Topics"][0]["Partitions"][0]["ErrorCode"] == 0)
+        commit_until_the_log_is_cut(three, three.create("other", 12))
         late.resume()
         late.wait_says("installed a snapshot")
         p.await_markers()
