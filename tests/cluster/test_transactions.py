@@ -170,7 +170,10 @@ def test_one_request_writes_to_100_partitions(three, new):
     for node, indexes in led.items():
         with node.connect() as connection:
             for i in indexes:
-                assert txn.read(connection, topic, i) == [b"committed"]
+                part = until("an answer", lambda i=i, c=connection: (
+                    found := txn.fetch(c, topic, partition=i))[
+                        "ErrorCode"] not in RETRIABLE and found)
+                assert [v for _, _, v in txn.visible(part)] == [b"committed"]
                 assert markers(node, topic, i) == ["abort", "commit"]
     calls.delete(three[1], topic)
 
