@@ -20,7 +20,11 @@ CONFIG = """security = { acls = {
   { principal = "User:shop", topic = "private", allow = { "write" } },
   { principal = "User:*", topic = "open-*", allow = { "write", "read" } },
   { principal = "User:*", group = "open-*", allow = { "read" } },
-} }"""
+} }
+topics = {
+  ["open-lane-False"] = { partitions = 1, partitioner = "murmur2" },
+  ["open-lane-True"] = { partitions = 1, partitioner = "murmur2" },
+}"""
 
 
 @pytest.fixture(scope="module")
@@ -59,8 +63,14 @@ def producer(site):
 
 
 @protocols
+@pytest.mark.parametrize("has_plugin", [False, True])
 def test_a_producer_id_gives_no_access_to_its_transaction(
-        new, boss, topic, producer):
+        has_plugin, new, boss, topic, producer):
+    if has_plugin:
+        topic = f"open-lane-{new}"
+        txn.until(lambda: boss.call("Metadata", 9, Topics=[{"Name": topic}],
+                                    AllowAutoTopicCreation=False)[
+            "Topics"][0]["ErrorCode"] == 0)
     shop = producer("shop", topic, new=new).send(topic, b"a")
     rival = producer("rival", topic, new=new).send(topic, b"x")
     own = rival.transactional_id, rival.id, rival.epoch
