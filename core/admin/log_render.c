@@ -154,13 +154,9 @@ static void log_render_read(struct admin_call *call, const struct topic *topic)
     job->call = call;
     job->render.partition = (int32_t)index;
     err = log_read_stable(replica_log(replica), offset, (uint32_t)bytes, true,
-                          &job->range);
+                          &job->range, &job->render.aborted);
     if (!err && job->range.bytes > 0) {
-        err = log_find_aborted(replica_log(replica), offset,
-                               job->range.end_offset, &job->render.aborted);
         aborted_set_sort(&job->render.aborted);
-    }
-    if (!err && job->range.bytes > 0) {
         log_render_start(job, topic->name);
         return;
     }

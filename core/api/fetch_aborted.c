@@ -8,7 +8,6 @@
 #include "api/fetch_private.h"
 
 #include "aborts/aborted_set_core.h"
-#include "log/log_txn.h"
 
 enum { FETCH_WINDOW_BYTES = 4096 };
 
@@ -87,17 +86,16 @@ static enum err fetch_aborted_walk(struct fetch_item *item, bool *is_listed)
     return ERR_NONE;
 }
 
-enum err fetch_aborted_find(struct fetch_item *item, struct log *log)
+enum err fetch_aborted_order(struct fetch_item *item)
 {
     struct arena *arena = item->fetch->r->arena;
     struct aborted_list *aborted = &item->aborted;
     bool *is_listed;
-    enum err err = log_find_aborted(log, item->wish->fetch_offset,
-                                    item->range.end_offset, aborted);
+    enum err err;
 
     item->listed_count = 0;
-    if (err || aborted->count == 0) {
-        return err == ERR_LIMIT ? ERR_DISK : err;
+    if (aborted->count == 0) {
+        return ERR_NONE;
     }
     aborted_set_sort(aborted);
     item->listed = arena_array(arena, aborted->count, sizeof(*item->listed));

@@ -92,9 +92,9 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit);
 uint32_t fetch_limit(const struct fetch *f, int32_t bytes);
 /* Takes the last stable offset and the high watermark from the replica. */
 void fetch_note_ends(struct fetch_item *item);
-/* Fills `aborted` and `listed` for the item's range. The caller frees
- * `aborted`, also after an error. Errors: ERR_DAMAGED, ERR_DISK. */
-MUST_USE enum err fetch_aborted_find(struct fetch_item *item, struct log *log);
+/* Sorts `aborted`, and fills `listed` for the item's range.
+ * Errors: ERR_DAMAGED, ERR_DISK. */
+MUST_USE enum err fetch_aborted_order(struct fetch_item *item);
 /* The step "read". */
 enum flow_verdict fetch_read(struct flow *flow);
 

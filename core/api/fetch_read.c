@@ -164,9 +164,10 @@ static enum err fetch_read_log(struct fetch_item *item, bool is_first)
     if (!fetch_is_committed(item->fetch)) {
         return log_read(log, offset, room, is_first, &item->range);
     }
-    err = log_read_stable(log, offset, room, is_first, &item->range);
-    if (!err && item->range.bytes > 0) {
-        err = fetch_aborted_find(item, log);
+    err = log_read_stable(log, offset, room, is_first, &item->range,
+                          &item->aborted);
+    if (!err) {
+        err = fetch_aborted_order(item);
     }
     if (err) {
         fetch_read_drop(item);

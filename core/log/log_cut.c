@@ -37,6 +37,7 @@ static enum err log_cut_done(struct log *log, struct view_mark mark,
     log_set_end(log, mark.offset);
     log->next_offset = mark.offset;
     log->must_roll = false;
+    log_aborts_toggle(log);
     log_publish(log);
     log_damage_trim(log);
     flush_cut(&log->flush, mark);
@@ -46,6 +47,7 @@ static enum err log_cut_done(struct log *log, struct view_mark mark,
     point_lock_files(&log->flush.point);
     err = log_replay(log, &read_bytes, why);
     log_show_stable(log, true);
+    log_aborts_toggle(log);
     (void)log_cut_epochs(log, 0, mark.offset);
     err = err ? err : log_save_epochs(log, why);
     point_unlock_files(&log->flush.point);

@@ -104,6 +104,7 @@ struct open_txns;
 struct log_txn_state {
     _Atomic int64_t aborts_end;  /* no abort has its marker here or above */
     _Atomic int64_t markers_end; /* nor has any transaction */
+    _Atomic uint32_t changes;    /* see log_aborts_toggle() */
     _Atomic bool is_rebuilding;  /* the mail or the job pins the log */
     bool has_failed;             /* the last rebuild has, and that was logged */
     struct mail mail;
@@ -329,6 +330,12 @@ MUST_USE enum err log_aborts_check(struct log *log, int64_t offset,
                                    uint64_t *read_bytes, struct why *why);
 /* The replay has completed the unchecked indexes: stores them. */
 MUST_USE enum err log_aborts_settle(struct log *log, struct why *why);
+/* Before and after a replay that changes indexes which readers know. Committed
+ * reads fail in between. */
+static inline void log_aborts_toggle(struct log *log)
+{
+    (void)atomic_fetch_add(&log->txn.changes, 1);
+}
 /* Sets the ledger's proof, before the state as of offset is saved. */
 void log_aborts_prove(struct log *log, int64_t offset);
 /* Any thread. Fills the empty set with the transactions that were open at the

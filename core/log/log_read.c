@@ -500,16 +500,17 @@ static enum err log_check_range(struct log *log, const struct log_place *place,
 /* The offset behind the last whole batch of so many bytes from the place on.
  * Where the end of the segment does not tell it, the headers behind the last
  * index entry do. */
-static int64_t log_range_end(const struct log_place *place, uint64_t bytes)
+static enum err log_range_end(const struct log_place *place, uint64_t bytes,
+                              int64_t *offset)
 {
     uint64_t end = place->spot.position + bytes;
-    int64_t offset = place->high;
+    enum err err;
 
-    if (end < place->limit &&
-        segment_end_before(place->segment, end, &offset, NULL) == ERR_DISK) {
-        return place->spot.base_offset;
-    }
-    return offset;
+    *offset = place->high;
+    err = end < place->limit
+              ? segment_end_before(place->segment, end, offset, NULL)
+              : ERR_NONE;
+    return err == ERR_DAMAGED ? ERR_NONE : err; /* a piece of a batch follows */
 }
 
 /* The range that begins at the place. Takes its handle. */
@@ -519,6 +520,7 @@ static enum err log_range(struct log *log, struct log_place *place,
     uint64_t position = place->spot.position;
     struct segment_damage bad = {0};
     struct log_damage known = {.from = INT64_MAX};
+    int64_t end_offset = 0;
     enum err err;
 
     if (bytes == 0) {
@@ -531,6 +533,7 @@ static enum err log_range(struct log *log, struct log_place *place,
     if (!err) {
         err = bytes == 0 ? ERR_DAMAGED : log_check_range(log, place, &bytes);
     }
+    err = err ? err : log_range_end(place, bytes, &end_offset);
     if (err) {
         return err;
     }
@@ -538,9 +541,8 @@ static enum err log_range(struct log *log, struct log_place *place,
     *out = (struct log_range){.fd = place->handle->file->fd,
                               .position = position,
                               .bytes = (uint32_t)bytes,
-                              .end_offset = log_range_end(place, bytes),
+                              .end_offset = MIN(end_offset, known.from),
                               .pin = place->handle};
-    out->end_offset = MIN(out->end_offset, known.from);
     place->handle = NULL;
     return ERR_NONE;
 }
@@ -616,11 +618,22 @@ enum err log_read(struct log *log, int64_t offset, uint32_t max_bytes,
 }
 
 enum err log_read_stable(struct log *log, int64_t offset, uint32_t max_bytes,
-                         bool whole_first, struct log_range *out)
+                         bool whole_first, struct log_range *out,
+                         struct aborted_list *aborted)
 {
     struct log_sight sight = log_look(log, &log->view.stable);
+    enum err err =
+        log_read_in(log, &sight, offset, max_bytes, whole_first, out);
 
-    return log_read_in(log, &sight, offset, max_bytes, whole_first, out);
+    if (err || out->bytes == 0) {
+        return err;
+    }
+    err = log_search_aborted(log, sight.list, offset, out->end_offset, aborted);
+    if (err) {
+        log_range_unpin(out);
+        *out = (struct log_range){.fd = -1};
+    }
+    return log_read_err(err);
 }
 
 /* A follower that has read to the end of the active segment goes on there, if

@@ -157,6 +157,7 @@ enum err log_search_aborted(struct log *log, const struct view_list *list,
                             int64_t from, int64_t to, struct aborted_list *out)
 {
     struct abort_search search = {.from = from, .to = to, .found = out};
+    uint32_t changes = atomic_load(&log->txn.changes);
     int64_t end = atomic_load(&log->txn.aborts_end);
 
     if (from >= end || from >= to) {
@@ -175,7 +176,9 @@ enum err log_search_aborted(struct log *log, const struct view_list *list,
             return err;
         }
     }
-    return ERR_NONE;
+    return changes % 2 == 0 && changes == atomic_load(&log->txn.changes)
+               ? ERR_NONE
+               : ERR_DAMAGED;
 }
 
 enum err log_find_aborted(struct log *log, int64_t from, int64_t to,

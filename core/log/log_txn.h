@@ -31,11 +31,14 @@ void log_open_txns(const struct log *log, int64_t client_id,
  * lower, except after a truncation. */
 int64_t log_stable_end(const struct log *log);
 
-/* log_read() and log_readable_bytes() up to the last stable offset. The range
- * is exact: no batch in it begins at or above out->end_offset. */
+/* log_read() and log_readable_bytes() up to the last stable offset. It adds the
+ * range's aborted transactions to `aborted`, as log_find_aborted() does, and
+ * has its errors too. A separate search could miss some: retention or
+ * compaction may have taken them away in between. */
 MUST_USE enum err log_read_stable(struct log *log, int64_t offset,
                                   uint32_t max_bytes, bool whole_first,
-                                  struct log_range *out);
+                                  struct log_range *out,
+                                  struct aborted_list *aborted);
 uint64_t log_stable_bytes(struct log *log, int64_t offset, uint64_t limit);
 
 /* Any loop within one turn, or any thread with a pin. Adds the aborted

@@ -18,6 +18,10 @@
  *     and a repair brings that batch back, whatever interrupts it;
  *   - after a mere kill little more is read than the last second wrote.
  *
+ * Half of the seeds have transactions too (log_txns.h). Their open set, the
+ * last stable offset and the aborts of each read must be those of a plain
+ * model, also after an index of aborts was spoiled.
+ *
  * Three seeds in four use a write-ahead log; wal_world.c has more about that.
  *
  * Some logs are compacted. Then only the latest record of each key need be
@@ -31,6 +35,7 @@
 #include "log/log_private.h"
 #include "mend/log_repair.h"
 #include "redo/redo.h"
+#include "sim/txn_history.h"
 #include "wal/wal.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -92,6 +97,7 @@ static struct world {
     struct producer producers[PRODUCERS];
     int64_t ids[OFFSETS_MAX]; /* by offset, of what was flushed; 0: none */
     int64_t flushed;          /* the highest flushed end that we believe in */
+    int64_t decided;          /* the highest visible end */
     int64_t next_id;
     uint64_t written_bytes; /* since the last whole second but one */
     uint64_t bytes_at[2];
@@ -101,12 +107,16 @@ static struct world {
     int starts;
     bool loud;
     bool full; /* the disk is */
+    bool was_full;
+    bool was_restarted; /* a truncation has emptied the log */
     bool used; /* the log was written to since it was opened */
     bool closed;
     struct str rotten; /* a good copy of the damaged batch; null: none */
     struct log_repair repair;
     bool repairs; /* it has not ended */
 } w;
+
+static struct txn_history history;
 
 __attribute__((noreturn)) static void wrong(const char *format, ...)
     PRINTF_LIKE(1, 2);
@@ -233,7 +243,7 @@ static void found_batch(const struct batch_header *h, struct str payload)
     if (record_iter_finish(&iter)) {
         wrong("the records at %lld cannot be read", (long long)h->base_offset);
     }
-    if (h->producer_id > 0) {
+    if (h->producer_id > 0 && h->producer_id <= PRODUCERS) {
         int32_t *last = &last_sequence[h->producer_id - 1];
 
         bool is_first = *last < 0;
@@ -286,6 +296,8 @@ static void check_keys(int64_t start)
     }
 }
 
+static void check_txns(void);
+
 static void check_all(void)
 {
     int64_t start = log_start_offset(w.log);
@@ -295,6 +307,7 @@ static void check_all(void)
         last_sequence[i] = -1;
     }
     walk(start, found_batch);
+    check_txns();
     if (w.config.compact) {
         check_keys(MIN(start, w.flushed));
         return;
@@ -335,6 +348,7 @@ static struct sending *make(int32_t count, int64_t id, int64_t producer_id,
     static char value[2000];
     struct str out;
 
+    txn_history_cut(&history, log_next_offset(w.log));
     if (producer_id > 0) {
         options.producer_id = producer_id;
         options.producer_epoch = 0;
@@ -342,9 +356,10 @@ static struct sending *make(int32_t count, int64_t id, int64_t producer_id,
     }
     batch_builder_init(&builder, &arena, &options, 256);
     for (int32_t i = 0; i < count; i++) {
-        struct batch_record record = {.timestamp = id,
-                                      .key = str_sub(&keys[key_of(id)], 1),
-                                      .value = str_sub(value, below(700))};
+        struct batch_record record = {
+            .timestamp = id,
+            .key = str_sub(id == 0 ? "t" : &keys[key_of(id)], 1),
+            .value = str_sub(value, below(700))};
 
         record.value = is_tombstone(id) ? STR_NULL : record.value;
         batch_builder_add(&builder, &record);
@@ -422,6 +437,13 @@ static void done(struct log_append *append, enum err err)
     w.written_bytes += append->bytes;
 }
 
+#include "sim/log_txns.h"
+
+static bool has_txns(void)
+{
+    return w.seed / 4 % 2 == 0;
+}
+
 /* Takes note of what has been flushed. */
 static void acknowledge(void)
 {
@@ -497,7 +519,9 @@ static void hear(void)
 
 static void do_send(void *arg)
 {
-    (void)arg;
+    if (has_txns() && chance(60)) {
+        do_send_txns(arg);
+    }
     hear();
     for (int n = (int)below(6); n >= 0; n--) {
         int i = (int)below(PRODUCERS + 1);
@@ -577,6 +601,10 @@ static void do_truncate(void *arg)
         wrong("no epoch goes on");
     }
     to = log_end_offset(w.log);
+    w.decided = MIN(w.decided, to);
+    w.was_restarted = w.was_restarted || to == log_start_offset(w.log);
+    txn_history_cut(&history, to);
+    txn_forget_with_log();
     for (int64_t o = to; o < w.flushed; o++) {
         w.ids[o] = 0;
     }
@@ -811,6 +839,8 @@ static void start(bool clean, bool killed)
               (unsigned long long)report.scanned_bytes,
               (unsigned long long)(w.bytes_at[1] + w.written_bytes));
     }
+    log_set_visible_end(w.log, MIN(report.visible_end, w.decided));
+    check_txns();
     /* A log that got longer than was known to be flushed stays as it is. */
     log_set_visible_end(w.log, log_end_offset(w.log));
     check_all();
@@ -849,6 +879,13 @@ static void end_life(void)
     }
     w.log = NULL;
     send_again(INT64_MAX);
+    if (has_txns() && chance(25)) {
+        if (disk_list(simdisk_disk(w.sim), FOLDER, txn_spoil_index, NULL,
+                      NULL)) {
+            say("the folder is not on the disk yet");
+        }
+        w.used = killed = false; /* the start reads more */
+    }
     start(clean, killed);
 }
 
@@ -857,7 +894,7 @@ static void fill_up(void)
 {
     say("the disk is full");
     simdisk_limit(w.sim, simdisk_used_bytes(w.sim) + below(6000));
-    w.full = true;
+    w.full = w.was_full = true;
     for (uint64_t n = 1 + below(6); n > 0; n--) {
         simenv_run(w.simenv, do_send, NULL);
         simclock_run_for_ms(&w.clock, (int64_t)below(chance(10) ? 1500 : 20));

@@ -1,6 +1,7 @@
 /* wal_model.h - the state of wal_world.c, and what each log must contain.
  *
- * Each batch has one record, whose timestamp is a number that no other has. */
+ * Each batch has one record, whose timestamp is a number that no other has.
+ * In every other log, that number also tells its part in a transaction. */
 #ifndef SIM_WAL_MODEL_H
 #define SIM_WAL_MODEL_H
 
@@ -11,6 +12,7 @@
 #include "lib/simenv.h"
 #include "log/log.h"
 #include "sim/seeds.h"
+#include "sim/txn_history.h"
 #include "wal/wal.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -50,6 +52,7 @@ struct partition {
     int number;
     struct uuid topic_id;
     struct log_config config;
+    struct log_producers *producers; /* NULL: it has no transactions */
     struct log *log; /* NULL: closed */
     enum activity activity;
     int32_t epoch;
@@ -216,6 +219,37 @@ static void check_records(struct partition *p)
     model_cut(p, end);
     p->acked_end = p->is_half_cut ? MIN(p->acked_end, end) : end;
     p->opened_end = end;
+}
+
+/* The transactional batch or marker with this number; no producer: it is a
+ * plain batch. */
+static struct txn_event txn_of(const struct partition *p, int32_t id)
+{
+    static const enum txn_kind kinds[] = {TXN_DATA, TXN_DATA, TXN_ABORT,
+                                          TXN_DATA, TXN_COMMIT};
+    uint32_t mixed = (uint32_t)id * 2654435761U >> 8;
+
+    return (struct txn_event){
+        .producer_id = p->producers == NULL ? -1 : (int64_t)(mixed % 4) - 1,
+        .kind = kinds[mixed / 4 % ARRAY_COUNT(kinds)]};
+}
+
+/* After check_records(), with all of the log visible up to some offset. */
+static void check_txns(const struct partition *p)
+{
+    static struct txn_history history;
+
+    history.count = 0;
+    history.known_from = log_start_offset(p->log);
+    for (int64_t o = history.known_from; o < log_end_offset(p->log); o++) {
+        history.events[history.count] = txn_of(p, p->ids[o]);
+        history.events[history.count].offset = o;
+        history.count += history.events[history.count].producer_id >= 0;
+    }
+    if (p->producers != NULL &&
+        !txn_history_check(&history, p->log, p->committed_end, 1000)) {
+        wrong("%s: %s", p->folder, history.wrong);
+    }
 }
 
 static void check_recovery(struct partition *p,

@@ -15,7 +15,8 @@
  *   3. no damage and no missing write-ahead file is reported;
  *   4. a high watermark survives once it is a few seconds old;
  *   5. flushes, closes and checkpoints end, and removals even on a full disk;
- *   6. a clean stop, a replay and a long silence leave no write-ahead file.
+ *   6. a clean stop, a replay and a long silence leave no write-ahead file;
+ *   7. a start finds the open and the aborted transactions of its batches.
  *
  * Each planted bug breaks a rule of core/wal/README.md. A run that begins with
  * seed 1 fails unless it finds all of them.
@@ -144,12 +145,25 @@ static void append_one(struct partition *p)
     struct sending *sending = MEM_NEW(struct sending);
     struct batch_options options = BATCH_OPTIONS;
     struct batch_builder builder;
+    struct txn_event txn = txn_of(p, id);
+    struct control_marker marker = {
+        .type = txn.kind == TXN_ABORT ? CONTROL_ABORT : CONTROL_COMMIT,
+        .timestamp = id};
     struct arena arena = {0};
     struct str batch;
 
+    if (txn.producer_id >= 0) {
+        options.attributes = BATCH_TRANSACTIONAL;
+        options.producer_id = txn.producer_id;
+        options.producer_epoch = 0;
+        options.base_sequence = id;
+    }
     batch_builder_init(&builder, &arena, &options, 256);
     batch_builder_add(&builder, &record);
     must(batch_builder_finish(&builder, &batch) == ERR_NONE);
+    if (txn.producer_id >= 0 && txn.kind != TXN_DATA) {
+        batch = batch_control(&arena, &options, &marker);
+    }
     sending->append =
         (struct log_append){.batch = (uint8_t *)mem_dup(batch.ptr, batch.len),
                             .bytes = (uint32_t)batch.len,
@@ -288,6 +302,7 @@ static void open_log(struct partition *p, bool is_clean)
                                   .partition = p->number,
                                   .topic_id = p->topic_id,
                                   .config = p->config,
+                                  .producers = p->producers,
                                   .wal = w.wals[p->number / 3],
                                   .clean = is_clean,
                                   .failed = failed};
@@ -306,12 +321,13 @@ static void open_log(struct partition *p, bool is_clean)
     plant_in_log(p->log);
     fault_heal(&w.fault);
     check_recovery(p, &report);
-    w.fault.at = fault_at == 0 ? 0 : w.fault.calls + 1 + (uint64_t)below(40);
     p->committed_end = MAX(p->committed_end, report.start_offset);
     if (p->is_half_cut) {
         p->committed_end = report.end_offset;
     }
     log_set_visible_end(p->log, report.visible_end);
+    check_txns(p);
+    w.fault.at = fault_at == 0 ? 0 : w.fault.calls + 1 + (uint64_t)below(40);
 }
 
 static void see_name(void *arg, const char *name, bool is_folder)
@@ -639,6 +655,7 @@ static void partition_init(struct partition *p, int number)
 {
     (void)snprintf(p->folder, sizeof(p->folder), ROOT "/t-%d", number);
     p->number = number;
+    p->producers = number % 2 == 1 ? log_producers_open(INT64_MAX) : NULL;
     new_topic_id(p);
     p->config = (struct log_config){
         .segment_bytes = 1700 + below(chance(50) ? 3000 : 30000),
@@ -698,6 +715,9 @@ static void run(uint64_t seed, bool loud, int bug)
     open_files_limit(2);
     if (!open_files_reserve()) {
         wrong("a log has not returned its reserved descriptor");
+    }
+    for (int i = 0; i < w.count; i++) {
+        log_producers_close(w.partitions[i].producers);
     }
     simenv_close(w.simenv);
     simdisk_close(w.sim);

@@ -101,14 +101,12 @@ static inline const char *txn_read(struct one_log *one)
         struct log_range range = {0};
         uint8_t bytes[4096];
         struct batch_header h;
-        enum err err =
-            log_read_stable(one->log, offset, sizeof(bytes), true, &range);
+        enum err err = log_read_stable(one->log, offset, sizeof(bytes), true,
+                                       &range, &r->listed);
 
         if (!err && range.bytes > 0) {
             assert_int_equal(log_range_read(&range, bytes, NULL), ERR_NONE);
             log_range_unpin(&range);
-            err = log_find_aborted(one->log, offset, range.end_offset,
-                                   &r->listed);
         }
         if (err || range.bytes == 0) {
             r->text[r->length] = err ? '?' : '\0';
