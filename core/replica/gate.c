@@ -222,11 +222,7 @@ void gate_run(struct replica *replica)
 /* Why the gates take no event now; ERR_NONE: they do. */
 static enum err gate_refusal(const struct replica *replica)
 {
-    enum err err = replica_refusal(replica);
-
-    return err == ERR_NONE && replica->gates_epoch < 0
-               ? ERR_NOT_LEADER_OR_FOLLOWER
-               : err;
+    return replica->gates_epoch < 0 ? ERR_NOT_LEADER_OR_FOLLOWER : ERR_NONE;
 }
 
 void gate_admit(struct gate_admission *admission)
@@ -321,7 +317,8 @@ void gate_abort_orphans(struct replica *replica)
 void gate_load(struct replica *replica, int32_t leader_epoch,
                const struct gate_txn *txns, uint32_t count)
 {
-    if (!replica_leads(replica) || replica->core.leader_epoch != leader_epoch) {
+    if (!atomic_load(&replica->leads) ||
+        replica->core.leader_epoch != leader_epoch) {
         return;
     }
     if (count > 0 || replica->gates != NULL) {

@@ -31,11 +31,7 @@ static void gate_markers_finish(struct gate_markers_job *job)
 
     gates_marked(&replica->gates->core, job->client_id, job->ticket,
                  job->err == ERR_NONE ? job->end_offset : -1);
-    if (replica_leads(replica)) {
-        replica_note_write_error(replica, job->err);
-        replica_advance(replica);
-        replica_want_retention(replica);
-    }
+    replica->markers_written(replica, job->err);
     gate_run(replica);
     mem_free(job);
 }

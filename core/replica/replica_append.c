@@ -102,11 +102,21 @@ static void replica_append_woken(struct waiter *waiter)
         container_of(waiter, struct replica_append, waiter));
 }
 
-void replica_note_write_error(struct replica *replica, enum err err)
+/* A leader whose disk refuses writes lets another replica lead. */
+static void replica_note_write_error(struct replica *replica, enum err err)
 {
     if (file_err_passes(err) && replica->copy != NULL) {
         isr_core_fault(&replica->core);
         replica_advance(replica);
+    }
+}
+
+void replica_markers_written(struct replica *replica, enum err err)
+{
+    if (replica_leads(replica)) {
+        replica_note_write_error(replica, err);
+        replica_advance(replica);
+        replica_want_retention(replica);
     }
 }
 

@@ -17,8 +17,8 @@ struct replica_manager {
     struct disk_names log_names; /* the folders of partitions */
     struct wals *wals;
     struct replication *replication;
-    int32_t node_id;
     struct gate_joiner joiner; /* its function belongs to the control loop */
+    int32_t node_id;
 
     struct controller_report report;
     struct controller_replicas calls;
@@ -38,9 +38,9 @@ struct replica_manager {
     struct list openings;   /* topics with partitions left to open */
     uint32_t opening_count; /* partitions that are being opened */
     bool is_mailed;
+    bool is_retry_set;
     struct mail opening_mail; /* to this loop: open more in the next turn */
     struct env_timer retry;   /* of partitions that could not be opened */
-    bool is_retry_set;
 
     struct env_timer rescue; /* of partitions that nobody serves */
     bool began_empty;        /* this run began without metadata */

@@ -93,6 +93,8 @@ struct replica {
     struct gate_joiner *joiner;
     struct replica_gates *gates; /* NULL: it has led no transaction yet */
     int32_t gates_epoch; /* the leader epoch of the gates; -1: not loaded */
+    /* replica_markers_written(): the gates call nothing that calls them. */
+    void (*markers_written)(struct replica *replica, enum err err);
     struct replica_guest *guest;
     /* Its topic has serializers. A batch that was checked just before they were
      * attached must not be stored unencoded under a codec's leader epoch. */
@@ -136,8 +138,8 @@ enum err replica_refusal(const struct replica *replica);
 
 /* replica_append.c */
 void replica_appends_tick(struct env_timer *timer);
-/* A leader whose disk refuses writes lets another replica lead. */
-void replica_note_write_error(struct replica *replica, enum err err);
+/* The log has taken or refused the markers of a gate. */
+void replica_markers_written(struct replica *replica, enum err err);
 /* Fails the appends that are written and wait. */
 void replica_appends_fail(struct replica *replica, enum err err);
 

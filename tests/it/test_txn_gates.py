@@ -6,9 +6,9 @@ import pytest
 import calls
 import records
 import txn
-from txn import producer  # noqa: F401 (a fixture)
 from wire import Connection
 
+producer = txn.producer
 versions = pytest.mark.parametrize("version", [3, 10, 11, 12])
 
 
@@ -100,7 +100,7 @@ def test_held_batches_keep_their_order(raw, topic, create, producer):
             assert answer["Responses"][0]["PartitionResponses"][0][
                 "ErrorCode"] == 0
         wanted += values
-        txn.until(lambda: stored(raw, topic) == wanted)
+        txn.until(lambda all_=wanted: stored(raw, topic) == all_)
         p.commit().await_markers()
         wanted.append("commit")
     assert stored(raw, topic) == wanted
