@@ -483,6 +483,11 @@ static enum err repair_run_take(struct repair_run *run, struct why *why)
     }
     run->piece_at += (uint32_t)h.bytes;
     run->slice_bytes += (uint32_t)h.bytes;
+    /* Retention has passed it meanwhile. It could open a transaction whose
+     * marker is deleted. */
+    if (batch_last_offset(&h) < run->list->segments[0]->base) {
+        return ERR_NONE;
+    }
     producer_state_note(&run->producers, &h,
                         MIN(h.max_timestamp, run->wall_ms));
     return repair_run_add(run, &h, batch,
