@@ -107,11 +107,12 @@ class TransactionRun(ShortRun):
 
 @pytest.mark.parametrize("file,how,calls", [
     ("partition", "kill", "write,sync,truncate,rename"),
-    ("partition", "torn", "write"),
     ("partition", "eio", "write,sync"),
-    ("quorum", "kill", "write,sync"),
-    ("aborts", "torn", "write"),
-    ("aborts", "enospc", "write")])
+    ("aborts", "enospc", "write"),
+    *([] if FAST else [
+        ("partition", "torn", "write"),
+        ("quorum", "kill", "write,sync"),
+        ("aborts", "torn", "write")])])
 def test_each_call_of_transactions(each, file, how, calls):
     every = EVERY * 5 if FAST else EVERY
     for run, _ in each(file, how, calls, kind=TransactionRun, every=every):

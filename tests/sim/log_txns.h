@@ -83,7 +83,7 @@ static void txn_end(int64_t client_id)
 {
     struct txn_event marker = {.kind = chance(50) ? TXN_ABORT : TXN_COMMIT,
                                .count = 1};
-    bool bumps = chance(50);
+    bool bumps = chance(50) && !w.full; /* a client's epoch never goes back */
     struct open_txns open = {0};
 
     log_open_txns(w.log, client_id, &open);
@@ -160,7 +160,6 @@ static void txn_forget_with_log(void)
 
 static void check_txns(void)
 {
-    txn_forget_with_log();
     txn_history_cut(&history, log_next_offset(w.log));
     w.decided = MIN(w.decided, log_end_offset(w.log));
     if (!txn_history_check(&history, w.log, w.decided,

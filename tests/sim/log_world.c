@@ -604,7 +604,9 @@ static void do_truncate(void *arg)
     w.decided = MIN(w.decided, to);
     w.was_restarted = w.was_restarted || to == log_start_offset(w.log);
     txn_history_cut(&history, to);
-    txn_forget_with_log();
+    if (to < end) {
+        txn_forget_with_log();
+    }
     for (int64_t o = to; o < w.flushed; o++) {
         w.ids[o] = 0;
     }
@@ -814,6 +816,8 @@ static void start(bool clean, bool killed)
         log_begin_epoch(w.log, w.epoch, NULL)) {
         wrong("no epoch goes on");
     }
+    txn_history_cut(&history, report.end_offset);
+    txn_forget_with_log();
     w.repairs = false;
     if (w.rotten.ptr != NULL) {
         heal();
@@ -825,9 +829,10 @@ static void start(bool clean, bool killed)
         wrong("ends at %lld, was flushed up to %lld",
               (long long)report.end_offset, (long long)w.flushed);
     }
-    /* A stop seals what was written to; all else it leaves as it found it. */
+    /* A stop seals what was written to; all else it leaves as it found it.
+     * A full disk may have kept `segments` from vouching for old aborts. */
     if (clean && w.used && report.scanned_bytes > 0 &&
-        !(has_barrier() && log_is_tiny(w.log))) {
+        !(has_txns() && w.was_full) && !(has_barrier() && log_is_tiny(w.log))) {
         wrong("read %llu bytes after a clean stop",
               (unsigned long long)report.scanned_bytes);
     }
@@ -903,6 +908,11 @@ static void fill_up(void)
     w.full = false;
     simdisk_limit(w.sim, UINT64_MAX);
     say("it has room again");
+    if (has_txns()) {
+        /* Until a sync, a power cut may bring refused batches back. */
+        simenv_run(w.simenv, do_flush, NULL);
+        simclock_run_for_ms(&w.clock, 500);
+    }
 }
 
 /* A batch is damaged and repaired, while the log is written, trimmed or ends.

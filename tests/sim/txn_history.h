@@ -133,6 +133,24 @@ static inline bool txn_history_check_batch(struct txn_history *history,
     return true;
 }
 
+/* Whether no batch lies between the offset and the last stable one. */
+static inline bool txn_history_is_gap(struct log *log, int64_t offset)
+{
+    struct log_range range;
+    uint8_t *bytes;
+    bool is_gap;
+
+    if (log_read(log, offset, 1, true, &range) || range.bytes == 0) {
+        return false;
+    }
+    bytes = mem_alloc(range.bytes);
+    is_gap = !log_range_read(&range, bytes, NULL) &&
+             bytes_get_i64(bytes) >= log_stable_end(log);
+    log_range_unpin(&range);
+    mem_free(bytes);
+    return is_gap;
+}
+
 /* One fetch of a committed reader; moves *offset. */
 static inline bool txn_history_fetch(struct txn_history *history,
                                      struct log *log, int64_t *offset,
@@ -147,7 +165,9 @@ static inline bool txn_history_fetch(struct txn_history *history,
     bool is_right = true;
 
     err = err ? err : log_range_read(&range, bytes, NULL);
-    if (err || range.bytes == 0) {
+    if (!err && range.bytes == 0 && txn_history_is_gap(log, *offset)) {
+        *offset = log_stable_end(log);
+    } else if (err || range.bytes == 0) {
         is_right =
             TXN_WRONG(history, "cannot read committed records at %lld: %s",
                       (long long)*offset, err_name(err));
