@@ -90,6 +90,7 @@ class Client:
     cooperative: bool = False  # has a cooperative assignor
     admin: bool = True         # creates and deletes topics
     groups: bool = False       # its driver has the verb `groups`
+    transactions: bool = True  # its driver has the verb `transact`
     configs: bool = True       # its driver changes topics that live
     asks: tuple = ()           # what of a cluster its admin client can ask
     environment: tuple = ()    # (name, value) pairs for its driver
@@ -227,7 +228,7 @@ KCAT = Client("kcat", "kcat", "apt", tuple(python("new", "kcat.py")),
 KAFKA_PYTHON_2 = Client(
     "kafka-python-2", "kafka-python", "pip:old",
     tuple(python("old", "kafka_python.py")), null_headers=False,
-    static=False)
+    static=False, transactions=False)
 KAFKA_PYTHON_3 = Client(
     "kafka-python-3", "kafka-python", "pip:new",
     tuple(python("new", "kafka_python.py")), null_headers=False,

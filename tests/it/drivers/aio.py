@@ -2,6 +2,7 @@
 import asyncio
 import signal
 import sys
+import threading
 
 import aiokafka
 from aiokafka.abc import AbstractTokenProvider
@@ -147,6 +148,69 @@ async def run_admin(bootstrap, what, topic=None, partitions="1", value=None):
                 lines.say(name)
     finally:
         await client.close()
+
+
+class Transactions:
+    def __init__(self):
+        self.producers = {}
+
+    async def open(self, name, bootstrap, transactional_id, timeout_ms):
+        self.producers[name] = aiokafka.AIOKafkaProducer(
+            **connection(bootstrap), transactional_id=transactional_id,
+            transaction_timeout_ms=int(timeout_ms))
+        await self.producers[name].start()
+
+    async def begin(self, name):
+        await self.producers[name].begin_transaction()
+
+    async def commit(self, name):
+        await self.producers[name].commit_transaction()
+
+    async def abort(self, name):
+        await self.producers[name].abort_transaction()
+
+    async def send(self, name, topic, partition, value):
+        await self.producers[name].send_and_wait(
+            topic, value.encode(), partition=int(partition))
+
+    async def take(self, name, bootstrap, group, topic):
+        async with aiokafka.AIOKafkaConsumer(
+                topic, **connection(bootstrap), group_id=group,
+                auto_offset_reset="earliest", enable_auto_commit=False,
+                isolation_level="read_committed") as consumer:
+            m = await consumer.getone()
+            await self.producers[name].send_offsets_to_transaction(
+                {aiokafka.TopicPartition(topic, m.partition): m.offset + 1},
+                group)
+        return [m.value.decode()]
+
+    async def read(self, bootstrap, topic, fetch_bytes, last):
+        values = []
+        async with aiokafka.AIOKafkaConsumer(
+                **connection(bootstrap), auto_offset_reset="earliest",
+                isolation_level="read_committed",
+                max_partition_fetch_bytes=int(fetch_bytes)) as consumer:
+            consumer.assign([aiokafka.TopicPartition(topic, 0)])
+            while last not in values:
+                values.append((await consumer.getone()).value.decode())
+        return values
+
+
+class Blocking:
+    """Runs an object's coroutines on a loop that lives between the calls."""
+
+    def __init__(self, inner):
+        self.inner = inner
+        self.loop = asyncio.new_event_loop()
+        threading.Thread(target=self.loop.run_forever, daemon=True).start()
+
+    def __getattr__(self, name):
+        return lambda *args: asyncio.run_coroutine_threadsafe(
+            getattr(self.inner, name)(*args), self.loop).result()
+
+
+def transact():
+    lines.transact(Blocking(Transactions()), lambda error: type(error).__name__)
 
 
 def produce(*args, **options):

@@ -183,5 +183,70 @@ def cluster(bootstrap, topic, offset):
     lines.say("election", elected[first].code())
 
 
+class Transactions:
+    def __init__(self):
+        self.producers = {}
+
+    def open(self, name, bootstrap, transactional_id, timeout_ms):
+        self.producers[name] = ck.Producer({
+            **connection(bootstrap), "transactional.id": transactional_id,
+            "transaction.timeout.ms": timeout_ms})
+        self.producers[name].init_transactions(60)
+
+    def begin(self, name):
+        self.producers[name].begin_transaction()
+
+    def commit(self, name):
+        self.producers[name].commit_transaction(60)
+
+    def abort(self, name):
+        self.producers[name].abort_transaction(60)
+
+    def send(self, name, topic, partition, value):
+        producer, reports = self.producers[name], []
+        # Otherwise it looks a new topic up only after a second.
+        producer.list_topics(topic, 60)
+        producer.produce(topic, value, partition=int(partition),
+                         on_delivery=lambda _, m: reports.append(m))
+        producer.flush(60)
+        check(reports[0])
+
+    def take(self, name, bootstrap, group, topic):
+        with ck.Consumer({
+                **connection(bootstrap), "group.id": group,
+                "auto.offset.reset": "earliest", "fetch.wait.max.ms": 100,
+                "enable.auto.commit": False}) as consumer:
+            consumer.subscribe([topic])
+            m = check(consumer.poll(60))
+            self.producers[name].send_offsets_to_transaction(
+                [ck.TopicPartition(topic, m.partition(), m.offset() + 1)],
+                consumer.consumer_group_metadata(), 60)
+        return [m.value().decode()]
+
+    def read(self, bootstrap, topic, fetch_bytes, last):
+        values = []
+        with ck.Consumer({
+                **connection(bootstrap), "group.id": "-",
+                "max.partition.fetch.bytes": fetch_bytes,
+                "enable.auto.commit": False}) as consumer:
+            consumer.assign([ck.TopicPartition(topic, 0, ck.OFFSET_BEGINNING)])
+            while last not in values:
+                values.append(check(consumer.poll(60)).value().decode())
+        return values
+
+
+def describe(exception):
+    if not isinstance(exception, ck.KafkaException):
+        return type(exception).__name__
+    error = exception.args[0]
+    return (error.name() + " fatal" * error.fatal()
+            + " abortable" * error.txn_requires_abort()
+            + " retriable" * error.retriable())
+
+
+def transact():
+    lines.transact(Transactions(), describe)
+
+
 if __name__ == "__main__":
     lines.main(sys.modules[__name__])

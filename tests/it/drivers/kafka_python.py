@@ -1,4 +1,5 @@
 """The driver of kafka-python, for 2.0.2 and 3 alike (see README.md)."""
+import contextlib
 import sys
 
 if sys.version_info >= (3, 12):
@@ -209,6 +210,59 @@ def cluster(bootstrap, topic, offset):
         cursor = page["next_cursor"]
     lines.say("partitions", count)
     client.close()
+
+
+class Transactions:
+    """Of version 3."""
+
+    def __init__(self):
+        self.producers = {}
+
+    def open(self, name, bootstrap, transactional_id, timeout_ms):
+        self.producers[name] = kafka.KafkaProducer(
+            **connection(bootstrap), transactional_id=transactional_id,
+            transaction_timeout_ms=int(timeout_ms))
+        self.producers[name].init_transactions()
+
+    def begin(self, name):
+        self.producers[name].begin_transaction()
+
+    def commit(self, name):
+        self.producers[name].commit_transaction()
+
+    def abort(self, name):
+        self.producers[name].abort_transaction()
+
+    def send(self, name, topic, partition, value):
+        self.producers[name].send(
+            topic, value.encode(), partition=int(partition)).get(60)
+
+    def take(self, name, bootstrap, group, topic):
+        with contextlib.closing(subscribed(
+                bootstrap, topic, group_id=group, enable_auto_commit=False,
+                isolation_level="read_committed",
+                fetch_max_wait_ms=100)) as consumer:
+            m = next(consumer)
+            self.producers[name].send_offsets_to_transaction(
+                {kafka.TopicPartition(topic, m.partition):
+                 kafka.OffsetAndMetadata(m.offset + 1, "", -1)},
+                consumer.group_metadata())
+        return [m.value.decode()]
+
+    def read(self, bootstrap, topic, fetch_bytes, last):
+        values = []
+        with contextlib.closing(kafka.KafkaConsumer(
+                **connection(bootstrap), auto_offset_reset="earliest",
+                isolation_level="read_committed",
+                max_partition_fetch_bytes=int(fetch_bytes))) as consumer:
+            consumer.assign([kafka.TopicPartition(topic, 0)])
+            while last not in values:
+                values.append(next(consumer).value.decode())
+        return values
+
+
+def transact():
+    lines.transact(Transactions(), lambda error: type(error).__name__)
 
 
 if __name__ == "__main__":

@@ -256,4 +256,68 @@ async function cluster (bootstrap, topic, offset) {
   await client.disconnect()
 }
 
-lines.main({ version, produce, consume, group, offsets, admin, groups, cluster })
+// Calls `each` with the messages of a topic until it returns true.
+async function readUntil (bootstrap, topic, settings, each) {
+  const consumer = connect(bootstrap).consumer(
+    { maxWaitTimeInMs: 100, ...settings })
+  await consumer.connect()
+  await consumer.subscribe({ topic, fromBeginning: true })
+  let done = false
+  await new Promise((resolve, reject) => {
+    consumer.on(consumer.events.CRASH, e => reject(e.payload.error))
+    consumer.run({
+      autoCommit: false,
+      eachMessage: async ({ partition, message }) => {
+        if (done || partition !== 0) return
+        done = await each(message).catch(reject)
+        if (done) resolve()
+      }
+    }).catch(reject)
+  }).finally(() => consumer.disconnect())
+}
+
+function transact () {
+  const producers = {}
+  const open = {}
+  return lines.transact({
+    async open (name, bootstrap, transactionalId, timeoutMs) {
+      producers[name] = connect(bootstrap).producer({
+        transactionalId,
+        transactionTimeout: Number(timeoutMs),
+        idempotent: true,
+        maxInFlightRequests: 1
+      })
+      await producers[name].connect()
+    },
+    async begin (name) { open[name] = await producers[name].transaction() },
+    commit: name => open[name].commit(),
+    abort: name => open[name].abort(),
+    async send (name, topic, partition, value) {
+      await open[name].send(
+        { topic, messages: [{ partition: Number(partition), value }] })
+    },
+    async take (name, bootstrap, groupId, topic) {
+      const values = []
+      await readUntil(bootstrap, topic, { groupId }, async m => {
+        const offset = String(BigInt(m.offset) + 1n)
+        await open[name].sendOffsets({
+          consumerGroupId: groupId,
+          topics: [{ topic, partitions: [{ partition: 0, offset }] }]
+        })
+        return values.push(String(m.value))
+      })
+      return values
+    },
+    async read (bootstrap, topic, fetchBytes, last) {
+      const values = []
+      await readUntil(bootstrap, topic, {
+        groupId: crypto.randomUUID(), maxBytesPerPartition: Number(fetchBytes)
+      }, async m => values.push(String(m.value)) && values.includes(last))
+      return values
+    }
+  }, error => error.type ?? error.cause?.type ?? error.name)
+}
+
+lines.main({
+  version, produce, consume, group, offsets, admin, groups, cluster, transact
+})

@@ -145,5 +145,61 @@ def admin(bootstrap, what):
         lines.say(name)
 
 
+class Transactions:
+    """One run of kcat is one transaction. It commits at the end of its input,
+    and aborts after a signal."""
+
+    def __init__(self):
+        self.settings, self.runs = {}, {}
+
+    def open(self, name, bootstrap, transactional_id, timeout_ms):
+        self.settings[name] = [
+            "-b", bootstrap, "-m", "60",
+            "-X", f"transactional.id={transactional_id}",
+            "-X", f"transaction.timeout.ms={timeout_ms}"]
+
+    def begin(self, name):
+        self.runs.pop(name, None)
+
+    def send(self, name, topic, partition, value):
+        if name not in self.runs:
+            self.runs[name] = subprocess.Popen(
+                ["kcat", "-P", *self.settings[name], "-t", topic, "-p",
+                 partition], stdin=subprocess.PIPE, stderr=subprocess.PIPE,
+                text=True)
+        # kcat reads whole blocks, and skips empty lines.
+        self.runs[name].stdin.write(value + "\n" * 2048)
+        self.runs[name].stdin.flush()
+
+    def finish(self, name, outcome):
+        said = self.runs[name].communicate()[1]
+        if outcome not in said:
+            raise RuntimeError(said)
+
+    def commit(self, name):
+        self.finish(name, "Transaction successfully committed")
+
+    def abort(self, name):
+        self.runs[name].terminate()
+        self.finish(name, "Aborting transaction due to termination signal")
+
+    def read(self, bootstrap, topic, fetch_bytes, last):
+        values = []
+        with subprocess.Popen(
+                ["kcat", "-C", "-b", bootstrap, "-t", topic, "-p", "0", "-o",
+                 "beginning", "-q", "-u", "-X",
+                 f"max.partition.fetch.bytes={fetch_bytes}"],
+                stdout=subprocess.PIPE, text=True) as kcat:
+            while last not in values:
+                values.append(next(kcat.stdout).rstrip("\n"))
+            kcat.kill()
+        return values
+
+
+def transact():
+    # Its messages depend on which call notices the error first.
+    lines.transact(Transactions(), lambda _: "failed")
+
+
 if __name__ == "__main__":
     lines.main(sys.modules[__name__])

@@ -2,6 +2,7 @@
 'use strict'
 
 const fs = require('node:fs')
+const readline = require('node:readline')
 
 const pack = data => data == null ? '-' : Buffer.from(data).toString('base64')
 const unpack = field => field === '-' ? null : Buffer.from(field, 'base64')
@@ -49,6 +50,21 @@ async function sendAll (messages, options, send) {
   return answer
 }
 
+// Answers the commands on stdin. `commands` has a function for each, and
+// `describe` names an error.
+async function transact (commands, describe) {
+  for await (const line of readline.createInterface(process.stdin)) {
+    const [name, ...args] = line.split('\t')
+    try {
+      const results = await commands[name](...args)
+      say('ok', ...(Array.isArray(results) ? results : []))
+    } catch (error) {
+      console.error(error)
+      say('error', describe(error))
+    }
+  }
+}
+
 function main (driver) {
   const [verb, ...args] = process.argv.slice(2)
   const options = Object.fromEntries(
@@ -61,4 +77,6 @@ function main (driver) {
     })
 }
 
-module.exports = { login, main, pack, recordOut, recordsIn, say, sendAll }
+module.exports = {
+  login, main, pack, recordOut, recordsIn, say, sendAll, transact
+}

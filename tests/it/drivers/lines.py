@@ -5,6 +5,7 @@ import os
 import signal
 import sys
 import threading
+import traceback
 
 TALKING = threading.Lock()
 
@@ -84,6 +85,19 @@ class Group:
     def committed(self):
         say("committed")
         self.ended = self.ended or self.left <= 0
+
+
+def transact(commands, describe):
+    """Answers the commands on stdin. `commands` has a method for each, and
+    `describe` names an exception."""
+    for line in sys.stdin:
+        name, *args = line.rstrip("\n").split("\t")
+        try:
+            say("ok", *(getattr(commands, name)(*args) or ()))
+        except Exception as error:
+            traceback.print_exc()
+            say("error", describe(error))
+    os._exit(0)  # a producer with an open transaction could delay the exit
 
 
 def main(driver):

@@ -227,4 +227,67 @@ async function cluster (bootstrap, topic, offset) {
   await client.close()
 }
 
-lines.main({ version, produce, consume, group, offsets, admin, groups, cluster })
+// Calls `each` with the messages of a topic until it returns true.
+async function readUntil (bootstrap, topic, settings, each) {
+  const { Consumer } = await library
+  const consumer = new Consumer(
+    { ...connection(bootstrap), maxWaitTime: 100, ...settings })
+  try {
+    for await (const m of await consumer.consume({
+      topics: [topic], autocommit: false, mode: 'committed', fallbackMode: 'earliest'
+    })) {
+      if (m.partition === 0 && await each(m, consumer)) break
+    }
+  } finally {
+    await consumer.close(true)
+  }
+}
+
+// The broker's code if the error has one, however deeply it is wrapped.
+const describe = error => error.apiId ??
+  (error.errors?.length ? describe(error.errors.at(-1)) : error.code)
+
+async function transact () {
+  const { Producer } = await library
+  const producers = {}
+  const open = {}
+  return lines.transact({
+    open (name, bootstrap, transactionalId, timeoutMs) {
+      producers[name] = new Producer({
+        ...connection(bootstrap),
+        idempotent: true,
+        transactionalId,
+        // With its defaults, 0 and 0, a broker refuses an id that was used before.
+        producerId: -1n,
+        producerEpoch: -1,
+        timeout: Number(timeoutMs)
+      })
+    },
+    async begin (name) { open[name] = await producers[name].beginTransaction() },
+    commit: name => open[name].commit(),
+    abort: name => open[name].abort(),
+    send: (name, topic, partition, value) => open[name].send({
+      messages: [{ topic, partition: Number(partition), value: Buffer.from(value) }]
+    }),
+    async take (name, bootstrap, groupId, topic) {
+      const values = []
+      await readUntil(bootstrap, topic, { groupId }, async (m, consumer) => {
+        await open[name].addConsumer(consumer)
+        await open[name].addOffset(m)
+        return values.push(String(m.value))
+      })
+      return values
+    },
+    async read (bootstrap, topic, fetchBytes, last) {
+      const values = []
+      await readUntil(bootstrap, topic, {
+        groupId: crypto.randomUUID(), maxBytesPerPartition: Number(fetchBytes)
+      }, m => values.push(String(m.value)) && values.includes(last))
+      return values
+    }
+  }, describe)
+}
+
+lines.main({
+  version, produce, consume, group, offsets, admin, groups, cluster, transact
+})

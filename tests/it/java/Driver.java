@@ -72,11 +72,12 @@ public final class Driver {
             case "group" -> driver.group();
             case "offsets" -> driver.offsets();
             case "admin" -> driver.admin();
+            case "transact" -> new Transactions().serve();
             default -> throw new IllegalArgumentException(line[0]);
         }
     }
 
-    private static void say(Object... fields) {
+    static void say(Object... fields) {
         System.out.println(Arrays.stream(fields).map(String::valueOf)
             .collect(Collectors.joining("\t")));
         System.out.flush();
@@ -91,7 +92,7 @@ public final class Driver {
     }
 
     /** The properties in the file that IT_LOGIN names, if it is set. */
-    private static Properties login() {
+    static Properties login() {
         Properties login = new Properties();
         String path = System.getenv("IT_LOGIN");
         if (path != null) {

@@ -37,6 +37,8 @@ type Driver struct {
 	Offsets func(bootstrap, topic string, partition int32, timestamp int64) error
 	Admin   func(bootstrap, what, topic string, rest []string) error
 	Cluster func(bootstrap, topic string, offset int64) error
+
+	Transactions Transactions
 }
 
 // Options are the words NAME=VALUE of a command line.
@@ -184,6 +186,8 @@ func Main(d Driver) {
 		must(d.Admin(args[1], args[2], args[3], args[4:]))
 	case "cluster":
 		must(d.Cluster(args[1], args[2], Number(args[3])))
+	case "transact":
+		d.Transactions.serve()
 	default:
 		must(fmt.Errorf("no such verb: %s", args[0]))
 	}

@@ -270,5 +270,6 @@ func main() {
 	lines.Main(lines.Driver{
 		Module: "github.com/IBM/sarama", Produce: produce, Consume: consume,
 		Group: group, Offsets: offsets, Admin: admin, Cluster: cluster,
+		Transactions: transactions,
 	})
 }
