@@ -11,6 +11,7 @@ import time
 import pytest
 
 import clients
+import txn
 from calls import fetch
 from records import batches
 from test_configs import describe
@@ -26,7 +27,7 @@ class Worker:
     """A worker of the group `name`, which stores its state in the topics
     `name`-config, -offset and -status."""
 
-    def __init__(self, bootstrap, name, folder):
+    def __init__(self, bootstrap, name, folder, settings):
         config = folder / "worker.properties"
         config.write_text("\n".join((
             f"bootstrap.servers={bootstrap}",
@@ -43,7 +44,7 @@ class Worker:
             "session.timeout.ms=6000", "heartbeat.interval.ms=1000",
             "consumer.session.timeout.ms=6000",
             "consumer.heartbeat.interval.ms=1000",
-            "scheduled.rebalance.max.delay.ms=0")))
+            "scheduled.rebalance.max.delay.ms=0", *settings)))
         self.log = folder / "worker.log"
         with open(self.log, "w") as log:
             self.process = subprocess.Popen(
@@ -99,8 +100,8 @@ def start_worker(bootstrap, topic, tmp_path):
     """Starts workers of one group that are gone when the test is."""
     started = []
 
-    def start():
-        started.append(Worker(bootstrap, topic, tmp_path))
+    def start(*settings):
+        started.append(Worker(bootstrap, topic, tmp_path, settings))
         return started[-1]
 
     yield start
@@ -173,3 +174,35 @@ def test_a_second_worker_goes_on_where_the_first_was_killed(
     second.wait("the repetition",
                 lambda: lines_of(sink) == FIRST + SECOND + SECOND)
     clients.tally_tool("kafka-connect")
+
+
+@pytest.mark.slow
+def test_an_exactly_once_source_repeats_no_line_after_a_kill(
+        start_worker, create, raw, topic, tmp_path):
+    source, data = tmp_path / "source", create(f"{topic}-data")
+    source.write_text("\n".join(FIRST) + "\n")
+    config = {"connector.class": "FileStreamSource", "topic": data,
+              "file": str(source), "exactly.once.support": "required",
+              # The first worker is killed before it commits.
+              "transaction.boundary": "interval",
+              "transaction.boundary.interval.ms": "600000"}
+
+    def configure(worker):
+        worker.wait("the connector", lambda: worker.ask(
+            "PUT", "/connectors/source/config", config)[0] in (200, 201))
+
+    first = start_worker("exactly.once.source.support=enabled")
+    configure(first)
+    first.wait("an open transaction", lambda: fetch(raw, data)["Records"])
+    first.kill()
+    assert txn.read(raw, data) == []
+
+    second = start_worker("exactly.once.source.support=enabled")
+    config["transaction.boundary"] = "poll"
+    configure(second)
+    with open(source, "a") as out:
+        out.write("\n".join(SECOND) + "\n")
+    second.wait("the source's offset", lambda: second.position(
+        "source", "position") == source.stat().st_size)
+    assert [json.loads(value) for value in txn.read(
+        raw, data, until=len(FIRST + SECOND))] == FIRST + SECOND
