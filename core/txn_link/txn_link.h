@@ -64,9 +64,10 @@ void txn_link_serve(struct txn_link *link,
 /* With ERR_NONE, this node must have applied the join: the reply has the index
  * of its state. The producer gets ERR_INVALID_PRODUCER_ID_MAPPING,
  * ERR_INVALID_TXN_STATE and ERR_INVALID_PRODUCER_EPOCH as they are, and the
- * last also for ERR_PRODUCER_FENCED. Other errors, such as ERR_NOT_COORDINATOR
- * and ERR_CONCURRENT_TRANSACTIONS, become ERR_NOT_ENOUGH_REPLICAS if they are
- * retriable, and else ERR_INVALID_TXN_STATE. */
+ * last also for ERR_PRODUCER_FENCED. ERR_POLICY_VIOLATION stays too. Other
+ * errors, such as ERR_NOT_COORDINATOR and ERR_CONCURRENT_TRANSACTIONS, become
+ * ERR_NOT_ENOUGH_REPLICAS if they are retriable, and else
+ * ERR_INVALID_TXN_STATE. */
 void txn_link_reply(struct txn_link_join *join, enum err err);
 
 /* --- Ended --- */

@@ -4,10 +4,12 @@ import uuid
 import pytest
 
 import calls
+import clients
 import records
 import txn
 from serving import serving
 from sifting import stored_batches
+from transactor import Transactor
 from txn import protocols
 from txn_lanes import HOMES, PLUGINS, SETTINGS, committed, mixed, placed
 
@@ -25,8 +27,9 @@ class Shop:
 
     def declare(self, topic, settings=SETTINGS):
         self.topics[topic] = settings
-        self.served.config("topics = { %s }" % ", ".join(
-            f"{name} = {{ {text} }}" for name, text in self.topics.items()))
+        declared = ", ".join(
+            f"{name} = {{ {text} }}" for name, text in self.topics.items())
+        self.served.config(f"topics = {{ {declared} }}")
         self.served.run("apply", "--yes")
         return topic
 
@@ -211,3 +214,30 @@ def test_a_home_counts_towards_the_limit_of_partitions(shop, topic, producer):
         "(limits.transaction_partitions is reached): abort the transaction")
     p.abort().init().send(topic, *mixed("b")).commit().await_markers()
     assert shop.committed(topic) == placed(mixed("b"))
+
+
+@pytest.mark.parametrize("client", [
+    clients.CONFLUENT, pytest.param(clients.JAVA, marks=pytest.mark.slow)],
+    ids=lambda client: client.name)
+def test_a_rejection_makes_a_client_abort(shop, topic, client):
+    def send(tag):
+        driver.do("begin", "p")
+        for value in mixed(tag):
+            driver.do("send", "p", topic, 0, value.decode())
+
+    with Transactor(client) as driver:
+        driver.do("open", "p", shop.served.broker.bootstrap, topic, 60000)
+        send("a")
+        assert "invalid" in driver.attempt(
+            "send", "p", topic, 0, "bad 1 a").lower()
+        assert driver.attempt("commit", "p") != "ok"
+        driver.do("abort", "p")
+        if client is clients.CONFLUENT:
+            # It skips the rejected numbers, and only then takes a new epoch.
+            driver.do("begin", "p")
+            assert driver.attempt("send", "p", topic, 0, "keep 1 a") != "ok"
+            driver.do("abort", "p")
+        for tag, verb in (("b", "commit"), ("c", "abort"), ("d", "commit")):
+            send(tag)
+            driver.do(verb, "p")
+    txn.until(lambda: shop.committed(topic) == placed(mixed("b") + mixed("d")))

@@ -1,0 +1,93 @@
+"""Transactions through a partitioner and a serializer, on brokers that fail."""
+import concurrent.futures
+import contextlib
+import itertools
+import threading
+
+import pytest
+
+import clients
+from cluster import until
+from sifting import write_plugins
+from transactor import Transactor
+from txn_lanes import HOMES, PLUGINS, SETTINGS, committed, mixed, placed
+
+TOPIC = "orders"
+
+
+class Worker:
+    """Commits two of three transactions. After an error it starts a new
+    producer, as an application would."""
+
+    def __init__(self, driver, bootstrap):
+        self.driver, self.bootstrap = driver, bootstrap
+        self.commits, self.unknown = [], []  # numbers of transactions
+        self.over = threading.Event()
+
+    def open(self):
+        until("a producer starts", lambda: self.driver.attempt(
+            "open", "p", self.bootstrap, "worker", 60000) == "ok")
+
+    def transact(self, n):
+        steps = [("begin", "p"), *(
+            ("send", "p", TOPIC, n % HOMES, v.decode()) for v in mixed(n))]
+        if any(self.driver.attempt(*step) != "ok" for step in steps):
+            return False
+        if n % 3 == n // 3 % 3:
+            return self.driver.attempt("abort", "p") == "ok"
+        done = self.driver.attempt("commit", "p") == "ok"
+        (self.commits if done else self.unknown).append(n)
+        return done
+
+    def run(self):
+        self.open()
+        for n in itertools.count():
+            if self.over.is_set():
+                break
+            if not self.transact(n):
+                self.open()
+        self.open()  # returns when all markers are stored
+
+
+@pytest.mark.parametrize("client", [
+    clients.CONFLUENT, pytest.param(clients.JAVA, marks=pytest.mark.slow)],
+    ids=lambda client: client.name)
+def test_each_broker_is_killed_under_transactions(new_cluster, client):
+    cluster = new_cluster(3, f"topics = {{ {TOPIC} = {{ {SETTINGS} }} }}")
+    write_plugins(cluster.plugins, **PLUGINS)
+    cluster.start()
+
+    def wait_progress():
+        mark = len(worker.commits)
+        until("transactions commit", lambda: running.done() or
+              len(worker.commits) > mark + 3, 120)
+
+    def wait_in_sync():
+        cluster.wait_in_sync(TOPIC, TOPIC + ".dlq", copies=3)
+
+    def read():
+        with contextlib.ExitStack() as stack:
+            return committed(lambda *where: stack.enter_context(
+                cluster.leader(*where).connect()), TOPIC)
+
+    wait_in_sync()
+    with (concurrent.futures.ThreadPoolExecutor() as pool,
+          Transactor(client) as driver):
+        worker = Worker(driver, ",".join(node.bootstrap for node in cluster))
+        running = pool.submit(worker.run)
+        try:
+            for node in cluster:
+                wait_progress()
+                node.kill()
+                wait_progress()
+                cluster.start(node)
+                wait_in_sync()
+        finally:
+            worker.over.set()
+        running.result()
+    *homes, letters = read()
+    shown = [n for n in sorted(worker.commits + worker.unknown)
+             if n in worker.commits or mixed(n)[0] in homes[0]]
+    *wanted, dead = placed([value for n in shown for value in mixed(n)])
+    assert homes == wanted
+    assert sorted(letters) == sorted(dead)
