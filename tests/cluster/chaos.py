@@ -13,24 +13,26 @@ import time
 
 import pytest
 
-import calls
 import chaos_check
 import chaos_report
+import chaos_sum
 import chaos_topics
 import folders
 import network
-import records
+import txn
 from chaos_check import Stored
 from chaos_faults import Faults
-from chaos_load import END, Witness, look_up, start_producers
+from chaos_load import END, Witness, end_of, look_up, start_producers
+from chaos_pipeline import start_pipelines
 from chaos_power import PoweredCluster
-from chaos_topics import ALL_PARTITIONS, topic_of
+from chaos_topics import ALL_PARTITIONS, SOURCE, TARGETS, TOPICS, topic_of
 from cluster import until
 
 ROUND_S = 30  # of faults, before the cluster recovers and is checked
 CLUSTER_S = 600  # the longest life of a cluster
 PATIENCE_S = 180  # for a recovery, however slow the machine is
 GROWTH_KIB = 16 << 10  # of a broker's memory after its first whole round
+PRODUCED = [topic for topic in TOPICS.values() if topic not in TARGETS]
 
 
 def memory_kib(node):
@@ -45,7 +47,7 @@ class Run:
         self.cluster, self.seed = cluster, seed
         self.began = time.monotonic()
         self.chance = random.Random(seed)
-        self.producers = []
+        self.producers, self.pipelines = [], []
         self.witness = Witness(cluster)
         self.faults = Faults(cluster, self.chance, self.witness)
         self.memory = []  # of broker 1, after each round that it ran through
@@ -55,6 +57,8 @@ class Run:
             worker.ended.set()
         for producer in self.producers:
             producer.client.kill()
+        for worker in self.faults.workers:
+            worker.kill()
 
     def say(self, text):
         print(f"{time.strftime('%T')} SEED={self.seed} "
@@ -68,6 +72,8 @@ class Run:
         for worker in (*self.witness.fetchers, *self.producers):
             if worker.error:
                 raise worker.error
+        for worker in self.faults.workers:
+            worker.revive()
 
     def wait(self, what, ready, seconds=PATIENCE_S):
         def look():
@@ -81,6 +87,8 @@ class Run:
             node.spawn()
         self.wait_recovered()
         self.producers += start_producers(self.cluster, self.chance)
+        self.pipelines += start_pipelines(self.cluster)
+        self.faults.workers += [w for p in self.pipelines for w in p.workers]
         self.say(f"{len(self.cluster.nodes)} brokers with "
                  f"{self.cluster.settings['limits.loops']} loops; " +
                  "; ".join(producer.about for producer in self.producers))
@@ -131,10 +139,11 @@ class Run:
         return self.cluster.at_leader(
             *partition, lambda c: look_up(c, partition, END))["Offset"]
 
-    def wait_read(self):
-        """Until the reader is at the end. Counts the records that it missed."""
+    def wait_read(self, topics):
+        """Until the reader is at the end, so a transaction that hangs fails.
+        Counts the records that the reader missed."""
         unread = {}
-        for partition in ALL_PARTITIONS:
+        for partition in (p for topic in topics for p in topic.partitions()):
             end, seen = self.end_offset(partition), self.witness.seen[partition]
             self.wait(f"the reader reaches offset {end} of {partition}",
                       lambda p=partition, n=end: self.witness.positions[p] >= n)
@@ -162,12 +171,36 @@ class Run:
             self.wait_reports(seconds)
             sent = [copy.copy(record) if record.reported_at is None else record
                     for record in self.sent()]  # later reports do not count
-            unread = self.wait_read()
-            problems = chaos_check.check(sent, self.witness.stored(), unread)
+            unread = self.wait_read(PRODUCED)
+            problems = chaos_check.check(
+                sent, self.witness.stored(PRODUCED), unread)
             if {problem.kind for problem in problems} != {"stuck"}:
                 break
         self.fail_for(problems)
+        for pipeline in self.pipelines:
+            self.check_pipeline(pipeline)
         return sum(unread.values())
+
+    def check_pipeline(self, pipeline):
+        ends = {lane[1]: self.end_offset(lane) for lane in SOURCE.lanes()}
+        self.wait(f"{pipeline.group} commits the offsets {ends}",
+                  lambda: pipeline.offsets() == ends)
+        outcomes = pipeline.outcomes.copy()
+        self.wait_read(pipeline.topics)
+        target, *compacted = pipeline.topics
+        stored = self.witness.stored([target])
+        problems = chaos_sum.check(
+            target, [r for r in self.sent() if r.lane[0] == SOURCE.name],
+            stored, outcomes)
+        for topic in compacted:
+            kept = [copy for partition in topic.partitions()
+                    for copy in self.read_again(partition, 0).values()]
+            for copies in (self.witness.stored([topic]), kept):
+                problems += chaos_sum.check_compacted(stored, copies)
+        if problems:
+            pytest.fail("\n".join([f"PIPELINE {pipeline.group}: "
+                                   f"{len(problems)} problems", *problems[:12]]),
+                        pytrace=False)
 
     def round(self, seconds, may_cut_all):
         watched = self.cluster[1].process
@@ -179,7 +212,9 @@ class Run:
         unread = self.check()
         memory = memory_kib(self.cluster[1])
         self.say(f"{self.faults.counts.total()} faults, {len(self.sent())} "
-                 f"records ({unread} expired unread), broker 1 has "
+                 f"records ({unread} expired unread), "
+                 f"{sum(len(p.outcomes) for p in self.pipelines)} "
+                 "transactions, broker 1 has "
                  f"{memory / 1024:.1f} MiB")
         if self.cluster[1].process is not watched:
             self.memory.clear()
@@ -191,14 +226,15 @@ class Run:
     def read_again(self, partition, offset):
         topic, index = partition
         kept = {}
-        while True:
+        deadline = time.monotonic() + PATIENCE_S
+        while time.monotonic() < deadline:
             part = self.cluster.at_leader(topic, index, lambda c, at=offset: (
-                calls.fetch(c, topic, at, partition=index)))
-            for batch in records.batches(part["Records"] or b""):
-                kept |= {r[0]: Stored(partition, *r) for r in batch.records()}
-                offset = batch.base + batch.last_delta + 1
+                txn.fetch(c, topic, at, index)))
+            kept |= {r[0]: Stored(partition, *r) for r in txn.visible(part)}
+            offset = end_of(part, offset)
             if offset >= part["HighWatermark"]:
                 return kept
+        raise TimeoutError(f"readers of {partition} stay at offset {offset}")
 
     def are_copies_equal(self, partition):
         ids = self.cluster.partition(*partition)["ReplicaNodes"]
@@ -209,12 +245,13 @@ class Run:
         """The records that the reader saw are still there, on all copies."""
         for partition in ALL_PARTITIONS:
             topic = topic_of(partition)
-            if not topic.expires:
-                start = self.faults.trimmed[partition]
-                self.fail_for(chaos_check.check_kept(
-                    self.witness.seen[partition], start,
-                    self.read_again(partition, start)))
-            if not topic.expires and not topic.is_trimmed:
+            if topic.expires or topic.is_compacted:
+                continue
+            start = self.faults.trimmed[partition]
+            self.fail_for(chaos_check.check_kept(
+                self.witness.seen[partition], start,
+                self.read_again(partition, start)))
+            if not topic.is_trimmed:
                 self.wait(f"the copies of {partition} are equal",
                           lambda p=partition: self.are_copies_equal(p))
         for producer in self.producers:
@@ -223,6 +260,10 @@ class Run:
         self.say("clean after " + ", ".join(
             f"{count} x {name}" for name, count in
             sorted(self.faults.counts.items())))
+        for pipeline in self.pipelines:
+            self.say(f"the workers of {pipeline.group} reported " + ", ".join(
+                f"{count} x {name}" for name, count in
+                pipeline.counts.most_common()))
 
     def keep(self):
         """Saves the evidence beside the logs and data of the brokers."""
@@ -232,11 +273,12 @@ class Run:
                 node.resume()
         status = cluster[1].cli("cluster", "status", status=None)
         faults = chaos_report.describe_faults(self.faults.history)
+        read = self.witness.stored(TOPICS.values())
         for name, lines in {
                 "status.txt": [status.stdout, status.stderr],
                 "faults.txt": faults,
                 "sent.txt": map(chaos_report.describe_sent, self.sent()),
-                "read.txt": map(str, self.witness.stored())}.items():
+                "read.txt": map(str, read)}.items():
             (cluster.folder / name).write_text("\n".join(lines) + "\n")
         cluster.kill()
         print("The last faults:", *faults[-15:], status.stdout, sep="\n")

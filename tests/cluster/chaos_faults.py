@@ -18,6 +18,7 @@ from node import Closed
 
 SECONDS = (0.1, 1, 2, 3, 4, 6)  # that a fault lasts
 INTERVALS = (0.1, 0.3, 0.5, 1, 1.5)  # between two faults
+WORKER_INTERVALS = (1, 4, 8, 12)  # between two faults of pipelines' workers
 Active = collections.namedtuple("Active", "until name nodes end")
 
 
@@ -50,6 +51,7 @@ class Faults:
 
     def __init__(self, cluster, chance, witness):
         self.cluster, self.chance, self.witness = cluster, chance, witness
+        self.workers = []  # of the pipelines
         self.history = []  # (time, text)
         self.counts = collections.Counter()
         self.active = []
@@ -68,12 +70,16 @@ class Faults:
         self.bad_disk = self.chance.choice(self.cluster.nodes)
         self.may_refuse = False
         end, due = time.monotonic() + seconds, 0
+        worker_due = time.monotonic() + self.chance.choice(WORKER_INTERVALS)
         while (now := time.monotonic()) < end:
             self.end_faults(now)
             watch()
             if now >= due:
                 self.inject()
                 due = now + self.chance.choice(INTERVALS)
+            if now >= worker_due:
+                self.harm_worker()
+                worker_due = now + self.chance.choice(WORKER_INTERVALS)
             time.sleep(0.05)
         self.end_faults(float("inf"))
         while self.requests:
@@ -90,19 +96,21 @@ class Faults:
                     self.cut_power, self.cut_all_power, self.cut_all_power)
         # Without a majority little happens, so that is the rarer case.
         limit = len(self.cluster.nodes) // 2 + (self.chance.random() < 0.2)
-        if len(self.active) >= limit or self.chance.random() < 0.15:
+        of_brokers = [f for f in self.active if not f.name.startswith("worker")]
+        if len(of_brokers) >= limit or self.chance.random() < 0.15:
             self.chance.choice(changes)()
         elif self.chance.random() < 0.03:
             self.kill_all()
         else:
             self.chance.choice(failures)()
 
-    def begin(self, name, detail, nodes, end):
-        """`nodes` are the brokers that are down or paused until end()."""
+    def begin(self, name, detail, nodes, end, scale=1):
+        """`nodes` are the brokers that are down or paused until end(). `scale`
+        multiplies the fault's duration."""
         self.counts[name] += 1
         self.note(f"{name} {detail}")
         self.active.append(Active(
-            time.monotonic() + self.chance.choice(SECONDS),
+            time.monotonic() + scale * self.chance.choice(SECONDS),
             f"{name} {detail}", nodes, end))
 
     def end_faults(self, now):
@@ -180,6 +188,18 @@ class Faults:
             node = self.chance.choice(nodes)
             self.begin("pause", node.id, [node], node.resume)
             node.pause()
+
+    def harm_worker(self):
+        """A paused worker returns as a zombie if it has lost its partitions."""
+        if workers := [w for w in self.workers if not w.is_harmed]:
+            worker = self.chance.choice(workers)
+            how = self.chance.choice(("killed", "killed", "replaced", "paused"))
+            self.begin(f"worker {how}", worker.name, [], worker.recover,
+                       scale=3 if how == "paused" else 0.3)
+            if how == "paused":
+                worker.pause()
+            else:
+                worker.kill(takes_new_id=how == "replaced")
 
     # Disks
 

@@ -6,9 +6,10 @@ import threading
 import time
 
 import records
+import txn
 from chaos_check import Sent, Stored
-from chaos_topics import (ALL_PARTITIONS, KEYS, PARTITIONS, TOPICS, by_topic,
-                          topic_of)
+from chaos_topics import (ALL_PARTITIONS, KEYS, PARTITIONS, SOURCE, TARGETS,
+                          TOPICS, by_topic, topic_of)
 from node import Closed
 from workload import Worker
 from writer_process import WriterProcess
@@ -96,13 +97,15 @@ def start_producers(cluster, chance):
     partitions in a new epoch, which stores them twice with Kafka too. So the
     producer that gets rejections has only one lane."""
     lanes = [lane for topic in TOPICS.values() for lane in topic.lanes()
-             if not topic.rejects and topic.width == PARTITIONS]
+             if not topic.rejects and topic.width == PARTITIONS
+             and topic not in (SOURCE, *TARGETS)]
     wide = TOPICS["wide"].lanes() + TOPICS["scattered"].lanes()
     strict = [chance.choice(TOPICS["strict"].lanes())]
     return [Producer(cluster, chance, *how) for how in (
         ("confluent-kafka", "hasty", lanes + 3 * TOPICS["fragile"].lanes(),
          500),
         ("confluent-kafka", "confluent", lanes, chance.choice((2000, 30000))),
+        ("confluent-kafka", "payer", SOURCE.lanes(), 2000),
         ("java", "java", lanes, chance.choice((2000, 10000))),
         ("franz-go", "franz", lanes, chance.choice((1000, 10000))),
         ("kafka-python-3", "python", lanes, chance.choice((2000, 10000))),
@@ -112,9 +115,9 @@ def start_producers(cluster, chance):
 
 
 class Witness:
-    """Reads all partitions all the time, so that it has seen the records that
-    retention and trims delete. It uses the raw client: a consumer of librdkafka
-    2.16 can deadlock when connections fail."""
+    """Reads the committed records of all partitions all the time, so that it
+    has seen those that retention and trims delete. It uses the raw client: a
+    consumer of librdkafka 2.16 can deadlock when connections fail."""
 
     def __init__(self, cluster):
         self.seen = {partition: {} for partition in ALL_PARTITIONS}
@@ -122,24 +125,23 @@ class Witness:
         self.lock = threading.Lock()
         self.fetchers = [Fetcher(self, node) for node in cluster]
 
-    def add(self, partition, data):
+    def add(self, partition, part):
+        """part: of a Fetch answer."""
         with self.lock:
-            for batch in records.batches(data):
-                for record in batch.records():
-                    new = Stored(partition, *record)
-                    old = self.seen[partition].setdefault(new.offset, new)
-                    assert old == new, f"the reader got {old}, and later {new}"
-                    self.positions[partition] = max(self.positions[partition],
-                                                    new.offset + 1)
+            for record in txn.visible(part):
+                new = Stored(partition, *record)
+                old = self.seen[partition].setdefault(new.offset, new)
+                assert old == new, f"the reader got {old}, and later {new}"
+        self.skip(partition, end_of(part, 0))
 
     def skip(self, partition, start):
         with self.lock:
             self.positions[partition] = max(self.positions[partition], start)
 
-    def stored(self):
+    def stored(self, topics):
         with self.lock:
-            return [copy for seen in self.seen.values()
-                    for _, copy in sorted(seen.items())]
+            return [copy for topic in topics for partition in topic.partitions()
+                    for _, copy in sorted(self.seen[partition].items())]
 
 
 class Fetcher(Worker):
@@ -160,6 +162,7 @@ class Fetcher(Worker):
     def fetch(self, connection):
         answer = connection.call(
             "Fetch", 6, ReplicaId=-1, MaxWaitMs=0, MinBytes=0, MaxBytes=1 << 26,
+            IsolationLevel=1,
             Topics=[{"Topic": topic, "Partitions": [
                 {"Partition": index, "FetchOffset": offset,
                  "PartitionMaxBytes": 1 << 20}
@@ -168,11 +171,18 @@ class Fetcher(Worker):
         for topic in answer["Responses"]:
             for part in topic["Partitions"]:
                 partition = topic["Topic"], part["PartitionIndex"]
-                self.witness.add(partition, part["Records"] or b"")
+                self.witness.add(partition, part)
                 if (part["ErrorCode"] == OFFSET_OUT_OF_RANGE
                         and topic_of(partition).expires):
                     start = look_up(connection, partition, START)
                     self.witness.skip(partition, start["Offset"])
+
+
+def end_of(part, offset):
+    """Where to go on after a part of a Fetch answer for this offset."""
+    return max((batch.base + batch.last_delta + 1
+                for batch in records.batches(part["Records"] or b"")),
+               default=offset)
 
 
 def look_up(connection, partition, which):

@@ -30,6 +30,9 @@ LINEUPS = (f'{SIFT}, "stamp-a"', f'"stamp-b", {SIFT}',
            f'{SIFT}, "stamp-a", "msgpack"', f'{SIFT}, "stamp-b", "msgpack"')
 RETENTION = ('config = { ["retention.ms"] = "8s", ["segment.ms"] = "2s", '
              '["file.delete.delay.ms"] = "1s" }')
+COMPACTION = ('config = { ["cleanup.policy"] = "compact", '
+              '["segment.ms"] = "2s", ["delete.retention.ms"] = "30s", '
+              '["min.cleanable.dirty.ratio"] = 0.01 }')
 
 # Such a home is unavailable for as long as one of its brokers is.
 TWO_COPIES = 'replication_factor = 2, config = { ["min.insync.replicas"] = 2 }'
@@ -46,6 +49,7 @@ class Topic:
     rejects: bool = False
     expires: bool = False
     is_trimmed: bool = False
+    is_compacted: bool = False
 
     def declaration(self, lineup):
         serializers = (lineup if self.stamps else SIFT if self.sifts else
@@ -54,6 +58,7 @@ class Topic:
             f"partitions = {self.width}", self.moves and MOVE,
             serializers and f"serializers = {{ {serializers} }}",
             self.copies == 2 and TWO_COPIES,
+            self.is_compacted and COMPACTION,
             self.expires and RETENTION))) + " }\n"
 
     def lanes(self):
@@ -76,7 +81,13 @@ class Topic:
         return (self.name, key % self.width if self.moves else index), values
 
 
+# The pipelines read the source, and write the targets in transactions.
+SOURCE = Topic("payments")
+TARGETS = BOOKED, LATEST, ROUTED = (
+    Topic("booked"), Topic("latest", is_compacted=True),
+    Topic("routed", moves=True, sifts=True))
 TOPICS = {topic.name: topic for topic in (
+    SOURCE, *TARGETS,
     Topic("plain"),
     Topic("moved", moves=True),
     Topic("fragile", copies=2, moves=True),

@@ -3,7 +3,9 @@ import dataclasses
 
 import pytest
 
+import chaos_sum
 from chaos_check import DROPPED, REJECTED, Sent, Stored, check, check_kept
+from chaos_topics import ROUTED
 
 LANE, OTHER, DLQ = ("t", 0), ("t", 1), ("t.dlq", 0)
 
@@ -87,3 +89,35 @@ def test_a_second_read_may_lack_only_deleted_records():
     assert [p.copies for p in check_kept(seen, 0, {1: second})] == [[first]]
     assert [p.copies for p in check_kept(seen, 1, {1: first})] == [
         [second, first]]
+
+
+INPUTS = [sent(key, ("payments", 0), ("payments", 0)) for key in (1, 4, 5, 11)]
+OUTCOMES = {"w.1": None, "w.2": [1, 4, 5, 11]}
+
+
+def output(key, mark="w.2", offset=0):
+    home, _ = ROUTED.outcome(0, key, b"")
+    return Stored(home, offset, b"%d" % key, f"p {key} {mark}".encode())
+
+
+@pytest.mark.parametrize("copies, outcomes, problems", (
+    ([output(1), output(4), output(5)], OUTCOMES, []),
+    ([output(1), output(4)], {}, ["the sum is 5, not 10", "missing"]),
+    ([output(1), output(1), output(4), output(5)], {},
+     ["the sum is 11, not 10", "stored twice"]),
+    ([output(4), output(1), output(5)], {}, ["out of order"]),
+    ([output(1), output(4), output(5, "w.1")], OUTCOMES,
+     ["w.1 was aborted", "w.2 was committed"]),
+    ([output(1), output(4), output(5), output(1)._replace(partition=LANE)], {},
+     ["garbled or misplaced"])))
+def test_the_verdict_on_a_pipeline(copies, outcomes, problems):
+    lines = chaos_sum.check(ROUTED, INPUTS, copies, outcomes)
+    assert len(lines) == len(problems), lines
+    assert all(map(str.startswith, lines, problems)), lines
+
+
+def test_compaction_keeps_the_latest_committed_value_of_each_key():
+    old, new = output(1), output(31)
+    assert chaos_sum.check_compacted([old, new], [new]) == []
+    assert chaos_sum.check_compacted([old, new], [old])
+    assert chaos_sum.check_compacted([old, new], [output(1, "w.1"), new])

@@ -18,12 +18,18 @@ from node import die_with_parent
 
 HERE = pathlib.Path(__file__).resolve().parent / "writers"
 PYTHON = (clients.BUILD / "new/bin/python", HERE / "writer.py")
+
+
+def java(source):
+    return ["-Xmx64m" if word.startswith("-Xmx") else word
+            for word in clients.java(str(HERE / source))]
+
+
 COMMANDS = {
     "kafka-python-3": (*PYTHON, "kafka-python"),
     "confluent-kafka": (*PYTHON, "idempotent"),
     "confluent-plain": (*PYTHON, "confluent"),
-    "java": ["-Xmx64m" if word.startswith("-Xmx") else word
-             for word in clients.java(str(HERE / "Writer.java"))],
+    "java": java("Writer.java"),
     "kafkajs": (clients.BUILD / "node/node", HERE / "writer.js"),
     "franz-go": (clients.BUILD / "chaos/writer",),
 }

@@ -1,0 +1,102 @@
+"""pipeline.py BOOTSTRAP GROUP ID NAME SOURCE TARGET [COMPACTED]: a worker with
+confluent-kafka; see ../chaos_pipeline.py."""
+import faulthandler
+import itertools
+import random
+import sys
+
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer
+
+bootstrap, group, transactional_id, name, source, target, *compacted = (
+    sys.argv[1:])
+COMMON = {"bootstrap.servers": bootstrap, "client.id": name,
+          "reconnect.backoff.max.ms": 1000}
+DEADLOCK_S = 60
+
+
+def tell(*words):
+    print(*words, flush=True)
+
+
+def retry(call, *args):
+    while True:
+        try:
+            return call(*args)
+        except KafkaException as failure:
+            if not failure.args[0].retriable():
+                raise
+
+
+def poll():
+    """A consumer of librdkafka 2.16 can deadlock when connections fail."""
+    faulthandler.dump_traceback_later(DEADLOCK_S, exit=True)
+    found = consumer.consume(random.choice((1, 5, 50)), 0.2)
+    faulthandler.cancel_dump_traceback_later()
+    return [record for record in found if not record.error()]
+
+
+def rewind():
+    for partition in consumer.committed(consumer.assignment(), DEADLOCK_S):
+        if partition.error:
+            raise KafkaException(partition.error)
+        if partition.offset < 0:
+            partition.offset = OFFSET_BEGINNING
+        consumer.seek(partition)
+
+
+def transform(records, mark):
+    """Returns whether it has committed."""
+    for record in records:
+        value = record.value() + b" " + mark.encode()
+        producer.produce(target, value, record.key(), record.partition())
+        for topic in compacted:
+            producer.produce(topic, value, record.key()[-1:],
+                             record.partition())
+    retry(producer.send_offsets_to_transaction,
+          consumer.position(consumer.assignment()),
+          consumer.consumer_group_metadata())
+    if random.random() < 0.15:
+        producer.flush(random.choice((0, 5)))
+        return False
+    retry(producer.commit_transaction)
+    return True
+
+
+def transact(records, mark):
+    producer.begin_transaction()
+    try:
+        if transform(records, mark):
+            tell("committed", mark, *(r.key().decode() for r in records))
+            return
+    except KafkaException as failure:
+        tell("error", failure.args[0].name())
+        if failure.args[0].fatal():
+            raise
+    retry(producer.abort_transaction)
+    tell("aborted", mark)
+    rewind()
+
+
+def forget_polled(*_):
+    """Records that were polled before a rebalance may have another owner."""
+    rebalances.append(True)
+
+
+rebalances = []
+producer = Producer({**COMMON, "transactional.id": transactional_id,
+                     "transaction.timeout.ms": 10000, "debug": "eos",
+                     "socket.timeout.ms": 3000, "request.timeout.ms": 2000})
+retry(producer.init_transactions)
+consumer = Consumer({**COMMON, "group.id": group, "enable.auto.commit": False,
+                     "auto.offset.reset": "earliest",
+                     "socket.timeout.ms": 5000, "session.timeout.ms": 6000,
+                     "heartbeat.interval.ms": 1000})
+consumer.subscribe([source], on_assign=forget_polled, on_revoke=forget_polled)
+for number in itertools.count():
+    polled = poll()
+    if rebalances:
+        rebalances.clear()
+        if polled:
+            rewind()
+    elif polled:
+        transact(polled, f"{name}.{number}")
