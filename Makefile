@@ -206,8 +206,9 @@ json-schema-suite: $(BIN) ## the plugin json-schema against JSON-Schema-Test-Sui
 .PHONY: bench bench-programs
 bench: ## figures beside Apache Kafka; T="CASE ...": these, SHORT=1: a quick look
 	+@scripts/deps build bench && scripts/build all && tests/bench/run $(T)
-bench-programs: $(filter $(OUT)/bench/%,$(PROGRAMS)) $(OUT)/bench/load $(OUT)/bench/latency
-$(OUT)/bench/load $(OUT)/bench/latency: $(OUT)/bench/%: $(OBJ)/tests/bench/librdkafka/%.o
+LOADS := $(addprefix $(OUT)/bench/,load latency transactions)
+bench-programs: $(filter $(OUT)/bench/%,$(PROGRAMS)) $(LOADS)
+$(LOADS): $(OUT)/bench/%: $(OBJ)/tests/bench/librdkafka/%.o
 	$(call say,ld $@) $(CC) $(LDFLAGS) -o $@ $< -lrdkafka -pthread
 it-san: ## the end-to-end tests under both pairs of sanitizers
 	+@$(MAKE) it SAN=address,undefined && $(MAKE) it SAN=thread

@@ -61,6 +61,8 @@ def prepare(folder: str, node: int, port: int,
             f"{voter}@127.0.0.1:{at}"
             for voter, at in controller_ports.items()),
         "offsets.topic.replication.factor": len(controller_ports),
+        "transaction.state.log.replication.factor": len(controller_ports),
+        "transaction.state.log.min.isr": len(controller_ports) // 2 + 1,
         "min.insync.replicas": len(controller_ports) // 2 + 1,
         # Frees the disk before the next run. Kafka also polls at this
         # interval, so 0 would add to its CPU time.

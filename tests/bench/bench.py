@@ -24,13 +24,15 @@ import results
 import scrub
 import security
 import splitting
+import transactions
 import validators
 import wide_cluster
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 SINGLES, TRIOS = compare.Singles(), cluster.Trios()
 SECURE = compare.Singles(security.SecureTidemark, security.SecureKafka)
-SINGLE_CASES = {**cases.CASES, **partitions.SINGLE_CASES}
+SINGLE_CASES = {**cases.CASES, **partitions.SINGLE_CASES,
+                **transactions.SINGLE_CASES}
 # Each function gives the rows of its case. They run in this order.
 CASES = {
     **{name: partial(SINGLES.run, case) for name, case in SINGLE_CASES.items()},
@@ -38,6 +40,7 @@ CASES = {
        for name, case in security.CASES.items()},
     "acls": security.run_acls,
     **{name: partial(TRIOS.run, case) for name, case in cluster.CASES.items()},
+    "read_committed": transactions.run_reads,
     "cluster_wide": wide_cluster.run,
     "plugins": plugins.run,
     "murmur2": partial(splitting.run, 1, 100),

@@ -66,7 +66,8 @@ def client(broker, units, program, *words, prints=("rate",)):
         compiled = sum(map(warmup.compiler_s, pids))
         before = sum(map(brokers.cpu_s, pids))
         done = subprocess.run(
-            [*pin, "taskset", "-c", CLIENT_CPU, OUT / program,
+            [*pin, "taskset", "-c", CLIENT_CPU,
+             program if program == "java" else OUT / program,
              *map(str, words)],
             capture_output=True, text=True, timeout=CLIENT_S)
         spent = sum(map(brokers.cpu_s, pids)) - before

@@ -9,6 +9,7 @@ import ask
 import brokers
 import compare
 import partitions
+import transactions
 import warmup
 from ask import wait_for
 from cases import IDEMPOTENT, Case, Goal, load, storing
@@ -99,6 +100,7 @@ CASES = {
     "cluster_start": Start(),
     "cluster_produce": Produce(),
     **partitions.TRIO_CASES,
+    **transactions.TRIO_CASES,
     "cluster_kill": Failure(signal.SIGKILL, False, 1000),
     "cluster_kill_controller": Failure(signal.SIGKILL, True, 4000),
     "cluster_silent": Failure(signal.SIGSTOP, True, 5000),

@@ -5,6 +5,7 @@
  *   produce   to partition 0, without keys, as fast as possible
  *   bursts    with random keys, and a flush after each 10,000 records
  *   consume   partition 0 from its start, checking offsets and sizes
+ *   read      the same for a log of transactions, whose markers take offsets
  *
  * Prints the records a second, or fails at the first error.
  *
@@ -33,6 +34,7 @@ struct load {
     size_t count;
     size_t value_bytes;
     bool in_bursts;
+    bool has_markers;
 };
 
 static char pool[POOL_BYTES];
@@ -126,7 +128,8 @@ static double consume(const struct load *load)
         }
         for (ssize_t i = 0; i < got; i++, offset++) {
             check_error(records[i]->err);
-            check(records[i]->offset == (int64_t)offset &&
+            check((load->has_markers ||
+                   records[i]->offset == (int64_t)offset) &&
                       records[i]->len == load->value_bytes,
                   "a record has the wrong offset or size");
             rd_kafka_message_destroy(records[i]);
@@ -138,12 +141,13 @@ static double consume(const struct load *load)
 int main(int count, char **words)
 {
     const char *mode = count >= 6 ? words[1] : "";
-    bool consumes = strcmp(mode, "consume") == 0;
-    struct load load = {.in_bursts = strcmp(mode, "bursts") == 0};
+    struct load load = {.in_bursts = strcmp(mode, "bursts") == 0,
+                        .has_markers = strcmp(mode, "read") == 0};
+    bool consumes = load.has_markers || strcmp(mode, "consume") == 0;
 
     check(consumes || load.in_bursts || strcmp(mode, "produce") == 0,
-          "usage: load produce|bursts|consume BOOTSTRAP TOPIC COUNT BYTES "
-          "[PROPERTY=VALUE ...]");
+          "usage: load produce|bursts|consume|read BOOTSTRAP TOPIC COUNT "
+          "BYTES [PROPERTY=VALUE ...]");
     load.count = strtoul(words[4], NULL, 10);
     load.value_bytes = strtoul(words[5], NULL, 10);
     check(load.count >= 2, "COUNT must be at least 2");

@@ -1,0 +1,110 @@
+"""Small transactions beside Kafka, and the cost of `read_committed`.
+
+Both brokers have their defaults: Tidemark syncs each step, and Kafka none."""
+import functools
+import os
+import pathlib
+import statistics
+from collections.abc import Iterator
+
+import apache_kafka
+import ask
+import brokers
+import layout
+import partitions
+from cases import Case, Goal, client, load
+from options import OUT, PAIRS, SCALE
+from results import Row, expect, progress, spread
+
+SMALL, LARGE = 10, 10_000  # records of a transaction
+SECONDS = 2.0
+PRODUCERS_MAX = 16
+READ_RATIO_MIN = 0.95
+Figures = dict[str, float]
+
+
+@functools.cache
+def java() -> tuple[str, ...]:
+    """Compiles the load program against Kafka's own client. With only the quick
+    compiler, the client is steady within a run."""
+    apache_kafka.fetch()
+    jars = f"{apache_kafka.HOME}/libs/*"
+    apache_kafka.call(
+        "compile the Java load", "javac", "-proc:none", "-cp", jars, "-d",
+        str(OUT), str(pathlib.Path(__file__).with_name("Transactions.java")))
+    return ("-XX:TieredStopAtLevel=1", "-cp", f"{jars}:{OUT}", "Transactions")
+
+
+def commit(broker: partitions.Brokers, in_java: bool, producers: int,
+           records: int, seconds: float) -> Figures:
+    """Checks that each transaction has stored its records and one marker."""
+    program = ("java", *java()) if in_java else ("transactions",)
+
+    def stored() -> int:
+        return layout.record_count(broker.port, broker.topic)
+
+    before = stored()
+    figures = client(broker, 1, *program, broker.boot, broker.topic, producers,
+                     records, seconds, prints=("rate", "commits"))
+    wanted = before + int(figures["commits"] + producers) * (records + 1)
+    ask.wait_for("the last markers are stored", lambda: stored() >= wanted, 30)
+    expect(stored(), wanted, f"records and markers stored by {broker.name}")
+    return {**figures, "cpu_ns": figures["cpu_ns"] / figures["commits"]}
+
+
+class Commit(partitions.WideCase):
+    def __init__(self, in_java: bool, producers: int) -> None:
+        super().__init__(PRODUCERS_MAX)
+        self.in_java, self.producers = in_java, producers
+        self.title = ("Java" if in_java else "librdkafka") + (
+            ", 1 producer" if producers == 1 else f", {producers} producers")
+        self.goals = (Goal("rate", "kafka", least=1 if in_java else 2),
+                      Goal("cpu_ns", "kafka", most=1 / 3))
+
+    def run(self, broker: partitions.Brokers, scale: float) -> Figures:
+        self.prepare(broker)
+        return commit(broker, self.in_java, self.producers, SMALL,
+                      SECONDS * scale)
+
+    def warm(self, kafka: partitions.Brokers, scale: float) -> Figures:
+        """One producer alone would need many minutes to warm Kafka up."""
+        self.prepare(kafka)
+        return commit(kafka, self.in_java, PRODUCERS_MAX, SMALL,
+                      SECONDS * scale)
+
+
+def cases(prefix: str) -> dict[str, Case]:
+    return {f"{prefix}txn{'_java' * in_java}{producers}":
+            Commit(in_java, producers)
+            for in_java in (True, False) for producers in (PRODUCERS_MAX, 1)}
+
+
+SINGLE_CASES, TRIO_CASES = cases(""), cases("cluster_")
+
+
+def run_reads() -> Iterator[Row]:
+    """One log, which has an aborted transaction, with both isolation levels."""
+    broker, turns = brokers.Tidemark(sync=True), []
+    try:
+        broker.begin()
+        count = LARGE * int(commit(broker, False, 1, LARGE,
+                                   SECONDS * SCALE)["commits"])
+        os.sync()
+        levels = ["read_committed", "read_uncommitted"]
+        for turn in range(3 * PAIRS):
+            progress(f"turn {turn + 1} of {3 * PAIRS}")
+            levels.reverse()
+            turns.append({level: load(broker, "read", count, 100,
+                                      f"isolation.level={level}")
+                          for level in levels})
+    finally:
+        broker.end()
+    rates, cpu = ([turn["read_committed"][name] / turn["read_uncommitted"][name]
+                   for turn in turns] for name in ("rate", "cpu_ns"))
+    yield Row({"consumer": "100 B, `read_committed`",
+               "records a second":
+                   spread([turn["read_committed"]["rate"] for turn in turns]),
+               "ratio to `read_uncommitted`": spread(rates),
+               "ratio of the broker's CPU time": spread(cpu)}, turns,
+              [f"rate >= {READ_RATIO_MIN} x read_uncommitted"]
+              * (statistics.median(rates) < READ_RATIO_MIN))
