@@ -2,7 +2,7 @@
 #ifndef ATTACH_POLICY_H
 #define ATTACH_POLICY_H
 
-#include "meta/attachment_core.h"
+#include "pluginmeta/attachment_core.h"
 #include "plugin/chain.h"
 
 /* A member with the attachment's settings for a produce or a fetch. The caller

@@ -8,7 +8,7 @@
 
 #include "base/arena.h"
 #include "cli_plugin/topic_checks.h"
-#include "meta/lineup_core.h"
+#include "pluginmeta/lineup_core.h"
 #include "plugin/chain.h"
 
 enum { DECIDE_RECORDS_MAX = 1000, DECIDE_PARTITIONS_MAX = 100000 };

@@ -2,7 +2,7 @@
 #include "cli_plugin/plugin_rows.h"
 
 #include "base/must.h"
-#include "meta/attachment_core.h"
+#include "pluginmeta/attachment_core.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -8,7 +8,7 @@
 #include "cli/split_advice.h"
 #include "cli_plugin/plugin_rows.h"
 #include "cli_plugin/plugin_verb.h"
-#include "meta/attachment_core.h"
+#include "pluginmeta/attachment_core.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>

@@ -2,7 +2,7 @@
 #include "cluster/plugin_attach_core.h"
 
 #include "base/digest.h"
-#include "meta/attachment_core.h"
+#include "pluginmeta/attachment_core.h"
 #include "wire/writer.h"
 
 #include <stdio.h>

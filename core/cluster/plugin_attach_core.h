@@ -3,7 +3,7 @@
 #ifndef CLUSTER_PLUGIN_ATTACH_CORE_H
 #define CLUSTER_PLUGIN_ATTACH_CORE_H
 
-#include "meta/plugin_sources_core.h"
+#include "pluginmeta/plugin_sources_core.h"
 #include "meta/topic_config_core.h"
 
 enum { PLUGIN_ATTACH_DIGEST_BYTES = 65 }; /* SHA-256 as text, and a NUL */

@@ -6,9 +6,9 @@
 #ifndef META_ATTACHMENT_SPEC_CORE_H
 #define META_ATTACHMENT_SPEC_CORE_H
 
-#include "meta/attachment_core.h"
+#include "pluginmeta/attachment_core.h"
 #include "meta/author_core.h"
-#include "meta/plugin_sources_core.h"
+#include "pluginmeta/plugin_sources_core.h"
 
 /* All texts are borrowed. Settings that the stage does not have are null. */
 struct attachment_spec {

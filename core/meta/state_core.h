@@ -17,7 +17,7 @@
 #include "meta/corrections_core.h"
 #include "meta/groups_core.h"
 #include "meta/offsets_core.h"
-#include "meta/plugin_sources_core.h"
+#include "pluginmeta/plugin_sources_core.h"
 #include "meta/topics_core.h"
 #include "meta/witness_core.h"
 #include "txnmeta/transactions_core.h"

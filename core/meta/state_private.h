@@ -161,7 +161,7 @@ enum err state_set_lineup(struct state_step *step,
 /* The topic is deleted: its name keeps the serializers, without their past. */
 void state_forget_codecs(struct state_step *step, const struct topic *topic,
                          int64_t at_ms);
-/* state_history_core.c. Call these behind the rows of
+/* state_plugin_history_core.c. Call these behind the rows of
  * plugin_attachments. before: may be NULL. */
 void state_keep_plugin_change(struct state_step *step, struct str topic,
                               const struct attachment *before,

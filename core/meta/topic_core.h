@@ -9,7 +9,7 @@
 #define META_TOPIC_CORE_H
 
 #include "base/uuid.h"
-#include "meta/lineup_core.h"
+#include "pluginmeta/lineup_core.h"
 #include "meta/topic_config_core.h"
 #include <stdatomic.h>
 

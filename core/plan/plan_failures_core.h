@@ -6,7 +6,7 @@
 
 #include "base/jsontree.h"
 #include "base/map.h"
-#include "meta/attachment_core.h"
+#include "pluginmeta/attachment_core.h"
 
 struct plan_failure {
     struct str topic; /* empty: it is an assignor */

@@ -6,7 +6,7 @@
 #include "settings/settings_take.h"
 
 #include "cluster/plugin_attach_core.h"
-#include "meta/lineup_core.h"
+#include "pluginmeta/lineup_core.h"
 
 enum { LINEUPS_PATTERN_BYTES_MAX = 1000 };
 

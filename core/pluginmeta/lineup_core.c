@@ -1,5 +1,5 @@
 /* lineup_core.c - see lineup_core.h. */
-#include "meta/lineup_core.h"
+#include "pluginmeta/lineup_core.h"
 
 #include "base/mem.h"
 #include "base/fingerprint.h"

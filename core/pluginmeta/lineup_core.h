@@ -6,10 +6,10 @@
  * its first moment, whoever creates it.
  *
  * A lineup never changes and is counted atomically. Pure; any thread. */
-#ifndef META_LINEUP_CORE_H
-#define META_LINEUP_CORE_H
+#ifndef PLUGINMETA_LINEUP_CORE_H
+#define PLUGINMETA_LINEUP_CORE_H
 
-#include "meta/attachment_core.h"
+#include "pluginmeta/attachment_core.h"
 #include <stdatomic.h>
 
 enum {

@@ -4,9 +4,10 @@
  * A plugin has generations: each change of its source is the next one. The last
  * PLUGIN_GENERATIONS_KEPT of a name stay, and older ones that are attached to a
  * topic. A change makes another list, which shares the sources. Lists and
- * sources are counted atomically; topic_core.h says why. Pure; any thread. */
-#ifndef META_PLUGIN_SOURCES_CORE_H
-#define META_PLUGIN_SOURCES_CORE_H
+ * sources are counted atomically; meta/topic_core.h says why.
+ * Pure; any thread. */
+#ifndef PLUGINMETA_PLUGIN_SOURCES_CORE_H
+#define PLUGINMETA_PLUGIN_SOURCES_CORE_H
 
 #include "base/arena.h"
 #include <stdatomic.h>

@@ -2,8 +2,8 @@
  *
  * An attachment is part of a topic (its partitioner or its shadow) or of a
  * lineup (lineup_core.h), and is as immutable as those. Pure; any thread. */
-#ifndef META_ATTACHMENT_CORE_H
-#define META_ATTACHMENT_CORE_H
+#ifndef PLUGINMETA_ATTACHMENT_CORE_H
+#define PLUGINMETA_ATTACHMENT_CORE_H
 
 #include "base/arena.h"
 #include "base/err.h"

@@ -1,5 +1,5 @@
 /* plugin_sources_core.c - sources are shared, lists are copied. */
-#include "meta/plugin_sources_core.h"
+#include "pluginmeta/plugin_sources_core.h"
 
 #include "base/mem.h"
 #include "base/fingerprint.h"

@@ -1,5 +1,5 @@
 /* attachment_core.c - the words of the host's settings, and comparisons. */
-#include "meta/attachment_core.h"
+#include "pluginmeta/attachment_core.h"
 
 #include "base/fingerprint.h"
 #include "base/base.h"
