@@ -12,7 +12,8 @@ enum {
     CHAR_MAX_CODE = 0x10FFFF,
     DEPTH_MAX = 32,
     RANGES_MAX = 3 * REGEX_SIZE_MAX, /* "\W" has five in two bytes */
-    STEPS_MAX = 100 * 1000 * 1000,
+    STEPS_MAX = 100 * 1000 * 1000,   /* beside those for each byte of text */
+    STEPS_A_BYTE = 16,
     UNBOUNDED = -1,
 };
 
@@ -51,6 +52,7 @@ struct regex {
     uint64_t seen[REGEX_SIZE_MAX + 1]; /* the round that last had the place */
     uint64_t round;
     uint64_t steps;
+    uint64_t text_bytes;
 };
 
 /* Takes one character of UTF-8 from a text that is not empty. */
@@ -365,6 +367,7 @@ bool regex_matches(struct regex *re, struct str text)
 {
     struct regex_places *now = &re->places[0];
 
+    re->text_bytes += regex_is_spent(re) ? 0 : text.len;
     re->round++;
     now->count = 0;
     regex_reach(re, now, 0);
@@ -388,5 +391,5 @@ bool regex_matches(struct regex *re, struct str text)
 
 bool regex_is_spent(const struct regex *re)
 {
-    return re->steps > STEPS_MAX;
+    return re->steps > STEPS_MAX + re->text_bytes * STEPS_A_BYTE;
 }

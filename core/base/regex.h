@@ -20,8 +20,9 @@ struct regex;
 struct regex *regex_compile(struct str pattern, struct arena *arena);
 /* Whether the whole text matches. */
 bool regex_matches(struct regex *re, struct str text);
-/* Whether all matches together have used up their work, some tenths of a
- * second. Then the results of regex_matches() mean nothing. */
+/* Whether all matches together have used up their work: some tenths of a second
+ * more than a simple pattern needs for the same texts. Then the results of
+ * regex_matches() mean nothing. */
 bool regex_is_spent(const struct regex *re);
 
 #endif

@@ -74,12 +74,28 @@ static void the_work_of_all_matches_is_bounded(void **state)
     arena_reset(&arena);
 }
 
+/* The texts are as long as a million transactional ids. */
+static void a_simple_pattern_matches_any_number_of_texts(void **state)
+{
+    struct arena arena = {0};
+    struct regex *re = regex_compile(STR_LIT("a.*"), &arena);
+    char text[4096];
+
+    memset(text, 'a', sizeof(text));
+    for (int i = 0; i < 7000; i++) {
+        assert_true(regex_matches(re, str_sub(text, sizeof(text))));
+    }
+    assert_false(regex_is_spent(re));
+    arena_reset(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pattern_matches_whole_texts),
         cmocka_unit_test(wrong_unsupported_and_huge_patterns_are_refused),
         cmocka_unit_test(the_work_of_all_matches_is_bounded),
+        cmocka_unit_test(a_simple_pattern_matches_any_number_of_texts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
