@@ -17,27 +17,39 @@ struct list_transactions {
     uint32_t states;       /* a bit for each wanted enum txn_state */
     struct map producers;  /* the wanted producer ids, as a set; empty: all */
     struct regex *pattern; /* NULL: none */
+    int64_t now_ms;
 };
 
-static void list_transactions_add(struct list_transactions *l,
-                                  const struct transaction *transaction,
-                                  int64_t now_ms)
+static bool list_transactions_wants(const struct list_transactions *l,
+                                    const struct txn_head *head)
 {
-    const struct txn_head *head = &transaction->head;
     struct str producer = str_sub(&head->producer.id, sizeof(int64_t));
 
-    if ((l->states & 1U << head->state) == 0 ||
-        (map_count(&l->producers) > 0 &&
-         map_find(&l->producers, producer) == NULL) ||
-        (l->body.duration_filter >= 0 &&
-         now_ms - head->started_at_ms <= l->body.duration_filter)) {
-        return;
+    return (l->states & 1U << head->state) != 0 &&
+           (map_count(&l->producers) == 0 ||
+            map_find(&l->producers, producer) != NULL) &&
+           (l->body.duration_filter < 0 ||
+            l->now_ms - head->started_at_ms > l->body.duration_filter);
+}
+
+/* Walks the active transactions, and then the idle ids if their states are
+ * wanted: there may be a million of those. */
+static const struct transaction *
+list_transactions_next(const struct list_transactions *l,
+                       const struct transactions *all,
+                       const struct transaction *after)
+{
+    const uint32_t idle_states =
+        1U << TXN_EMPTY | 1U << TXN_COMPLETE_COMMIT | 1U << TXN_COMPLETE_ABORT;
+    const struct transaction *next;
+
+    if (after != NULL && !txn_state_is_active(after->head.state)) {
+        return transactions_next_idle(all, after);
     }
-    l->response.transaction_states[l->response.transaction_states_count++] =
-        (struct list_transactions_response_transaction_state){
-            .transactional_id = arena_str(l->r->arena, transaction->id),
-            .producer_id = head->producer.id,
-            .transaction_state = str_of(txn_state_name(head->state))};
+    next = transactions_next_active(all, after);
+    return next == NULL && (l->states & idle_states) != 0
+               ? transactions_next_idle(all, NULL)
+               : next;
 }
 
 /* On the control loop. */
@@ -46,18 +58,26 @@ static void list_transactions_read(struct txn_read *read,
 {
     struct list_transactions *l =
         container_of(read, struct list_transactions, read);
+    struct list_transactions_response *response = &l->response;
     const struct transactions *all = &state->transactions;
-    const struct transaction *transaction = NULL;
-    int64_t now_ms = env_wall_ms(loop_env(loop_current()));
+    const struct transaction *it = NULL;
+    size_t count = 0;
 
-    l->response.transaction_states =
-        arena_array(l->r->arena, transactions_count(all),
-                    sizeof(*l->response.transaction_states));
-    while ((transaction = transactions_next_active(all, transaction)) != NULL) {
-        list_transactions_add(l, transaction, now_ms);
+    l->now_ms = env_wall_ms(loop_env(loop_current()));
+    while ((it = list_transactions_next(l, all, it)) != NULL) {
+        count += list_transactions_wants(l, &it->head);
     }
-    while ((transaction = transactions_next_idle(all, transaction)) != NULL) {
-        list_transactions_add(l, transaction, now_ms);
+    response->transaction_states =
+        arena_array(l->r->arena, count, sizeof(*response->transaction_states));
+    while ((it = list_transactions_next(l, all, it)) != NULL) {
+        if (list_transactions_wants(l, &it->head)) {
+            response->transaction_states[response->transaction_states_count++] =
+                (struct list_transactions_response_transaction_state){
+                    .transactional_id = arena_str(l->r->arena, it->id),
+                    .producer_id = it->head.producer.id,
+                    .transaction_state =
+                        str_of(txn_state_name(it->head.state))};
+        }
     }
 }
 

@@ -427,6 +427,7 @@ def test_the_list_of_transactions_has_filters(raw, topic, producer):
     for version in range(3):
         assert listed(version) == only_idle | only_busy
     assert listed(StateFilters=["Ongoing", "Dead"]) == only_busy
+    assert listed(StateFilters=["Empty"]) == only_idle
     assert listed(StateFilters=["ongoing"]) == {}
     assert listed(ProducerIdFilters=[idle.id, -5]) == only_idle
     assert busy.id not in listed(DurationFilter=3_600_000)
