@@ -26,9 +26,11 @@ enum err produce_txn_check(struct produce_part *part, const struct topic *topic)
     const struct image *image = controller_image(p->r->api->options.controller);
     struct gate_request *request = p->gate_request;
 
+    /* The producer has its id from a coordinator at level 8, so this broker is
+     * only late with the migration. Clients retry this error. */
     if (image->feature_level < STATE_SCHEMA_OF_FEATURES) {
         return produce_txn_refuse(
-            part, ERR_INVALID_TXN_STATE,
+            part, ERR_NOT_ENOUGH_REPLICAS,
             "transactions need feature level 8: upgrade all brokers, and see "
             "`tidemark cluster status`");
     }

@@ -3,9 +3,13 @@ the tests with the released program."""
 import re
 import subprocess
 
+import calls
+import records
+import txn
 from clients import java
 from cluster import until
 from test_commands import status
+from test_transactions import Producer, await_committed
 from wire import Connection
 
 LIMIT = "cluster.max_feature_level"
@@ -47,6 +51,17 @@ def check_transactions_are_refused(node):
         assert (listed["ErrorCode"], listed["TransactionStates"]) == (0, [])
 
 
+def check_a_transactional_batch_must_be_repeated(cluster):
+    """Only a coordinator at level 8 gives a client its producer id. So a leader
+    that gets such a batch has not applied the migration yet."""
+    batch = records.batch([b"x"], attributes=records.TRANSACTIONAL,
+                          producer=(0, 0, 0))
+    with cluster.leader("t").connect() as raw:
+        part = calls.produce(raw, "t", batch, 9, TransactionalId="t")
+    assert part["ErrorCode"] == txn.NOT_ENOUGH_REPLICAS
+    assert "transactions need feature level 8" in part["ErrorMessage"]
+
+
 def test_a_new_cluster_serves_at_the_highest_level(cluster):
     assert [level(node) for node in cluster] == [8, 8, 8]
     version = cluster[1].cli("--version").stdout.split()[1]
@@ -76,6 +91,7 @@ def test_a_setting_or_a_broker_that_is_down_holds_the_level(new_cluster):
         r"SupportedMaxVersion: 8\s+FinalizedVersionLevel: 7\s", described)
     assert "transaction.version" not in described
     check_transactions_are_refused(one)
+    check_a_transactional_batch_must_be_repeated(cluster)
 
     # Broker 2 has announced level 8, but it may return with any program.
     two.kill()
@@ -91,6 +107,10 @@ def test_a_setting_or_a_broker_that_is_down_holds_the_level(new_cluster):
     until("the level rises", lambda: stored_levels(cluster) == {8})
     one.wait_says("the cluster's feature level is now 8")
     assert cluster.read("t") == [(0, b"a")]
+    until("all brokers announce it", lambda: {*map(level, cluster)} == {8})
+    with Producer(cluster, new=True) as p:
+        p.send("t", b"b").abort().send("t", b"c").commit()
+    await_committed(cluster, "t", [b"a", b"c"])
 
 
 def test_a_single_broker_rises_at_its_start_and_never_falls(new_cluster):
