@@ -1,8 +1,13 @@
 """The requests of transactions when their coordinator changes."""
+import pytest
+
+import clients
 import txn
 from cluster import RETRIABLE, until
 from test_coordinator import ask
-from test_transactions import Producer
+from test_membership import commit_until_the_log_is_cut
+from test_transactions import Producer, await_committed, create
+from transactor import Transactor
 
 
 def stable_offset(cluster):
@@ -35,3 +40,65 @@ def test_pending_offsets_stay_pending_with_the_next_coordinator(cluster):
             for n in cluster.running()) == [0, txn.NOT_COORDINATOR])
         p.commit()
     assert stable_offset(cluster) == (0, 5)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("how", ["stop", "kill"])
+@pytest.mark.parametrize("name", ["kafkajs", "platformatic"])
+def test_a_node_client_finds_the_next_coordinator(cluster, name, how):
+    client, = (c for c in clients.ALL if c.name == name)
+    cluster.create("t")
+    controller = cluster.controller()
+    seed = cluster.others(controller)[0].bootstrap
+    with Transactor(client) as driver:
+        driver.do("open", "p", seed, "id", 600000)
+        driver.do("begin", "p")
+        driver.do("send", "p", "t", 0, "a")
+        getattr(controller, how)()
+        until("a broker has taken over", lambda: listed(cluster))
+        cluster.wait_brokers()
+        driver.do("send", "p", "t", 0, "b")
+        driver.do("commit", "p")
+        driver.do("begin", "p")
+        driver.do("send", "p", "t", 0, "c")
+        driver.do("commit", "p")
+    await_committed(cluster, "t", [b"a", b"b", b"c"])
+
+
+@pytest.mark.slow
+def test_a_broker_coordinates_what_a_snapshot_has_brought(new_cluster):
+    three = new_cluster()
+    for node in three:  # a small volume keeps few old entries
+        node.spawn(FULL_FOLDER=node.disk, FULL_BYTES=200 << 20)
+    three.wait_brokers()
+    late, other = three.others(three.controller())
+    three.create("t")
+    topic, offline = create(three, list(three)), create(three, [late])
+    with (Producer(three) as still_open, Producer(three) as ending,
+          Producer(three) as abandoned):
+        ending.send(offline, b"a")
+        late.pause()
+        three.wait_brokers()
+        ending.commit()
+        abandoned.send(topic, b"x").send_offsets("g", {("t", 0): 4})
+        still_open.send(topic, b"b").send_offsets("g", {("t", 0): 5})
+        commit_until_the_log_is_cut(three, three.create("other", 12))
+        late.resume()
+        late.wait_says("installed a snapshot")
+
+        def is_controller():
+            three.wait_in_sync(topic, copies=3)
+            if (controller := three.controller()) is not late:
+                controller.stop()
+                three.start()
+            return controller is late
+        until("the late broker is the controller", is_controller, 240)
+
+        assert stable_offset(three) == (txn.UNSTABLE_OFFSET_COMMIT, -1)
+        still_open.send(topic, b"c").commit()
+        abandoned.init()
+        ending.send(offline, b"d").commit()
+    assert stable_offset(three) == (0, 5)
+    await_committed(three, topic, [b"b", b"c"])
+    await_committed(three, offline, [b"a", b"d"])
+    assert "differs" not in three.told()
