@@ -249,8 +249,8 @@ static void committed_turn(struct env_task *task)
     if (committed->in_flight > 0 || !committed_has_open(committed)) {
         return;
     }
-    if (committed->coordinator->term ==
-        0) { /* steps came as the tenure ended */
+    /* Steps can arrive while the tenure ends. */
+    if (committed->coordinator->term == 0) {
         committed_refuse_open(committed, ERR_NOT_COORDINATOR);
         return;
     }

@@ -2,12 +2,19 @@
 #include "problems/problems.h"
 
 static void (*const problems_sources[])(struct problems *problems) = {
-    problems_find_conflicts,     problems_find_damaged_metadata,
-    problems_find_damage,        problems_find_plugins,
-    problems_find_held_wal,      problems_find_forks,
-    problems_find_old_secret,    problems_find_awaited_disks,
-    problems_find_diverged_peer, problems_find_certificates,
-    problems_find_lost_seal_key, problems_find_slow_transactions,
+    problems_find_conflicts,
+    problems_find_damaged_metadata,
+    problems_find_damage,
+    problems_find_plugins,
+    problems_find_held_wal,
+    problems_find_forks,
+    problems_find_old_secret,
+    problems_find_awaited_disks,
+    problems_find_diverged_peer,
+    problems_find_certificates,
+    problems_find_lost_seal_key,
+    problems_find_slow_transactions,
+    problems_find_many_transactional_ids,
 };
 
 static const struct {

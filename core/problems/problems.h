@@ -43,7 +43,7 @@ enum problem_kind {
     PROBLEM_SECRET,      /* a change of cluster.secret is not finished */
     PROBLEM_CERTIFICATE, /* a certificate expires, or cannot be used */
     PROBLEM_SEAL_KEY,    /* seal.key is missing or damaged */
-    PROBLEM_TRANSACTION, /* an old transaction holds consumers back */
+    PROBLEM_TRANSACTION, /* one holds consumers back; too many ids */
     PROBLEM_KINDS,
 };
 
@@ -93,5 +93,6 @@ void problems_find_diverged_peer(struct problems *problems);
 void problems_find_certificates(struct problems *problems);
 void problems_find_lost_seal_key(struct problems *problems);
 void problems_find_slow_transactions(struct problems *problems);
+void problems_find_many_transactional_ids(struct problems *problems);
 
 #endif

@@ -3,7 +3,6 @@
 #include "txn/txn_core_private.h"
 
 enum {
-    TXN_ID_AVERAGE_BYTES = 256,
     TXN_STEP_BYTES_MAX = 4 << 20,   /* half of the longest command */
     TXN_OPEN_BYTES_MAX = 256 << 20, /* of all active transactions */
 };

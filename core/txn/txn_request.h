@@ -41,8 +41,8 @@ enum txn_kind {
 
 struct txn_request {
     enum txn_kind kind;
-    struct str
-        id; /* null, for a leader's Join only: found by the producer id */
+    /* Null, for a leader's Join only: it is found by the producer id. */
+    struct str id;
     struct txn_producer producer;
     /* conn_id(), for the connection rule; 0 for a leader's Join, and for a
      * client that gave no software name. */
@@ -61,8 +61,8 @@ struct txn_request {
 
     enum err err;              /* out: Kafka's codes only */
     struct txn_producer given; /* out: to go on with; none after an error */
-    uint64_t
-        index; /* out: the metadata at this index has the request's effect */
+    /* Out: the metadata at this index has the request's effect. */
+    uint64_t index;
 
     struct list node; /* private from here on */
     int64_t held_until_ms;

@@ -12,6 +12,9 @@
 #include "base/uuid.h"
 #include "txnmeta/txn_head_core.h"
 
+/* A limit of N ids also limits their bytes, to N times this. */
+enum { TXN_ID_AVERAGE_BYTES = 256 };
+
 struct txn_partition {
     struct uuid topic_id; /* the topic may have been deleted */
     int32_t index;
@@ -25,8 +28,8 @@ struct txn_offset {
     int64_t offset;
     struct str metadata;
     int64_t at_ms;
-    int64_t
-        number; /* higher than those of older pending offsets of its place */
+    /* Higher than those of older pending offsets of its place. */
+    int64_t number;
     /* The group has since got a later offset, or its offset was reset or
      * deleted. A commit then skips this offset. */
     bool is_superseded;

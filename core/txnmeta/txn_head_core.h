@@ -1,9 +1,11 @@
 /* txn_head_core.h - the numbers of one transactional id, and the steps that
  * change them.
  *
- *            join, offsets           decide                 complete
- *   Empty  ----------------> Ongoing ------> PrepareCommit --------->
- * Complete.. Complete..                               PrepareAbort
+ *   from                 step            to
+ *   Empty, Complete...   init            Empty
+ *   Empty, Complete...   join, offsets   Ongoing
+ *   Ongoing              decide          PrepareCommit, PrepareAbort
+ *   Prepare...           complete        CompleteCommit, CompleteAbort
  *
  * A decision about a transaction without partitions is complete at once.
  * Pure; any thread.

@@ -6,6 +6,7 @@ import pytest
 
 import calls
 import txn
+from test_doctor import doctor
 from wire import Connection
 
 pytestmark = pytest.mark.ours
@@ -85,7 +86,10 @@ def test_limits_are_named_in_the_log_and_sql_shows_what_passed(site):
             "ConfigurationKeys": ["transaction.max.timeout.ms"]}])
     assert [c["Value"] for c in shown["Results"][0]["Configs"]] == ["600000"]
     p = make("one", timeout_ms=600000).init()
+    doctor(broker.bootstrap, broker.dir(), code=0)
     make("two").init()
+    assert "fill 100% of limits.transactional_ids (2)" in str(
+        doctor(broker.bootstrap, broker.dir()))
     p.send("t", b"a").send_offsets("g", {("t", 1): 5})
     for setting, request, error in [
         ("limits.transactional_ids (2)", make("three").init_producer_id,
