@@ -18,7 +18,7 @@ struct aborted_load {
     enum err err;
 };
 
-bool aborted_set_reads(const char *name)
+static bool aborted_set_reads(const char *name)
 {
     const char *suffix = strchr(name, '.');
 

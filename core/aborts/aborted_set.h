@@ -1,5 +1,6 @@
 /* aborted_set.h - the aborted transactions of a partition, for tools that read
- * its files while a broker may write them. */
+ * its files while a broker may write them. It cannot notice a missing entry, so
+ * it is good for estimates only. */
 #ifndef ABORTS_ABORTED_SET_H
 #define ABORTS_ABORTED_SET_H
 
@@ -12,7 +13,5 @@
  * Errors: ERR_NOT_FOUND (no such folder), ERR_CORRUPT, ERR_LIMIT, ERR_DISK. */
 MUST_USE enum err aborted_set_load(struct disk *disk, const char *folder,
                                    struct aborted_list *out, struct why *why);
-/* Whether it reads a file of this name. */
-bool aborted_set_reads(const char *name);
 
 #endif

@@ -123,6 +123,10 @@ const struct admin_verb admin_live_verbs[] = {
      live_settings, ADMIN_HERE, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},
     {"live.connections", "Lists the connections of clients.", live_connections,
      ADMIN_HERE, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},
+    {"log.aborted",
+     "Lists the aborted transactions in \"count\" offsets from \"offset\" of a "
+     "\"partition\" of a \"topic\".",
+     log_aborted, ADMIN_HERE, ADMIN_SUPERUSER | ADMIN_OR_JOB},
     {"log.files",
      "Lists the \"folder\" of a partition, or reads \"bytes\" at \"position\" "
      "of its \"file\".",

@@ -33,6 +33,7 @@
 
 enum {
     CONSUME_WAIT_MS = 500,
+    CONSUME_PENDING_MS = 100,
     CONSUME_COMMIT_MS = 5000,
     CONSUME_PATIENCE_MS = 60000,
 };
@@ -55,6 +56,7 @@ struct consume_job {
     struct member *member; /* NULL: alone */
     struct receiver receiver;
     bool joined;
+    bool told_pending;
     bool told_from;        /* whether --from or the group's offsets apply */
     int64_t away_since_ms; /* the coordinator; 0: it is there */
     struct arena arena;    /* of the partitions */
@@ -216,11 +218,26 @@ static void consume_tell_from(struct consume_job *job, int32_t from)
     }
 }
 
+/* Pauses while a transaction has pending offsets, and stays in the group. */
+static enum err consume_await_offsets(struct consume_job *job, struct why *why)
+{
+    if (!job->told_pending) {
+        job->told_pending = true;
+        fprintf(stderr,
+                "tidemark: waiting for an open transaction that has offsets of "
+                "group \"%s\"; see `tidemark transaction list`\n",
+                args_value(job->args, "group"));
+    }
+    client_sleep(job->client, CONSUME_PENDING_MS);
+    return client_stop ? ERR_CANCELLED : member_heartbeat(job->member, why);
+}
+
 /* Sets the positions that the group has committed. */
 static enum err consume_committed(struct consume_job *job, struct why *why)
 {
     int32_t count = job->receiver.partition_count;
     struct arena arena = {0};
+    struct arena metadata = {0};
     struct member_offset *offsets =
         arena_array(&arena, (size_t)count, sizeof(*offsets));
     enum err err;
@@ -228,7 +245,12 @@ static enum err consume_committed(struct consume_job *job, struct why *why)
     for (int32_t i = 0; i < count; i++) {
         offsets[i].partition = job->receiver.partitions[i].index;
     }
-    err = member_committed(job->member, offsets, count, &arena, why);
+    do {
+        arena_reset(&metadata);
+        err = member_committed(job->member, offsets, count, &metadata, why);
+    } while (err == ERR_UNSTABLE_OFFSET_COMMIT &&
+             (err = consume_await_offsets(job, why)) == ERR_NONE);
+    arena_reset(&metadata);
     for (int32_t i = 0; !err && i < count; i++) {
         job->receiver.partitions[i].position = offsets[i].offset;
     }
@@ -372,6 +394,9 @@ static enum err consume_begin_member(struct consume_job *job, struct why *why)
         consume_select(topic, partitions, count);
         err = consume_begin(job, topic, &arena, why);
     }
+    if (err) {
+        job->receiver.partition_count = 0; /* they have no positions */
+    }
     job->commit_ms = client_now_ms() + CONSUME_COMMIT_MS;
     job->uncommitted = false;
     arena_reset(&arena);
@@ -411,6 +436,8 @@ static enum err consume_join(struct consume_job *job, struct why *why)
     job->joined = err == ERR_NONE;
     if (job->joined) {
         job->away_since_ms = 0;
+    } else if (member_must_join(err)) {
+        err = ERR_NONE; /* a rebalance began while it waited for offsets */
     } else if (member_is_passing(err)) {
         if (job->away_since_ms == 0) {
             job->away_since_ms = client_now_ms();
@@ -465,7 +492,7 @@ static enum err consume_run(struct consume_job *job, struct why *why)
                                        : consume_begin_member(job, why);
 
     job->joined = !err;
-
+    err = member_must_join(err) ? ERR_NONE : err;
     while (!err && !consume_is_done(job)) {
         if (job->receiver.partition_count == 0) {
             client_sleep(job->client, CONSUME_WAIT_MS);

@@ -399,6 +399,7 @@ enum err member_committed(struct member *member, struct member_offset *offsets,
         offset_fetch_request_init(&request);
         offset_fetch_request_topic_init(&topic);
         request.group_id = member->group;
+        request.require_stable = true;
         request.topics = &topic;
         request.topics_count = 1;
         topic.name = member->topic;

@@ -44,7 +44,8 @@ struct member_offset {
 };
 
 /* The committed offsets of the given partitions, filled in. Their metadata is
- * in `into`. */
+ * in `into`. ERR_UNSTABLE_OFFSET_COMMIT: an open transaction may change one of
+ * them, so ask again later. */
 MUST_USE enum err member_committed(struct member *member,
                                    struct member_offset *offsets, int32_t count,
                                    struct arena *into, struct why *why);

@@ -154,10 +154,8 @@ static enum err records_enter(struct records_cursor *cursor,
         return ERR_NONE;
     }
     cursor->remote_id = log->remote_id;
-    records_folder_init(
-        &cursor->folder,
-        log->remote != NULL ? log->remote : cursor->options->disk,
-        cursor->options->data_folder, str_of(cursor->topic), cursor->partition);
+    records_folder_init(&cursor->folder, cursor->options, log,
+                        str_of(cursor->topic), cursor->partition);
     if (cursor->query.is_backward) {
         records_back_init(&cursor->back, &cursor->folder, &range);
         cursor->row = &cursor->back.row;

@@ -3,9 +3,10 @@
  *   select offset, json_extract(value, '$.name') from records
  *   where topic = 'users' and partition = 0
  *
- * Reads the partitions' own files between log start and high watermark, which
- * the running broker says when a query begins; the broker does no work for the
- * rows of a local copy. core/docs/sql.md explains the columns. */
+ * Reads the partitions' own files between log start and last stable offset,
+ * which the running broker says when a query begins. For a local copy, the
+ * broker only tells which transactions were aborted.
+ * core/docs/sql.md explains the columns. */
 #ifndef SQL_RECORDS_H
 #define SQL_RECORDS_H
 

@@ -6,8 +6,8 @@
  * its start. */
 #include "sql/records_batches.h"
 
-#include "aborts/aborted_set_core.h"
 #include "log/index.h"
+#include "wire/marker.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -122,12 +122,9 @@ static enum err batches_open(struct records_batches *batches, struct why *why)
     struct records_folder *folder = batches->folder;
     uint64_t end = 0;
     int64_t base = 0;
-    enum err err = records_folder_load_aborted(folder, batches->to, why);
+    enum err err =
+        records_folder_open(folder, batches->from, &batches->file, &base, why);
 
-    if (!err) {
-        err = records_folder_open(folder, batches->from, &batches->file, &base,
-                                  why);
-    }
     if (err == ERR_NOT_FOUND) {
         return why_wrap(why, ERR_UNKNOWN_TOPIC_OR_PARTITION,
                         "the files are gone; was the topic deleted?");
@@ -227,16 +224,14 @@ static enum err batches_resync(struct records_batches *batches,
     return ERR_NONE;
 }
 
-/* Whether a consumer would get records of it that are wanted. */
+/* Whether it has wanted records, aborted or not. */
 static bool batches_wants(const struct records_batches *batches,
                           const struct batch_header *batch)
 {
     return batch->record_count > 0 &&
            batch_last_offset(batch) >= batches->from &&
            batch->max_timestamp >= batches->since &&
-           (batch->attributes & BATCH_CONTROL) == 0 &&
-           aborted_set_find(&batches->folder->aborted, batch->producer_id,
-                            batch->base_offset) == NULL;
+           (batch->attributes & BATCH_CONTROL) == 0;
 }
 
 /* The next batch of the open file, wanted or not. Errors: ERR_NOT_FOUND (the
@@ -293,8 +288,11 @@ static enum err batches_advance(struct records_batches *batches,
 enum err records_batches_next(struct records_batches *batches,
                               struct scan_batch *out, struct why *why)
 {
+    const struct records_aborted *aborted = &batches->folder->aborted;
+
     while (batches->from < batches->to) {
         enum err err = batches_advance(batches, out, why);
+        int64_t offset;
         bool is_wanted;
 
         if (err) {
@@ -303,7 +301,21 @@ enum err records_batches_next(struct records_batches *batches,
         if (out->header.base_offset >= batches->to) {
             break;
         }
+        offset = MAX(out->header.base_offset, batches->from);
         is_wanted = batches_wants(batches, &out->header);
+        if (is_wanted && batch_is_transactional_data(&out->header)) {
+            if (!records_aborted_covers(aborted, offset)) {
+                batches_close(batches);
+                err = records_folder_load_aborted(batches->folder, offset,
+                                                  batches->to, why);
+                if (err) {
+                    return err;
+                }
+                batches->from = offset;
+                continue;
+            }
+            is_wanted = !records_aborted_hides(aborted, &out->header);
+        }
         if (batches->low > batches->from) {
             batches->from = batches->low;
             batches->has_gap = false;

@@ -1,7 +1,6 @@
 /* records_folder.c - the names of a partition's segments. */
 #include "sql/records_folder.h"
 
-#include "aborts/aborted_set.h"
 #include "base/mem.h"
 #include "log/names.h"
 #include <inttypes.h>
@@ -15,21 +14,26 @@ struct records_name {
     bool is_swap; /* compacted; not called .log yet */
 };
 
-void records_folder_init(struct records_folder *folder, struct disk *disk,
-                         const char *data_folder, struct str topic,
+void records_folder_init(struct records_folder *folder,
+                         const struct records_options *options,
+                         const struct partition_range *log, struct str topic,
                          int64_t partition)
 {
     *folder = (struct records_folder){
-        .disk = disk,
-        .path = mem_printf("%s/log/%.*s-%" PRId64, data_folder, STR_ARG(topic),
-                           partition)};
+        .disk = log->remote != NULL ? log->remote : options->disk,
+        .path = mem_printf("%s/log/%.*s-%" PRId64, options->data_folder,
+                           STR_ARG(topic), partition),
+        .aborted = {.source = options->source,
+                    .broker_id = log->remote_id,
+                    .topic = str_dup(topic),
+                    .partition = partition}};
 }
 
 void records_folder_fini(struct records_folder *folder)
 {
     mem_free(folder->path);
     mem_free(folder->names);
-    aborted_list_fini(&folder->aborted);
+    records_aborted_fini(&folder->aborted);
     *folder = (struct records_folder){0};
 }
 
@@ -38,7 +42,6 @@ static void folder_name(void *arg, const char *name, bool is_folder)
     struct records_folder *folder = arg;
     struct records_name it = {0};
 
-    folder->has_index |= aborted_set_reads(name);
     if (is_folder || (!names_parse(name, NAMES_LOG, &it.base) &&
                       !names_parse(name, NAMES_LOG NAMES_SWAP, &it.base))) {
         return;
@@ -59,29 +62,12 @@ enum err records_folder_list(struct records_folder *folder, struct why *why)
     return disk_list(folder->disk, folder->path, folder_name, folder, why);
 }
 
-enum err records_folder_load_aborted(struct records_folder *folder, int64_t end,
+enum err records_folder_load_aborted(struct records_folder *folder,
+                                     int64_t offset, int64_t end,
                                      struct why *why)
 {
-    enum err err = ERR_NONE;
-
-    if (end <= folder->aborted_until) {
-        return ERR_NONE;
-    }
-    /* A list from the time of an earlier end may lack a new index. */
-    if (!folder->is_listed || folder->aborted_until > 0) {
-        err = records_folder_list(folder, why);
-    }
-    if (!err && folder->has_index) {
-        err =
-            aborted_set_load(folder->disk, folder->path, &folder->aborted, why);
-    }
-    if (err == ERR_CORRUPT) {
-        return why_wrap(why, ERR_DAMAGED,
-                        "could not tell which records were aborted; see "
-                        "`tidemark log check`");
-    }
-    folder->aborted_until = err ? 0 : end;
-    return err;
+    folder->is_listed = false;
+    return records_aborted_load(&folder->aborted, offset, end, why);
 }
 
 /* The name of the .log that has the offset, or else the first one. Few folders

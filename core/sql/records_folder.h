@@ -9,25 +9,25 @@
 #ifndef SQL_RECORDS_FOLDER_H
 #define SQL_RECORDS_FOLDER_H
 
-#include "aborts/aborted_core.h"
 #include "base/str.h"
 #include "run/file.h"
+#include "sql/records.h"
+#include "sql/records_aborted.h"
 
 struct records_folder {
     struct disk *disk;
-    char *path;                  /* of the partition */
-    struct aborted_list aborted; /* sorted; empty until it is loaded */
-    struct records_name *names;  /* private from here on */
+    char *path; /* of the partition */
+    struct records_aborted aborted;
+    struct records_name *names; /* private from here on */
     size_t count;
     size_t capacity;
     bool is_listed;
-    bool has_index;        /* of aborted transactions */
-    int64_t aborted_until; /* `aborted` is complete below this offset */
 };
 
-/* data_folder: of the broker. Reads nothing yet. */
-void records_folder_init(struct records_folder *folder, struct disk *disk,
-                         const char *data_folder, struct str topic,
+/* log: says whose files are read. Reads nothing yet. */
+void records_folder_init(struct records_folder *folder,
+                         const struct records_options *options,
+                         const struct partition_range *log, struct str topic,
                          int64_t partition);
 void records_folder_fini(struct records_folder *folder);
 
@@ -35,11 +35,10 @@ void records_folder_fini(struct records_folder *folder);
  * ERR_DISK. */
 MUST_USE enum err records_folder_list(struct records_folder *folder,
                                       struct why *why);
-/* Loads the transactions that were aborted below `end`, unless that is done.
- * Call it before records_folder_open().
- * Errors: ERR_NOT_FOUND, ERR_DAMAGED, ERR_DISK, ERR_LIMIT. */
+/* records_aborted_load(). Close the open file first, and open it again. */
 MUST_USE enum err records_folder_load_aborted(struct records_folder *folder,
-                                              int64_t end, struct why *why);
+                                              int64_t offset, int64_t end,
+                                              struct why *why);
 /* The .log that has the offset, or had it, or else the first one; *base: its
  * first offset. out: the caller's, with file_close().
  * Errors: ERR_NOT_FOUND (there is none), ERR_DISK, ERR_LIMIT. */

@@ -164,8 +164,8 @@ static enum err times_find(struct records_times *times, struct str topic,
     disk = log.remote != NULL ? log.remote : times->options.disk;
     if (it->folder.disk != disk) {
         records_folder_fini(&it->folder);
-        records_folder_init(&it->folder, disk, times->options.data_folder,
-                            topic, partition);
+        records_folder_init(&it->folder, &times->options, &log, topic,
+                            partition);
     }
     err = times_read(&it->folder, offset, log.high_watermark, &span, why);
     if (!err) {

@@ -21,8 +21,8 @@ pytestmark = pytest.mark.ours
 
 PER_ITEM = {"group.offsets", "group.reset", "group.undo", "group.delete",
             "sql.require", "transaction.list", "transaction.abort"}
-SUPERUSER = {"log.files", "log.render", "backup.partitions", "backup.read",
-             "backup.key", "connect"}
+SUPERUSER = {"log.files", "log.render", "log.aborted", "backup.partitions",
+             "backup.read", "backup.key", "connect"}
 # Names everything that a verb could ask about.
 ABOUT = {"topic": "hidden", "group": "hidden", "partition": 0,
          "transactional_id": "hidden", "serial": 1,

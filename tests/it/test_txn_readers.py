@@ -1,4 +1,6 @@
 """What our own tools, and plugins that read, make of transactions."""
+import pathlib
+
 import pytest
 
 import calls
@@ -81,6 +83,40 @@ def test_consume_and_sql_show_committed_records(shared, raw, topic, p):
 
     p.commit().await_markers()
     assert select(shared, rows) == [*both, (8, "open"), (9, "plain")]
+
+
+@pytest.mark.parametrize("aborts", [
+    2, pytest.param(130, marks=pytest.mark.slow)])
+def test_sql_does_not_trust_the_index_of_aborts(shared, raw, topic, p, aborts):
+    """The broker has the last 120 entries in memory, and rebuilds others."""
+    def query():
+        process = shared.spawn("sql", "--json", "select value from records "
+                               f"where topic = '{topic}'")
+        out, err = process.communicate(timeout=60)
+        assert "no" not in out
+        assert process.returncode == 0 or "run the query again" in err
+        return process.returncode == 0 and out
+
+    calls.create(raw, topic)
+    for _ in range(aborts):
+        p.send(topic, b"no").abort()
+    p.send(topic, b"yes").commit().await_markers()
+    index, = pathlib.Path(shared.broker.dir()).glob(f"log/{topic}-0/*.txnindex")
+    index.write_bytes(index.read_bytes()[:34])
+    assert txn.until(query) == '{"value":"yes"}\n'
+    index.unlink()
+    assert txn.until(query) == '{"value":"yes"}\n'
+
+
+def test_a_group_consumer_waits_for_pending_offsets(shared, raw, topic, p):
+    calls.create(raw, topic)
+    calls.append(raw, topic, batch([b"handled", b"new"]))
+    p.send_offsets(topic, {(topic, 0): 1})
+    with shared.spawn("consume", topic, "--group", topic, "--to", "end") as one:
+        told = one.stderr.readline()
+        p.commit()
+        assert one.stdout.read().split() == ["new"]
+    assert one.returncode == 0 and "waiting for an open transaction" in told
 
 
 def test_a_mask_sees_neither_markers_nor_aborted_records(shared, raw, topic, p):

@@ -29,6 +29,29 @@ struct world {
     size_t count;
 };
 
+/* The verb log.aborted. */
+static inline void
+world_tell_aborted(struct world *world, const struct jsontree *request,
+                   void (*row)(void *row_arg, const struct jsontree *row),
+                   void *row_arg)
+{
+    int64_t from = jsontree_number(request, "offset");
+    struct aborted_list aborted = {0};
+
+    assert_int_equal(log_find_aborted(world->one.log, from,
+                                      from + jsontree_number(request, "count"),
+                                      &aborted),
+                     ERR_NONE);
+    for (size_t i = 0; i < aborted.count; i++) {
+        uint8_t bytes[ABORTED_BYTES];
+
+        aborted_encode(bytes, &aborted.items[i]);
+        row(row_arg, &(struct jsontree){.kind = JSONTREE_OBJECT,
+                                        .text = str_sub(bytes, sizeof(bytes))});
+    }
+    aborted_list_fini(&aborted);
+}
+
 /* sql_source.ask */
 static inline enum err world_answer(void *arg, struct str request,
                                     void (*row)(void *row_arg,
@@ -41,6 +64,11 @@ static inline enum err world_answer(void *arg, struct str request,
     bool is_known = strstr(request.ptr, "\"orders\"") != NULL;
 
     world->asked++;
+    if (strstr(request.ptr, "log.aborted") != NULL) {
+        assert_int_equal(jsontree_parse(request, &arena, &tree, why), ERR_NONE);
+        world_tell_aborted(world, tree, row, row_arg);
+        is_known = false;
+    }
     for (int i = 0; is_known && i < 4; i++) {
         struct str text = arena_printf(
             &arena,
@@ -65,6 +93,7 @@ static inline void world_open(struct world *world, uint64_t seed)
     world->source = (struct sql_source){.ask = world_answer, .arg = world};
     world->options = (struct records_options){
         .partitions = partition_live_open(world->db, &world->source),
+        .source = &world->source,
         .data_folder = "",
         .disk = world->one.disk};
     assert_int_equal(records_register(world->db, &world->options, NULL),
