@@ -8,7 +8,9 @@ def test_every_broker_hides_aborted_and_open_records(new_cluster):
     cluster = new_cluster(**QUICK).start()
     outside = cluster.controller()
     leader, follower = cluster.others(outside)
-    place(cluster, "t", [leader.id, follower.id])
+    # Below this minimum, the next leader's high watermark would not move.
+    place(cluster, "t", [leader.id, follower.id],
+          **{"min.insync.replicas": "1"})
     query = "select value from records where topic = 't'"
     with txn.Producer(outside.bootstrap, "id", timeout_ms=600_000).init() as p:
         p.send("t", b"yes").commit()
