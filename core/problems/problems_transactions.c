@@ -1,5 +1,5 @@
 /* problems_transactions.c - old transactions that hold consumers back, in the
- * partitions that this broker leads. */
+ * partitions that this broker leads, or by their pending offsets. */
 #include "problems/problems.h"
 
 #include "base/shell_word.h"
@@ -91,6 +91,41 @@ static void problems_add_held(struct problems *problems,
     problems_add(problems, &problem);
 }
 
+/* The first pending offset that keeps consumers from starting, or NULL. */
+static const struct txn_offset *
+problems_find_pending(const struct transaction *it)
+{
+    for (int32_t i = 0; i < it->offsets_count; i++) {
+        if (!it->offsets[i]->is_superseded) {
+            return it->offsets[i];
+        }
+    }
+    return NULL;
+}
+
+static void problems_add_pending(struct problems *problems,
+                                 const struct transaction *it, int64_t age_ms)
+{
+    const struct txn_offset *offset = problems_find_pending(it);
+    struct problem problem = {.kind = PROBLEM_TRANSACTION};
+    struct arena *arena = problems->arena;
+
+    if (offset == NULL) {
+        return;
+    }
+    if (problems->counts[problem.kind] < PROBLEMS_LISTED_MAX) {
+        problem.text = arena_printf(
+            arena,
+            "transaction \"%.*s\" began %s ago, and has pending offsets of "
+            "group \"%.*s\", whose consumers wait for it after a start or a "
+            "rebalance",
+            STR_ARG(it->id), units_duration_about(arena, age_ms),
+            STR_ARG(offset->group_id));
+        problem.remedy = problems_held_remedy(arena, it, age_ms);
+    }
+    problems_add(problems, &problem);
+}
+
 void problems_find_slow_transactions(struct problems *problems)
 {
     const struct problems_options *options = problems->options;
@@ -103,8 +138,12 @@ void problems_find_slow_transactions(struct problems *problems)
     while ((it = transactions_next_active(all, it)) != NULL) {
         int64_t age_ms = now_ms - it->head.started_at_ms;
 
-        if (age_ms >= options->settings->limits.slow_transaction_ms) {
-            problems_add_held(problems, it, age_ms);
+        if (age_ms < options->settings->limits.slow_transaction_ms) {
+            continue;
+        }
+        problems_add_held(problems, it, age_ms);
+        if (controller_term(options->controller) != 0) {
+            problems_add_pending(problems, it, age_ms);
         }
     }
 }

@@ -64,6 +64,7 @@ def test_an_operator_finds_and_aborts_a_transaction(start_broker):
             text = " ".join(told.stdout.split())
             assert "\"it's stuck\" began" in text
             assert "offset 2 of orders-0" in text
+            assert 'has pending offsets of group "g"' in text
             assert "`tidemark transaction abort 'it'\\''s stuck'`" in text
 
         abort = "transaction", "abort"
