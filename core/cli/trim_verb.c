@@ -42,6 +42,8 @@ static bool trim_options(struct trim *trim)
         args_misused(trim->args->command, "--before: %s", why.text);
         return false;
     }
+    /* "-1" keeps a record and not a marker, and "end" splits no transaction. */
+    trim->before.is_committed = true;
     return args_number(trim->args, "partition", 0, INT32_MAX, -1,
                        &trim->partition);
 }

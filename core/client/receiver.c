@@ -230,6 +230,18 @@ static enum err receiver_out_of_range(struct receiver *receiver,
     return ERR_NONE;
 }
 
+static void receiver_note_held(struct receiver_partition *part,
+                               const struct fetch_response_partition *in)
+{
+    if (in->records.bytes > 0 || in->last_stable_offset < 0 ||
+        in->last_stable_offset > part->position ||
+        in->high_watermark <= part->position) {
+        part->held_since_ms = 0;
+    } else if (part->held_since_ms == 0) {
+        part->held_since_ms = client_now_ms();
+    }
+}
+
 /* Reads the answer for one partition. A retriable error makes the next poll
  * ask for the metadata. */
 static enum err receiver_partition(struct receiver *receiver,
@@ -245,6 +257,7 @@ static enum err receiver_partition(struct receiver *receiver,
         isolation_init(&isolation, in);
         err = receiver_records(receiver, part, &in->records, &isolation, why);
         isolation_fini(&isolation);
+        receiver_note_held(part, in);
         return err;
     }
     if (err == ERR_OFFSET_OUT_OF_RANGE) {

@@ -19,6 +19,9 @@ struct receiver_partition {
     int32_t leader;
     int64_t position; /* of the next record */
     int64_t end;      /* stops before it; RECEIVER_NO_END: never */
+    /* Out: since when an open transaction holds it at its position, by
+     * client_now_ms(). 0: it is not held. */
+    int64_t held_since_ms;
 };
 
 struct receiver_record {

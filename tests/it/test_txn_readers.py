@@ -119,6 +119,38 @@ def test_a_group_consumer_waits_for_pending_offsets(shared, raw, topic, p):
     assert one.returncode == 0 and "waiting for an open transaction" in told
 
 
+@pytest.mark.slow
+def test_consume_says_why_it_waits(shared, raw, topic, p):
+    calls.create(raw, topic)
+    p.send(topic, b"late")
+    with shared.spawn("consume", topic, "--count", 1) as one:
+        told = one.stderr.readline()
+        p.commit()
+        assert one.stdout.read() == "late\n"
+    assert "waits at offset 0 for an open transaction" in told
+
+
+def test_a_plan_samples_committed_keys(shared, raw, topic, p):
+    shared.declare(topic, "", "partitions = 1")
+    p.send(topic, b"yes", b"yes", key=[b"a", b"b"]).commit()
+    p.send(topic, b"no", key=[b"c"]).abort().await_markers()
+    p.send(topic, b"open", key=[b"d"])
+    shared.config(f'topics = {{ ["{topic}"] = {{ partitions = 8 }} }}')
+    assert [row["keys"] for row in shared.rows("plan", code=2)
+            if "keys" in row] == [2]
+
+
+def test_a_trim_keeps_the_last_record_and_open_ones(shared, raw, topic, p):
+    calls.create(raw, topic)
+    mix(p, topic)
+    shared.run("topic", "trim", topic, "--before", "-1", "--yes")
+    assert consume(shared, topic) == ["yes1"]
+    p.send(topic, b"open")
+    shared.run("topic", "trim", topic, "--before", "end", "--yes")
+    p.commit().await_markers()
+    assert consume(shared, topic) == ["open"]
+
+
 def test_a_mask_sees_neither_markers_nor_aborted_records(shared, raw, topic, p):
     shared.declare(topic, '"shout"')
     mix(p, topic)
