@@ -456,6 +456,7 @@ ssize_t sendfile(int to, int from, off_t *position, size_t bytes)
 {
     struct call call;
     begin_send(&call, to, bytes);
+    call.name = "sendfile";
     return finish(&call, syscall(SYS_sendfile, to, from, position, bytes));
 }
 

@@ -158,3 +158,22 @@ def test_lost_indexes_of_aborts_are_rebuilt(node, ends):
     node.stop()
     assert {path: path.read_bytes() for path in files} == files
     tidemark("log", "check", node.data)
+
+
+def test_a_committed_reader_gets_its_records_by_sendfile(node):
+    log = node.folder / "calls"
+    value = b"v" * 100_000
+    with (node.start(FAULT_LOG=log).connect() as raw,
+          txn.Producer(node.bootstrap, "id") as p):
+        create(raw, "t")
+        p.init().send("t", value).abort().send("t", value).abort()
+        p.send("t", value).commit().await_markers()
+        part = txn.fetch(raw, "t")
+        assert len(part["AbortedTransactions"]) == 2
+
+        def sent():
+            lines = [line.split() for line in log.read_text().splitlines()]
+            return sum(max(int(line[6]), 0) for line in lines
+                       if len(line) > 7 and line[3] == "sendfile")
+
+        txn.until(lambda: sent() == len(part["Records"]))

@@ -11,6 +11,7 @@ import pytest
 import calls
 import clients
 import records
+import txn
 from clients import Member
 from consumers import Consumer, assignment, complete, read_assignment, rebalance
 from test_plugins import Folder
@@ -172,12 +173,15 @@ def test_the_script_sees_members_and_partitions(groups):
       return tm.assign.range(group, topics)""").start()
     member = groups.consumer("nosy", ("t", "absent", "t"), rack="east")
     calls.append(member.connection, "t", records.batch([b"v"] * 9), partition=1)
+    with txn.Producer(groups.broker.bootstrap, "nosy") as producer:
+        # An aborted record and its marker at the end are not lag.
+        producer.init().send("t", b"v", partition=1).abort().await_markers()
     assert calls.commit(member.connection, "nosy", "t", 2, partition=1) == 0
     assert rebalance([member], LEADERS) == [
         assignment({"t": ALL}, b"from the leader")]
     seen, = re.findall(r'\["nosy".*\]', groups.broker.log())
     assert json.loads(seen) == ["nosy", "join", member.id[:-37], "127.0.0.1",
-                                "east", ["t"], {}, 1, 9, 2, 7, True, True]
+                                "east", ["t"], {}, 1, 11, 2, 7, True, True]
 
 
 FAILURES = {

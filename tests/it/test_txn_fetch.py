@@ -139,3 +139,22 @@ def test_a_session_tells_when_the_last_stable_offset_moves(
     assert (ends(part), listed(part)) == ((2, 2), [(p.id, 0)])
     assert [txn.marker(b) for b in records.batches(part["Records"])] == [
         None, "abort"]
+
+
+def test_a_session_tells_the_ends_to_a_reader_that_gets_no_records(
+        raw, topic, create, producer):  # noqa: F811
+    create(topic)
+    older, younger = (producer(name).send(topic, b"v") for name in "ab")
+    first = raw.call("Fetch", 11, IsolationLevel=1, SessionEpoch=0,
+                     **calls.to_fetch(topic, 2))
+
+    def again(epoch):
+        return [(ends(part), calls.offsets(part)) for one in raw.call(
+            "Fetch", 11, ReplicaId=-1, IsolationLevel=1, MaxBytes=1 << 20,
+            SessionId=first["SessionId"], SessionEpoch=epoch)["Responses"]
+                for part in one["Partitions"]]
+
+    older.commit().await_markers()
+    assert [again(1), again(2)] == [[((1, 3), [])], []]
+    younger.commit().await_markers()
+    assert again(3) == [((4, 4), [2, 3])]
