@@ -30,8 +30,8 @@ static enum err log_export_replay(const struct log_export *export,
 
     while (!log_load_producers(export->log, list->segments[at]->base, state)) {
         if (at == 0) {
-            /* Later markers have changed what memory knew of these batches. */
-            if (state->ledger.markers_end > export->offset) {
+            /* A replayed marker would end a later transaction in memory. */
+            if (state->ledger.markers_end > list->segments[0]->base) {
                 producer_state_clear(state);
             }
             break;

@@ -1,6 +1,6 @@
 /* log_producers_test.c - producer state outlives the batches that it is of. */
 #include "lib/fault.h"
-#include "unit/log/one_log.h"
+#include "unit/log/txn_logs.h"
 
 enum { SILENT = 7, BUSY = 8, COUNT = 2, WINDOW = 5 };
 
@@ -289,6 +289,39 @@ static void a_copy_gets_the_producers_below_each_offset(void **state)
     }
 }
 
+static void copy_from(struct one_log *copy, struct one_log *leader)
+{
+    size_t count;
+    uint8_t *bytes = one_read(leader, log_end_offset(copy->log), 500, &count);
+
+    assert_int_equal(log_copy(copy->log, str_sub(bytes, count), 0), ERR_NONE);
+    mem_free(bytes);
+    one_settle(copy);
+    one_show(copy);
+}
+
+static void a_copy_knows_the_transactions_around_its_start(void **state)
+{
+    for (int64_t offset = 1; offset <= 11; offset++) {
+        struct one_log leader;
+        struct one_log copy;
+
+        copy_open(&leader, 1, 1 << 20);
+        txn_write(&leader, "1aa 1+ 1bb 3cX 2dY 3! 2eY 2eY 2eY 2eY 2eY 2eY");
+        assert_int_equal(one_raise_start(&leader, offset), ERR_NONE);
+        start_copy(&copy, offset, export_from(&leader, offset, 0));
+        copy_from(&copy, &leader);
+        txn_write(&leader, "2! 0zz");
+        copy_from(&copy, &leader);
+        assert_int_equal(log_stable_end(copy.log), log_stable_end(leader.log));
+        txn_write(&leader, "1+");
+        copy_from(&copy, &leader);
+        txn_assert_reads(&copy, offset <= 2 ? "bz" : "z");
+        copy_end(&copy);
+        copy_end(&leader);
+    }
+}
+
 static void a_limit_leaves_out_the_longest_silent_producer(void **state)
 {
     struct one_log leader;
@@ -360,6 +393,7 @@ int main(void)
         cmocka_unit_test(a_start_stores_what_a_roll_did_not),
         cmocka_unit_test(compaction_keeps_the_last_committed_batches),
         cmocka_unit_test(a_copy_gets_the_producers_below_each_offset),
+        cmocka_unit_test(a_copy_knows_the_transactions_around_its_start),
         cmocka_unit_test(a_limit_leaves_out_the_longest_silent_producer),
         cmocka_unit_test(a_restart_forgets_the_producers_of_the_old_log),
         cmocka_unit_test(a_crash_leaves_the_producers_or_the_need_for_them),

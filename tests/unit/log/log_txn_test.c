@@ -56,12 +56,35 @@ static void a_log_without_aborts_has_no_index(void **state)
     copy_end(&one);
 }
 
+/* The roll stores no state, so the log forgets where both transactions began.
+ */
+static void a_roll_on_a_full_disk_changes_no_outcome(void **state)
+{
+    struct one_log one;
+
+    copy_open(&one, 1, 1 << 20);
+    txn_write(&one, "1aX 2bb 3cX");
+    simdisk_limit(one.sim, simdisk_used_bytes(one.sim) + 40);
+    txn_write(&one, "|");
+    simdisk_limit(one.sim, UINT64_MAX);
+    txn_write(&one, "0dd 1eX 2ff 1! 2+ 3!");
+    assert_int_equal(copy_count_files(&one, NAMES_DEEP), 0);
+    assert_int_equal(one_raise_start(&one, 3), ERR_NONE);
+    assert_int_equal(log_truncate(one.log, 6, NULL), ERR_NONE);
+    assert_true(one.log->has_no_state);
+    assert_string_equal(txn_read(&one), "d");
+    txn_write(&one, "1! 2+ 3! 3gg 3+");
+    txn_assert_reads(&one, "dfg");
+    copy_end(&one);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_search_gives_only_the_overlapping_aborts),
         cmocka_unit_test(a_changed_index_fails_the_read_until_it_is_rebuilt),
         cmocka_unit_test(a_log_without_aborts_has_no_index),
+        cmocka_unit_test(a_roll_on_a_full_disk_changes_no_outcome),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
