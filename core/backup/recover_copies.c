@@ -65,15 +65,18 @@ static void listing_add(void *arg, const char *name, bool is_folder)
     }
     path = mem_printf("%s/%s", listing->folder, name);
     listing->err = extent_read(disk_real(), path, &extent, listing->why);
-    mem_free(path);
     if (!listing->err && extent.end >= 0) {
         copy.topic = arena_str(&listing->recovery->arena, copy.topic);
         copy.topic_id = listing_mend_id(listing, copy.topic, extent.topic_id);
         copy.end = MAX(extent.end, redo_end_of(listing->redo, str_of(name)));
         copy.last_epoch = extent.last_epoch;
         copy.is_damaged = extent.is_damaged;
+        listing->err = recover_find_ahead(
+            listing->recovery, path,
+            copy.end > extent.end ? listing->redo : NULL, &copy, listing->why);
         listing->copies[listing->count++] = copy;
     }
+    mem_free(path);
 }
 
 enum err recover_list_copies(struct recovery *recovery,

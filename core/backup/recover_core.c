@@ -552,7 +552,22 @@ static enum err rewrite_step(struct rewrite *r, const struct transaction *it,
 }
 
 /* The open records in a copy that is behind may belong to an earlier, aborted
- * transaction. So the commit no longer covers such a copy. */
+ * transaction. In a copy that is ahead, they belong to a later one. */
+static bool rewrite_may_commit(const struct rewrite *r,
+                               const struct transaction *it,
+                               const struct topic *topic, int32_t index)
+{
+    const struct recover_copy *copy = rewrite_find_copy(r, topic, index);
+
+    for (size_t i = 0; copy != NULL && i < copy->ahead_count; i++) {
+        if (copy->ahead[i] == it->head.writer.id) {
+            return false;
+        }
+    }
+    return rewrite_find_fate(r, topic, index)->fate != RECOVER_BEHIND;
+}
+
+/* Takes the partitions out of the commit whose open records must be aborted. */
 static void rewrite_narrow_commit(struct rewrite *r, struct transaction *it)
 {
     struct transactions *all = &r->state->transactions;
@@ -569,8 +584,7 @@ static void rewrite_narrow_commit(struct rewrite *r, struct transaction *it)
             topics_find_id(&r->state->topics, joined[i].topic_id);
 
         if (topic != NULL && !topic->is_lanes &&
-            rewrite_find_fate(r, topic, joined[i].index)->fate !=
-                RECOVER_BEHIND &&
+            rewrite_may_commit(r, it, topic, joined[i].index) &&
             transactions_add_partition(all, it, joined[i])) {
             rows_add(r->rows, ROW_TXN_PARTITION_PUT);
             rows_text(r->rows, it->id);

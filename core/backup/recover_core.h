@@ -19,6 +19,10 @@ struct recover_copy {
     int64_t end;
     int32_t last_epoch; /* -1: unknown */
     bool is_damaged;
+    /* Clients that the state has in PrepareCommit, while this copy has their
+     * markers, and open records of a later transaction. */
+    const int64_t *ahead;
+    size_t ahead_count;
 };
 
 struct recover_input {

@@ -19,4 +19,14 @@ MUST_USE enum err recover_list_copies(struct recovery *recovery,
                                       struct recover_input *input,
                                       struct why *why);
 
+struct redo;
+
+/* recover_ahead.c: sets copy->ahead. path: the copy's folder. unsynced: NULL,
+ * or the write-ahead log if it has batches that the segments lack.
+ * Errors: ERR_DISK. */
+MUST_USE enum err recover_find_ahead(struct recovery *recovery,
+                                     const char *path, struct redo *unsynced,
+                                     struct recover_copy *copy,
+                                     struct why *why);
+
 #endif

@@ -50,30 +50,51 @@ restore_txns_find_committing(const struct restore_txns *txns, int64_t client)
                : NULL;
 }
 
-void restore_txns_note(struct restore_txns *txns, uint8_t *batch,
-                       const struct batch_header *h)
+void restore_txns_follow(struct restore_txns *txns,
+                         const struct batch_header *h,
+                         const struct control_marker *marker)
 {
     int64_t client = lane_id_client(h->producer_id);
     const struct transaction *committing;
-    struct control_marker marker;
     struct aborted_txn ended;
 
+    if (h->base_offset < txns->end) {
+        return;
+    }
     txns->end = batch_last_offset(h) + 1;
     txns->last_epoch = h->leader_epoch;
     if (batch_is_transactional_data(h)) {
         (void)open_txns_note_data(&txns->open, h->producer_id,
                                   h->producer_epoch, h->base_offset);
     }
-    if (!marker_parse(batch, h, &marker)) {
+    if (marker == NULL) {
         return;
     }
     (void)open_txns_note_marker(&txns->open, h->producer_id, h->base_offset,
                                 &ended);
     committing = restore_txns_find_committing(txns, client);
-    if (committing != NULL && restore_txns_distance(committing, &marker) >= 0) {
+    if (committing != NULL && restore_txns_distance(committing, marker) >= 0) {
         (void)open_txns_note_data(&txns->marked, client, 0, h->base_offset);
     }
-    if (marker.type == CONTROL_COMMIT &&
+}
+
+bool restore_txns_is_next(const struct restore_txns *txns,
+                          const struct open_txn *open)
+{
+    const struct open_txn *marked =
+        open_txns_find(&txns->marked, lane_id_client(open->producer_id));
+
+    return marked != NULL && open->first_offset > marked->first_offset;
+}
+
+void restore_txns_note(struct restore_txns *txns, uint8_t *batch,
+                       const struct batch_header *h)
+{
+    struct control_marker marker;
+    bool is_marker = marker_parse(batch, h, &marker);
+
+    restore_txns_follow(txns, h, is_marker ? &marker : NULL);
+    if (is_marker && marker.type == CONTROL_COMMIT &&
         restore_txns_is_late(txns, h, &marker)) {
         marker_set_type(batch, h, CONTROL_ABORT);
     }
@@ -83,7 +104,6 @@ bool restore_txns_close(struct restore_txns *txns, uint8_t out[MARKER_BYTES])
 {
     struct control_marker marker = {.type = CONTROL_ABORT,
                                     .timestamp = txns->now_ms};
-    const struct open_txn *marked;
     struct aborted_txn ended;
     struct open_txn open;
     int64_t client;
@@ -93,11 +113,9 @@ bool restore_txns_close(struct restore_txns *txns, uint8_t out[MARKER_BYTES])
     }
     open = txns->open.items[0];
     client = lane_id_client(open.producer_id);
-    marked = open_txns_find(&txns->marked, client);
-    /* Records behind the marker belong to the client's next transaction. */
     if (!txns->is_incomplete &&
         restore_txns_find_committing(txns, client) != NULL &&
-        (marked == NULL || open.first_offset < marked->first_offset)) {
+        !restore_txns_is_next(txns, &open)) {
         marker.type = CONTROL_COMMIT;
     }
     marker_write(out, open.producer_id, open.producer_epoch, &marker);

@@ -22,14 +22,24 @@ struct restore_txns {
     int32_t leader_epoch; /* in that state */
     bool is_incomplete;   /* the files may end before that state's time */
     int64_t now_ms;
-    struct open_txns open; /* private from here on */
-    /* Clients in PrepareCommit, with the offset of their first marker. */
+    struct open_txns open; /* out */
+    /* Private from here on. Clients in PrepareCommit, with the offset of their
+     * first marker. */
     struct open_txns marked;
     int64_t end;
     int32_t last_epoch;
 };
 
-/* Notes the next checked batch, and may change it in place. */
+/* Notes the next checked batch, unless it is a repeat. marker: NULL if the
+ * batch has data. A recovery needs only this and restore_txns_is_next(). */
+void restore_txns_follow(struct restore_txns *txns,
+                         const struct batch_header *h,
+                         const struct control_marker *marker);
+/* Whether an open transaction began behind the markers of the one that its
+ * client is still committing in the metadata. */
+bool restore_txns_is_next(const struct restore_txns *txns,
+                          const struct open_txn *open);
+/* restore_txns_follow(), and may change the batch in place. */
 void restore_txns_note(struct restore_txns *txns, uint8_t *batch,
                        const struct batch_header *h);
 /* After the last batch: the next marker to append. False: none is needed. */

@@ -10,6 +10,7 @@
 #include "log/names.h"
 #include "log/small_files.h"
 #include "log/scan.h"
+#include "wire/marker.h"
 
 #include <stdlib.h>
 
@@ -161,6 +162,19 @@ static void peek_batch(struct peek_job *job, struct scan *scan,
     mem_free(bytes);
 }
 
+static void peek_header(const struct peek *peek, struct scan *scan,
+                        const struct scan_batch *batch)
+{
+    const struct batch_header *h = &batch->header;
+    struct control_marker marker;
+    const uint8_t *bytes = NULL;
+    bool is_marker = (h->attributes & BATCH_CONTROL) != 0 &&
+                     !scan_take(scan, batch, PEEK_SMALL_BYTES, &bytes, NULL) &&
+                     marker_parse(bytes, h, &marker);
+
+    peek->each_header(peek->arg, h, is_marker ? &marker : NULL);
+}
+
 static enum err peek_segment(struct peek_job *job, int64_t base,
                              struct why *why)
 {
@@ -187,8 +201,11 @@ static enum err peek_segment(struct peek_job *job, int64_t base,
             job->bytes > peek->bytes_max) {
             job->is_over = true;
             job->peek->is_cut = batch.header.base_offset < peek->to;
-        } else if (batch_last_offset(&batch.header) >= peek->from &&
-                   (batch.header.attributes & BATCH_CONTROL) == 0 &&
+        } else if (batch_last_offset(&batch.header) < peek->from) {
+            continue;
+        } else if (peek->each_header != NULL) {
+            peek_header(peek, &scan, &batch);
+        } else if ((batch.header.attributes & BATCH_CONTROL) == 0 &&
                    aborted_set_find(&job->aborted, batch.header.producer_id,
                                     batch.header.base_offset) == NULL) {
             job->bytes += (uint32_t)batch.header.bytes;

@@ -22,6 +22,10 @@ struct peek {
      * may have records that peek_wants() does not. */
     bool (*each_batch)(void *arg, const struct batch_header *batch,
                        struct str payload);
+    /* In place of both: the header of each batch, also of markers. marker: NULL
+     * if the batch is not one. */
+    void (*each_header)(void *arg, const struct batch_header *batch,
+                        const struct control_marker *marker);
     void *arg;
     bool is_cut; /* out: the search ended before `to` */
 };

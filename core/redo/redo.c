@@ -57,6 +57,11 @@ struct redo {
     bool has_replicas;   /* other brokers supply what missing files had */
     bool is_preview;     /* nothing is written */
     struct map replayed; /* the logs with appends, by name */
+    struct {
+        const struct redo_log *log;
+        redo_batches_cb each;
+        void *arg;
+    } reader; /* within redo_each_append() */
 };
 
 typedef enum err (*redo_pass)(struct redo *redo, struct redo_log *log,
@@ -436,6 +441,29 @@ int64_t redo_end_of(const struct redo *redo, struct str name)
     const struct redo_log *log = map_find(&redo->replayed, name);
 
     return log == NULL ? -1 : log->end.offset;
+}
+
+static enum err redo_tell_reader(struct redo *redo, struct redo_log *log,
+                                 const struct wal_record *record,
+                                 struct why *why)
+{
+    (void)why;
+    if (log == redo->reader.log && redo->number > log->forget_number &&
+        record->point.offset > log->stored.offset) {
+        redo->reader.each(redo->reader.arg, record->batches);
+    }
+    return ERR_NONE;
+}
+
+enum err redo_each_append(struct redo *redo, struct str name,
+                          redo_batches_cb each, void *arg, struct why *why)
+{
+    redo->reader.log = map_find(&redo->replayed, name);
+    redo->reader.each = each;
+    redo->reader.arg = arg;
+    return redo->reader.log == NULL
+               ? ERR_NONE
+               : redo_read_files(redo, redo_tell_reader, why);
 }
 
 void redo_free(struct redo *redo)

@@ -26,6 +26,12 @@ MUST_USE enum err redo_preview(struct disk *disk, const char *folder,
 /* The offset up to which a replay fills the log with this folder name; -1: it
  * has nothing for that log. */
 int64_t redo_end_of(const struct redo *redo, struct str name);
+typedef void (*redo_batches_cb)(void *arg, struct str batches);
+/* Gives the batches that a replay would write to that log, in order. Reads the
+ * files again. Errors: as redo_preview(). */
+MUST_USE enum err redo_each_append(struct redo *redo, struct str name,
+                                   redo_batches_cb each, void *arg,
+                                   struct why *why);
 void redo_free(struct redo *redo);
 
 #endif

@@ -1,6 +1,7 @@
 """Repairs, fresh copies, compaction and recoveries keep the outcomes of
 transactions, and the operator's commands work on any broker."""
 import json
+import shutil
 
 import pytest
 
@@ -71,6 +72,37 @@ def test_aborts_survive_repairs_and_a_recovery(cluster):
         producer.init().send("t", b"c").commit()
     with three.connect() as connection:
         assert txn.read(connection, "t", until=3) == [b"a", b"b", b"c"]
+
+
+@pytest.mark.slow
+@txn.protocols
+def test_a_recovered_commit_leaves_out_the_next_transaction(
+        cluster, tmp_path, new):
+    """The copy of "t" is ahead of its broker's metadata."""
+    one, two, three = cluster
+    create_on(one, "t", [3])
+    create_on(one, "late", [2])
+    with Producer(cluster, new=new) as producer:
+        producer.send("t", b"a").send("late", b"a")
+        two.stop()
+        producer.commit()
+        until("broker 3 knows the decision", lambda: three.sql(
+            "select state from transactions") == [("PrepareCommit",)])
+        three.stop()
+        old = shutil.copytree(three.data, tmp_path / "old",
+                              ignore=shutil.ignore_patterns("log"))
+        cluster.start()
+        producer.await_markers().send("t", b"never committed")
+    for node in cluster:
+        node.kill()
+    (three.data / "log").rename(three.disk / "log")
+    shutil.rmtree(three.data)
+    shutil.copytree(old, three.data)
+    (three.disk / "log").rename(three.data / "log")
+    recover(three, "--yes")
+    cluster.start(three)
+    cluster.produce("t", [b"b"])
+    assert read(cluster, "t") == [b"a", b"b"]
 
 
 @pytest.mark.slow

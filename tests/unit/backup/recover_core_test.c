@@ -25,10 +25,10 @@ recover(struct world *w, const struct recover_copy *copies, size_t count)
 static void each_partition_gets_its_fate(void **unused)
 {
     struct recover_copy copies[] = {
-        {STR_LIT("t"), 0, world_id('T'), 10, 40, false},
-        {STR_LIT("t"), 1, world_id('T'), 11, 0, false},
-        {STR_LIT("t"), 2, world_id('T'), 12, 0, true},
-        {STR_LIT("t"), 3, world_id('X'), 13, 0, false}};
+        {STR_LIT("t"), 0, world_id('T'), 10, 40, false, NULL, 0},
+        {STR_LIT("t"), 1, world_id('T'), 11, 0, false, NULL, 0},
+        {STR_LIT("t"), 2, world_id('T'), 12, 0, true, NULL, 0},
+        {STR_LIT("t"), 3, world_id('X'), 13, 0, false, NULL, 0}};
     struct recover_report report;
     struct world w = {0};
 
@@ -67,9 +67,9 @@ static void an_offline_partition_moves_here_after_an_election(void **unused)
 static void unknown_folders_become_topics_that_delete_nothing(void **unused)
 {
     struct recover_copy copies[] = {
-        {STR_LIT("__lanes.t"), 0, world_id('L'), 1, 0, false},
-        {STR_LIT("t"), 2, world_id('T'), 10, 0, false},
-        {STR_LIT("u"), 0, {{0}}, 10, -1, false}};
+        {STR_LIT("__lanes.t"), 0, world_id('L'), 1, 0, false, NULL, 0},
+        {STR_LIT("t"), 2, world_id('T'), 10, 0, false, NULL, 0},
+        {STR_LIT("u"), 0, {{0}}, 10, -1, false, NULL, 0}};
     struct recover_report report;
     const struct topic *topic;
     struct world w = {0};
@@ -99,14 +99,16 @@ static void each_new_cluster_id_succeeds_the_earlier_ones(void **unused)
 static void only_a_decided_commit_outlives_a_recovery(void **unused)
 {
     struct recover_copy copies[] = {
-        {STR_LIT("t"), 0, world_id('T'), 10, 0, false},
-        {STR_LIT("t"), 1, world_id('T'), 11, 0, false}};
+        {STR_LIT("t"), 0, world_id('T'), 10, 0, false, NULL, 0},
+        {STR_LIT("t"), 1, world_id('T'), 11, 0, false, NULL, 0},
+        {STR_LIT("t"), 2, world_id('T'), 12, 0, false,
+         &(int64_t){TXN_PREPARE_COMMIT}, 1}};
     const struct transaction *left;
     struct world w = {0};
     struct transactions *all = &w.state.transactions;
 
     world_init(&w, 3);
-    world_create(&w, 2, "123", 3);
+    world_create(&w, 3, "123", 3);
     assert_int_equal(world_isr(&w, 'T', "12"), ERR_NONE);
     w.state.schema_version = STATE_SCHEMA_OF_FEATURES;
     for (enum txn_state state = 0; state < TXN_STATES; state++) {
@@ -117,7 +119,7 @@ static void only_a_decided_commit_outlives_a_recovery(void **unused)
         head.serial = 1;
         head.state = state;
         it = transactions_put(all, str_of(txn_state_name(state)), &head);
-        for (int32_t i = 0; txn_state_is_active(state) && i < 2; i++) {
+        for (int32_t i = 0; txn_state_is_active(state) && i < 3; i++) {
             transactions_add_partition(
                 all, it, (struct txn_partition){world_id('T'), i});
         }
@@ -126,7 +128,7 @@ static void only_a_decided_commit_outlives_a_recovery(void **unused)
     assert_int_equal(transactions_count(all), 1);
     left = transactions_find(all, STR_LIT("PrepareCommit"));
     assert_int_equal(left->partitions_count, 1);
-    assert_int_equal(left->partitions[0].index, 1); /* the other is behind */
+    assert_int_equal(left->partitions[0].index, 1); /* 0 is behind, 2 ahead */
     world_fini(&w);
 }
 
