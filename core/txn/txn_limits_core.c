@@ -5,6 +5,7 @@
 enum {
     TXN_STEP_BYTES_MAX = 4 << 20,   /* half of the longest command */
     TXN_OPEN_BYTES_MAX = 256 << 20, /* of all active transactions */
+    TXN_RIVALS_MAX = 1000, /* transactions with an offset for one place */
 };
 
 enum err txn_limits_check_init(struct txn_core *core,
@@ -79,6 +80,32 @@ static int64_t txn_limits_count_offsets(const struct txn_core *core,
     return count + stored->offsets_count;
 }
 
+/* Whether too many other transactions have an offset for a place of the step.
+ * Each change of that place walks their list. */
+static bool txn_limits_has_crowded_place(const struct txn_core *core,
+                                         const struct txn_effect *effect)
+{
+    const struct command_change_transactions_step *step = &effect->step;
+    const struct transaction *stored = txn_effect_continued(core, effect);
+
+    for (int32_t i = 0; i < step->offsets_count; i++) {
+        const struct txn_offset *offset = transactions_find_offset(
+            &core->state->transactions, step->group_id,
+            (struct txn_partition){step->offsets[i].topic_id,
+                                   step->offsets[i].index});
+        int rivals = 0;
+
+        for (; offset != NULL && offset->transaction != stored;
+             offset = offset->later) {
+            rivals++;
+        }
+        if (offset == NULL && rivals >= TXN_RIVALS_MAX) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err txn_limits_check_offsets(struct txn_core *core,
                                          const struct txn_effect *effect)
 {
@@ -95,6 +122,15 @@ static enum err txn_limits_check_offsets(struct txn_core *core,
                        "limits.transaction_offsets (%u) is reached",
                        TXN_ID_ARG(effect->step.id), core->limits.offsets);
         return ERR_INVALID_COMMIT_OFFSET_SIZE;
+    }
+    if (txn_limits_has_crowded_place(core, effect)) {
+        txn_effect_log(core,
+                       "transactional id \"%.*s\" must wait: %d open "
+                       "transactions have an offset of group \"%.*s\" for the "
+                       "same partition. See `tidemark transaction list`",
+                       TXN_ID_ARG(effect->step.id), TXN_RIVALS_MAX,
+                       TXN_ID_ARG(effect->step.group_id));
+        return ERR_COORDINATOR_NOT_AVAILABLE;
     }
     return ERR_NONE;
 }

@@ -333,6 +333,31 @@ static void limits_count_the_steps_under_way(void **state)
     SAY("init b", "+init b #0");
 }
 
+static void few_transactions_may_have_the_same_pending_offset(void **state)
+{
+    struct world *w = *state;
+    struct transactions *all = &w->state.transactions;
+    struct txn_head head = txn_head_none();
+    struct txn_offset offset;
+
+    open_transaction(state);
+    DO("offsets a 0.0 T0=1");
+    DO("store");
+    offset = *transactions_find(all, STR_LIT("a"))->offsets[0];
+    offset.number = 0;
+    DO("init b");
+    DO("store");
+    for (int i = 1; i < 1000; i++) {
+        struct str id = arena_printf(&w->arena, "%d", i);
+
+        (void)transactions_put_offset(all, transactions_put(all, id, &head),
+                                      &offset);
+    }
+    SAY("offsets b 1.0 v2 T1=1 T0=1", "log; b: COORDINATOR_NOT_AVAILABLE");
+    SAY("offsets b 1.0 v2 T1=1", "+offsets b #1");
+    SAY("offsets a 0.0 T0=2", "+offsets a #1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -356,6 +381,7 @@ int main(void)
         WORLD_TEST(a_transaction_ends_on_a_full_disk),
         WORLD_TEST(idle_ids_are_forgotten_and_then_no_timer_runs),
         WORLD_TEST(limits_count_the_steps_under_way),
+        WORLD_TEST(few_transactions_may_have_the_same_pending_offset),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
