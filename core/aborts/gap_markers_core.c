@@ -36,25 +36,65 @@ static int gap_compare(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
+/* A small gap may lack room, so the markers are placed in this order. */
+enum gap_need {
+    GAP_NEED_URGENT,
+    GAP_NEED_LIKELY,
+    GAP_NEED_POSSIBLE,
+    GAP_NEED_NONE,
+};
+
+/* A transaction needs no marker if its producer's next one has the same
+ * outcome. */
+static enum gap_need gap_need_of_abort(const struct gap_txn *it)
+{
+    static const enum gap_need needs[] = {[GAP_SEQUEL_NONE] = GAP_NEED_URGENT,
+                                          [GAP_SEQUEL_COMMIT] = GAP_NEED_LIKELY,
+                                          [GAP_SEQUEL_OPEN] = GAP_NEED_POSSIBLE,
+                                          [GAP_SEQUEL_ABORT] = GAP_NEED_NONE};
+
+    return needs[it->sequel];
+}
+
+/* The lost marker may also lie in further damage, which then has room for it.
+ * Only a commit with aborted batches before that damage cannot wait. */
+static enum gap_need gap_need_of_commit(const struct gap_txn *it,
+                                        const struct aborted_list *aborted)
+{
+    bool has_next = it->next_offset > 0;
+
+    if (it->is_next_marker
+            ? it->sequel == GAP_SEQUEL_ABORT
+            : has_next && aborted_set_find(aborted, it->txn.producer_id,
+                                           it->next_offset) != NULL) {
+        return GAP_NEED_URGENT;
+    }
+    if (it->sequel == GAP_SEQUEL_COMMIT || it->sequel == GAP_SEQUEL_OPEN) {
+        return GAP_NEED_NONE;
+    }
+    return has_next ? GAP_NEED_POSSIBLE : GAP_NEED_LIKELY;
+}
+
+static enum gap_need gap_need_of(const struct gap_txn *it,
+                                 const struct aborted_list *aborted)
+{
+    if (aborted == NULL) {
+        return gap_need_of_abort(it);
+    }
+    return it->is_commit ? gap_need_of_commit(it, aborted) : GAP_NEED_NONE;
+}
+
 void gap_markers_place(struct gap_txn *txns, uint32_t count, int64_t from,
                        int64_t to, const struct aborted_list *aborted)
 {
-    /* A small gap may lack room, so the surest cases come first. A transaction
-     * needs no marker if its producer's next one has the same outcome. */
-    static const enum gap_sequel commits[] = {GAP_SEQUEL_NONE,
-                                              GAP_SEQUEL_ABORT};
-    static const enum gap_sequel aborts[] = {GAP_SEQUEL_NONE, GAP_SEQUEL_COMMIT,
-                                             GAP_SEQUEL_OPEN};
-    const enum gap_sequel *order = aborted != NULL ? commits : aborts;
-    size_t rounds =
-        aborted != NULL ? ARRAY_COUNT(commits) : ARRAY_COUNT(aborts);
     struct gap_room room = {txns, count, from, to};
 
     for (uint32_t i = 0; i < count; i++) {
+        /* Not by its first offset: earlier damage may hide a marker. */
         const struct aborted_txn *known =
-            aborted == NULL ? NULL
-                            : aborted_set_find(aborted, txns[i].txn.producer_id,
-                                               txns[i].txn.first_offset);
+            aborted == NULL
+                ? NULL
+                : aborted_set_find(aborted, txns[i].txn.producer_id, from - 1);
 
         txns[i].is_commit = aborted != NULL && known == NULL;
         txns[i].marker_offset = known != NULL && known->last_offset >= from &&
@@ -62,10 +102,9 @@ void gap_markers_place(struct gap_txn *txns, uint32_t count, int64_t from,
                                     ? known->last_offset
                                     : -1;
     }
-    for (size_t round = 0; round < rounds; round++) {
+    for (enum gap_need need = 0; need < GAP_NEED_NONE; need++) {
         for (uint32_t i = 0; i < count; i++) {
-            if (txns[i].sequel == order[round] &&
-                (aborted == NULL || txns[i].is_commit)) {
+            if (gap_need_of(&txns[i], aborted) == need) {
                 txns[i].marker_offset = gap_take_offset(&room);
             }
         }

@@ -22,13 +22,16 @@ enum gap_sequel {
 struct gap_txn {
     struct open_txn txn;
     enum gap_sequel sequel;
+    /* Of its producer's next batch; 0: none comes before further damage. */
+    int64_t next_offset;
+    bool is_next_marker;   /* that batch is the marker of `sequel` */
     int64_t marker_offset; /* out; -1: it gets no marker */
     bool is_commit;        /* out */
 };
 
 /* Places markers in [from, to), and sorts the transactions by their markers.
- * aborted: the aborts that overlap these transactions, after
- * aborted_set_sort(); NULL: unknown. */
+ * aborted: the aborts that overlap the offset before the gap, and perhaps those
+ * of the next batches, after aborted_set_sort(); NULL: unknown. */
 void gap_markers_place(struct gap_txn *txns, uint32_t count, int64_t from,
                        int64_t to, const struct aborted_list *aborted);
 

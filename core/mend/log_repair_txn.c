@@ -100,8 +100,22 @@ enum err repair_txns_note(struct repair_run *run, const struct batch_header *h,
 
 /* ---- an accepted loss ---- */
 
-/* Notes the first marker of each producer from the offset `from` on, in the
- * segment at this place. */
+static void repair_txns_note_next(struct repair_run *run, int64_t from,
+                                  const struct batch_header *h,
+                                  struct gap_txn *txns, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (txns[i].txn.producer_id == h->producer_id &&
+            txns[i].next_offset == 0 &&
+            !log_damage_in(run->log, from, h->base_offset + 1, NULL)) {
+            txns[i].next_offset = h->base_offset;
+            txns[i].is_next_marker = (h->attributes & BATCH_CONTROL) != 0;
+        }
+    }
+}
+
+/* Notes the first batch and the first marker of each producer from the offset
+ * `from` on, in the segment at this place. */
 static enum err repair_txns_find_markers(struct repair_run *run, uint32_t at,
                                          int64_t from, struct gap_txn *txns,
                                          uint32_t count, struct why *why)
@@ -118,9 +132,12 @@ static enum err repair_txns_find_markers(struct repair_run *run, uint32_t at,
         const uint8_t *batch = NULL;
 
         err = log_walk_next(&walk);
-        if (err || h->base_offset < from ||
-            (h->attributes & BATCH_CONTROL) == 0) {
+        if (err || h->base_offset < from) {
             err = err == ERR_DAMAGED ? ERR_NONE : err;
+            continue;
+        }
+        repair_txns_note_next(run, from, h, txns, count);
+        if ((h->attributes & BATCH_CONTROL) == 0) {
             continue;
         }
         err = log_walk_take(&walk, &batch, why);
@@ -184,8 +201,15 @@ enum err repair_txns_plan_gap(struct repair_run *run, int64_t from, int64_t to,
     if (err) {
         return err;
     }
-    err = log_search_aborted(run->log, run->list, open->items[0].first_offset,
-                             from, &aborted);
+    err = log_search_aborted(run->log, run->list, from - 1, from, &aborted);
+    for (uint32_t i = 0; !err && i < *count; i++) {
+        int64_t next = (*out)[i].next_offset;
+
+        if (next > 0) { /* it only orders the markers */
+            (void)!log_search_aborted(run->log, run->list, next, next + 1,
+                                      &aborted);
+        }
+    }
     aborted_set_sort(&aborted);
     gap_markers_place(*out, *count, from, to, err ? NULL : &aborted);
     aborted_list_fini(&aborted);

@@ -30,16 +30,23 @@ static void remove_if_there(struct one_log *one, int64_t base,
     }
 }
 
-/* Flips a bit in the batch, removes files, and starts again. */
-static void injure(struct one_log *one, int64_t offset, enum loss loss)
+/* Flips a bit in the batch. Returns the base of its segment. */
+static int64_t rot(struct one_log *one, int64_t offset)
 {
     uint32_t at = view_list_floor(view_list(&one->log->view), offset);
-    int64_t base = one->log->segments[at]->base;
-    int64_t end = log_end_offset(one->log);
     struct segment_spot spot;
 
     assert_int_equal(log_find_batch(one->log, at, offset, &spot), ERR_NONE);
     copy_rot(one, at, spot.position + BATCH_HEADER_BYTES + 2);
+    return one->log->segments[at]->base;
+}
+
+/* Damages the batch, removes files, and starts again. */
+static void injure(struct one_log *one, int64_t offset, enum loss loss)
+{
+    int64_t base = rot(one, offset);
+    int64_t end = log_end_offset(one->log);
+
     one_close(one);
     if (loss >= LOSES_INDEXES) {
         remove_if_there(one, base, TXN_INDEX_SUFFIX);
@@ -115,13 +122,19 @@ static void a_repair_keeps_the_aborts_around_other_damage(void **state)
     copy_end(&source);
 }
 
-static void accept_loss(struct one_log *one)
+/* at: the place in the list of damage. */
+static void accept_loss_at(struct one_log *one, uint32_t at)
 {
-    struct copy_repair it = copy_repair_of(one, 0);
+    struct copy_repair it = copy_repair_of(one, at);
 
     it.repair.accepts_loss = true;
     assert_int_equal(copy_run(&it, one), ERR_NONE);
     one_settle(one);
+}
+
+static void accept_loss(struct one_log *one)
+{
+    accept_loss_at(one, 0);
 }
 
 static void an_accepted_loss_keeps_the_outcomes(void **state)
@@ -144,6 +157,36 @@ static void an_accepted_loss_keeps_the_outcomes(void **state)
         copy_heal(&follower, &one);
         txn_assert_reads(&follower, rest);
         copy_end(&follower);
+        copy_end(&one);
+    }
+}
+
+/* Each gap has room for one marker. The first in `lost` is accepted first. */
+static void two_accepted_losses_keep_the_outcomes(void **state)
+{
+    static const struct {
+        const char *history;
+        int64_t lost[2];
+        const char *rest;
+    } cases[] = {
+        {"1aa 2bb 2+ 2cX 1+ 2! | 0zz", {2, 4}, "abz"},
+        {"1aa 2bb 2+ 2cX 2! 1+ | 0zz", {2, 5}, "abz"},
+        {"1aa 2bb 2+ 1cc 1+ | 0zz", {2, 4}, "abcz"},
+        {"1aa 1+ 1bX 1! | 0zz", {3, 1}, "az"},
+        {"1aX 1! 1bb 1+ | 0zz", {3, 1}, "bz"},
+    };
+
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        const int64_t *lost = cases[i].lost;
+        struct one_log one;
+
+        copy_open(&one, 1, 1 << 20);
+        txn_write(&one, cases[i].history);
+        (void)rot(&one, MAX(lost[0], lost[1]));
+        injure(&one, MIN(lost[0], lost[1]), LOSES_BATCH);
+        accept_loss_at(&one, lost[0] > lost[1]);
+        accept_loss(&one);
+        txn_assert_reads(&one, cases[i].rest);
         copy_end(&one);
     }
 }
@@ -209,6 +252,7 @@ int main(void)
         cmocka_unit_test(a_repair_gives_exactly_the_committed_records),
         cmocka_unit_test(a_repair_keeps_the_aborts_around_other_damage),
         cmocka_unit_test(an_accepted_loss_keeps_the_outcomes),
+        cmocka_unit_test(two_accepted_losses_keep_the_outcomes),
         cmocka_unit_test(a_lost_outcome_is_an_abort),
         cmocka_unit_test(a_lost_segment_shows_no_aborted_record),
     };
