@@ -37,6 +37,6 @@ bool aborted_decode(const uint8_t bytes[ABORTED_BYTES], struct aborted_txn *out)
                                 .stable_offset = bytes_get_i64(bytes + 26)};
     return bytes_get_i16(bytes) == 0 && out->producer_id >= 0 &&
            out->first_offset >= 0 && out->first_offset <= out->last_offset &&
-           out->stable_offset >= 0 &&
+           out->last_offset < INT64_MAX && out->stable_offset >= 0 &&
            out->stable_offset - 1 <= out->last_offset;
 }
