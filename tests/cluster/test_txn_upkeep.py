@@ -106,6 +106,33 @@ def test_a_recovered_commit_leaves_out_the_next_transaction(
 
 
 @pytest.mark.slow
+def test_an_empty_copy_starts_inside_open_transactions(cluster):
+    one, _, three = cluster
+    create_on(one, "t", [1, 2, 3])
+    with Producer(cluster) as good, Producer(cluster) as bad:
+        good.send("t", b"old").commit().await_markers()
+        for value in b"deleted", b"kept":
+            good.send("t", value)
+            bad.send("t", b"aborted")
+        assert one.call("DeleteRecords", 1, TimeoutMs=30000, Topics=[{
+            "Name": "t", "Partitions": [{"PartitionIndex": 0, "Offset": 4}]}]
+            )["Topics"][0]["Partitions"][0]["ErrorCode"] == 0
+        restart(cluster, three.lose_disk)
+        cluster.wait_in_sync("t", copies=3)
+        until("broker 3 has the records", lambda: len(three.on_disk("t")) == 2)
+        one.cli("cluster", "elect", "t", "--partition", 0, "--broker", 3,
+                "--yes")
+        bad.abort()
+        good.send("t", b"last").commit()
+    with cluster.leader("t").connect() as connection:
+        assert txn.read(connection, "t", offset=4, until=2) == [
+            b"kept", b"last"]
+    assert len({path.read_bytes() for node in cluster for path in (
+        node.data / "log/t-0").glob("*.txnindex")}) == 1
+    one.cli("cluster", "verify")
+
+
+@pytest.mark.slow
 def test_markers_stay_while_a_replica_is_absent(new_cluster):
     cluster = new_cluster(3, **{"storage.retention_check": "50ms"}).start()
     one, _, three = cluster

@@ -156,19 +156,26 @@ def test_dump_log_reads_every_file_of_a_partition(start_broker):
     with Connection(broker.bootstrap) as raw:
         append(raw, "dumped", *(batch([bytes(5_000)] * 3, timestamp=TIME + i)
                                 for i in range(300)))
+    with txn.Producer(broker.bootstrap, "dumper") as p:
+        p.init().send("dumped", b"a").commit().send("dumped", b"b").abort()
+        p.await_markers()
     broker.run("stop", broker.handle)
     folder = clients.pathlib.Path(broker.dir()) / "log" / "dumped-0"
-    logs, indexes, times, states = (
+    logs, indexes, times, states, aborts = (
         sorted(folder.glob("*." + kind))
-        for kind in ("log", "index", "timeindex", "snapshot"))
+        for kind in ("log", "index", "timeindex", "snapshot", "txnindex"))
     assert len(logs) == len(indexes) == len(times) > 3 and states
 
-    out = dump(logs, "--deep-iteration")
+    out = dump(logs + aborts, "--deep-iteration")
     assert re.findall(r"^\| offset: (\d+) ", out, re.M) == [
-        str(i) for i in range(1000)]
+        str(i) for i in range(1004)]
+    assert re.findall(r"^\| offset: (\d+) .* endTxnMarker: (\w+)", out,
+                      re.M) == [("1001", "COMMIT"), ("1003", "ABORT")]
+    assert (f"producerId: {p.id} firstOffset: 1002 lastOffset: 1003 "
+            "lastStableOffset: 1004") in out
     counts = re.findall(r"^baseOffset: .* count: (\d+) .* isvalid: true", out,
                         re.M)
-    assert sum(map(int, counts)) == 1000
+    assert sum(map(int, counts)) == 1004
     for pattern, files in ((r"^offset: \d+ position: \d+", indexes),
                            (r"^timestamp: \d{13} offset: \d+", times),
                            (r"^producerId: \d+ producerEpoch: 0 .*"

@@ -1,4 +1,5 @@
 """Transactions through partitioners and serializers, on the wire."""
+import sys
 import uuid
 
 import pytest
@@ -12,6 +13,9 @@ from sifting import stored_batches
 from transactor import Transactor
 from txn import protocols
 from txn_lanes import HOMES, PLUGINS, SETTINGS, committed, mixed, placed
+
+sys.path.append(str(clients.ROOT / "tests" / "crash"))
+from backups import restored, run  # noqa: E402
 
 pytestmark = pytest.mark.ours
 
@@ -241,3 +245,29 @@ def test_a_rejection_makes_a_client_abort(shop, topic, client):
             send(tag)
             driver.do(verb, "p")
     txn.until(lambda: shop.committed(topic) == placed(mixed("b") + mixed("d")))
+
+
+@pytest.mark.slow
+@protocols
+def test_a_restore_aborts_the_parts_of_an_open_transaction(
+        shop, topic, producer, tmp_path, new):
+    def send(tag):
+        for lane in range(HOMES):
+            p.send(topic, *mixed(f"{tag}{lane}"), partition=lane)
+        return p
+
+    p = producer(new=new, timeout_ms=600000)
+    send("a").commit()
+    send("b").abort()
+    send("c")
+    run("backup", tmp_path / "backup", "--data", shop.served.broker.dir())
+    p.commit().close()
+    with restored(tmp_path / "backup") as copy, copy.connect() as raw:
+        p.bootstrap = copy.bootstrap
+        p.init()
+        send("d").commit().await_markers()
+        *homes, letters = committed(lambda *_: raw, topic)
+        assert [*homes, sorted(letters)] == placed([
+            value for tag in "ad" for lane in range(HOMES)
+            for value in mixed(f"{tag}{lane}")])
+        run("log", "check", copy.data)
