@@ -182,8 +182,9 @@ static bool txn_live_admits(struct txn_live *live,
     return last == request->connection;
 }
 
-/* Proposes the step of a request, or answers the request. */
-static void txn_live_store_for(struct txn_core *core, struct txn_live *live,
+/* Proposes the step of a request, or answers the request. False: it must be
+ * held. */
+static bool txn_live_store_for(struct txn_core *core, struct txn_live *live,
                                const struct txn_step *step,
                                struct txn_request *request)
 {
@@ -194,13 +195,18 @@ static void txn_live_store_for(struct txn_core *core, struct txn_live *live,
         txn_effect_continued(core, effect) != NULL) {
         request->given = live->head.producer;
         err = ERR_NONE;
+    } else if (txn_limits_must_wait(core, effect)) {
+        live->is_blocked = true;
+        mem_free(effect);
+        return false;
     } else if (txn_live_admits(live, request) &&
                (err = txn_limits_check_step(core, effect)) == ERR_NONE) {
         txn_effect_propose(core, effect);
-        return;
+        return true;
     }
     mem_free(effect);
     txn_effect_answer(core, request, TXN_EFFECT_ANSWER, err);
+    return true;
 }
 
 /* False: the request must be held. */
@@ -223,8 +229,7 @@ static bool txn_live_try(struct txn_core *core, struct txn_live *live,
         txn_live_answer(core, &live->head, request, verdict.err);
         return true;
     case TXN_STORE:
-        txn_live_store_for(core, live, &verdict.step, request);
-        return true;
+        return txn_live_store_for(core, live, &verdict.step, request);
     case TXN_STORE_WAIT:
         if (live->retry_ms <= core->clock.now_ms) {
             (void)txn_live_store(core, live, verdict.step);

@@ -22,7 +22,8 @@ struct txn_live {
     struct txn_head head; /* as it will be after the steps under way */
     uint32_t steps;       /* under way */
     /* Requests wait until no step is under way: one of these changes the
-     * producer, or one has failed. The head is not valid meanwhile. */
+     * producer, one has failed, or a limit depends on them. The head is not
+     * valid meanwhile. */
     bool is_blocked;
     bool is_dropped;          /* its tenure has ended; it waits for its steps */
     int64_t partitions_ahead; /* that the steps under way add */
@@ -68,7 +69,12 @@ const struct transaction *txn_effect_continued(const struct txn_core *core,
 /* What the step adds to transactions->open_bytes at most. */
 uint64_t txn_effect_open_bytes(const struct txn_effect *effect);
 
-/* txn_limits_core.c: each logs the limit that it refuses for. */
+/* txn_limits_core.c */
+/* Whether a limit can be judged only after the steps under way. They may name
+ * the same partitions or offsets, and would count twice. */
+bool txn_limits_must_wait(const struct txn_core *core,
+                          const struct txn_effect *effect);
+/* Each logs the limit that it refuses for. */
 enum err txn_limits_check_init(struct txn_core *core,
                                const struct txn_request *request);
 enum err txn_limits_check_step(struct txn_core *core,

@@ -135,15 +135,33 @@ static enum err txn_limits_check_offsets(struct txn_core *core,
     return ERR_NONE;
 }
 
+static int64_t txn_limits_count_partitions(const struct txn_core *core,
+                                           const struct txn_effect *effect)
+{
+    const struct transaction *stored = txn_effect_continued(core, effect);
+
+    return (stored == NULL ? 0 : stored->partitions_count) +
+           effect->live->partitions_ahead + effect->step.partitions_count;
+}
+
+bool txn_limits_must_wait(const struct txn_core *core,
+                          const struct txn_effect *effect)
+{
+    const struct txn_live *live = effect->live;
+
+    if (effect->step.kind == TXN_STEP_JOIN) {
+        return live->partitions_ahead > 0 &&
+               txn_limits_count_partitions(core, effect) >
+                   core->limits.partitions;
+    }
+    return effect->step.kind == TXN_STEP_OFFSETS && live->offsets_ahead > 0 &&
+           txn_limits_count_offsets(core, effect) > core->limits.offsets;
+}
+
 static enum err txn_limits_check_partitions(struct txn_core *core,
                                             const struct txn_effect *effect)
 {
-    const struct transaction *stored = txn_effect_continued(core, effect);
-    int64_t count = (stored == NULL ? 0 : stored->partitions_count) +
-                    effect->live->partitions_ahead +
-                    effect->step.partitions_count;
-
-    if (count <= core->limits.partitions) {
+    if (txn_limits_count_partitions(core, effect) <= core->limits.partitions) {
         return ERR_NONE;
     }
     txn_effect_log(core,

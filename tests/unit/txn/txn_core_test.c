@@ -314,6 +314,16 @@ static void idle_ids_are_forgotten_and_then_no_timer_runs(void **state)
     assert_int_equal(w->state.transactions.id_bytes, 0);
 }
 
+static void a_repeated_request_does_not_count_twice(void **state)
+{
+    SAY("add a 0.0 T0 T1 T2", "+join a #1");
+    SAY("add a 0.0 T0 T1 T2", "");
+    SAY("store", "a: ok; a: ok");
+    SAY("offsets a 0.0 T0=1 T1=1 T2=1", "+offsets a #1");
+    SAY("offsets a 0.0 T0=1 T1=1 T2=1", "");
+    SAY("store", "a: ok; +offsets a #1");
+}
+
 static void limits_count_the_steps_under_way(void **state)
 {
     SAY("init too-long-id", "log; too-long-id: INVALID_REQUEST");
@@ -321,10 +331,11 @@ static void limits_count_the_steps_under_way(void **state)
     DO("init c");
     SAY("init d", "log; d: POLICY_VIOLATION");
     SAY("add a 0.0 T0 T1 T2", "+join a #1");
-    SAY("add a 0.0 U0 U1", "log; a: POLICY_VIOLATION");
+    SAY("add a 0.0 U0 U1", "");
+    SAY("store", "b: 1.0; c: 2.0; a: ok; log; a: POLICY_VIOLATION");
     SAY("offsets a 0.0 T0=1 T1=1 T2=1", "+offsets a #1");
-    SAY("offsets a 0.0 U0=1 U1=1", "log; a: INVALID_COMMIT_OFFSET_SIZE");
-    DO("store");
+    SAY("offsets a 0.0 U0=1 U1=1", "");
+    SAY("store", "a: ok; log; a: INVALID_COMMIT_OFFSET_SIZE");
     SAY("add a 0.0 T0 T1 U0", "+join a #1");
     SAY("offsets a 0.0 T0=2 T1=2 U0=2", "+offsets a #1");
     SAY("commit a 0.0", "+commit a #1");
@@ -380,6 +391,7 @@ int main(void)
         WORLD_TEST(a_step_that_is_applied_late_gets_its_timer),
         WORLD_TEST(a_transaction_ends_on_a_full_disk),
         WORLD_TEST(idle_ids_are_forgotten_and_then_no_timer_runs),
+        WORLD_TEST(a_repeated_request_does_not_count_twice),
         WORLD_TEST(limits_count_the_steps_under_way),
         WORLD_TEST(few_transactions_may_have_the_same_pending_offset),
     };
