@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "txnmeta/transactions_core.h"
 
 enum gate_markers {
     GATE_MARKERS_NONE,
@@ -363,6 +364,42 @@ void gates_ask(struct gates *gates, struct gate_question *question)
 }
 
 /* --- the metadata --- */
+
+struct gate_txn gate_txn_of(const struct transaction *txn)
+{
+    const struct txn_head *head = &txn->head;
+    struct gate_txn out = {.producer_id = head->writer.id,
+                           .serial = head->serial,
+                           .owner = map_hash(txn->id),
+                           .epoch = head->writer.epoch,
+                           .state = GATE_OPEN};
+
+    if (txn_state_is_ending(head->state)) {
+        out.epoch = txn_head_marker_epoch(head);
+        out.state =
+            head->state == TXN_PREPARE_COMMIT ? GATE_COMMIT : GATE_ABORT;
+    }
+    return out;
+}
+
+struct gate_txn gate_txn_of_change(const struct txn_change *change)
+{
+    struct gate_txn out = {.producer_id = change->writer.id};
+
+    if (change->kind == TXN_CHANGE_COMPLETED) {
+        return out;
+    }
+    out.serial = change->serial;
+    out.owner = map_hash(change->id);
+    if (change->kind == TXN_CHANGE_JOINED) {
+        out.epoch = change->writer.epoch;
+        out.state = GATE_OPEN;
+    } else {
+        out.epoch = change->marker_epoch;
+        out.state = change->is_commit ? GATE_COMMIT : GATE_ABORT;
+    }
+    return out;
+}
 
 static void gate_set(struct gates *gates, struct gate *gate,
                      const struct gate_txn *txn)

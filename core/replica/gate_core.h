@@ -42,6 +42,13 @@ struct gate_txn {
     enum gate_state state;
 };
 
+struct transaction;
+struct txn_change;
+
+/* The gate of an active transaction, and the gate after one of its steps. */
+struct gate_txn gate_txn_of(const struct transaction *txn);
+struct gate_txn gate_txn_of_change(const struct txn_change *change);
+
 /* A batch that wants to pass. Caller's memory, in use until GATE_ANSWER. */
 struct gate_batch {
     int64_t producer_id; /* the client's, also for a part */

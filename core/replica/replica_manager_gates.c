@@ -97,23 +97,6 @@ static int32_t gates_leader_epoch(const struct replica_manager *manager,
                : -1;
 }
 
-static struct gate_txn gates_describe(const struct transaction *txn)
-{
-    const struct txn_head *head = &txn->head;
-    struct gate_txn out = {.producer_id = head->writer.id,
-                           .serial = head->serial,
-                           .owner = map_hash(txn->id),
-                           .epoch = head->writer.epoch,
-                           .state = GATE_OPEN};
-
-    if (txn_state_is_ending(head->state)) {
-        out.epoch = txn_head_marker_epoch(head);
-        out.state =
-            head->state == TXN_PREPARE_COMMIT ? GATE_COMMIT : GATE_ABORT;
-    }
-    return out;
-}
-
 struct local_gates replica_manager_list_gates(const struct local_topic *local,
                                               int32_t partition)
 {
@@ -133,7 +116,7 @@ struct local_gates replica_manager_list_gates(const struct local_topic *local,
     }
     gates.txns = mem_alloc(joined->count * sizeof(*gates.txns));
     for (uint32_t i = 0; i < joined->count; i++) {
-        gates.txns[gates.count++] = gates_describe(transactions_find_producer(
+        gates.txns[gates.count++] = gate_txn_of(transactions_find_producer(
             &state->transactions, joined->producer_ids[i]));
     }
     return gates;
@@ -263,25 +246,6 @@ void replica_manager_rebuild_gates(struct replica_manager *manager)
 
 /* --- changes --- */
 
-static struct gate_txn gates_describe_change(const struct txn_change *change)
-{
-    struct gate_txn out = {.producer_id = change->writer.id};
-
-    if (change->kind == TXN_CHANGE_COMPLETED) {
-        return out;
-    }
-    out.serial = change->serial;
-    out.owner = map_hash(change->id);
-    if (change->kind == TXN_CHANGE_JOINED) {
-        out.epoch = change->writer.epoch;
-        out.state = GATE_OPEN;
-    } else {
-        out.epoch = change->marker_epoch;
-        out.state = change->is_commit ? GATE_COMMIT : GATE_ABORT;
-    }
-    return out;
-}
-
 static void gates_post_change(struct gates_post *post,
                               const struct replica_manager *manager,
                               struct txn_partition partition,
@@ -312,7 +276,7 @@ void replica_manager_change_gates(struct replica_manager *manager,
     manager->txn_commands++;
     for (uint32_t i = 0; i < result->txn_changes_count; i++) {
         const struct txn_change *change = &result->txn_changes[i];
-        struct gate_txn txn = gates_describe_change(change);
+        struct gate_txn txn = gate_txn_of_change(change);
 
         for (int32_t j = 0; j < change->partitions_count; j++) {
             struct txn_partition partition = change->partitions[j];

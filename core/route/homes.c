@@ -135,25 +135,6 @@ static void homes_check(struct env_timer *timer)
     }
 }
 
-/* No error means "deleted": a replica is also removed when it moves to another
- * broker. Only the metadata tells, when the part is sent again. */
-static enum lane_part_result homes_result(enum err err, int64_t serial)
-{
-    if (serial != 0 &&
-        (err == ERR_INVALID_TXN_STATE || err == ERR_INVALID_PRODUCER_EPOCH ||
-         err == ERR_INVALID_PRODUCER_ID_MAPPING)) {
-        return LANE_PART_ENDED;
-    }
-    if (serial != 0 && err == ERR_POLICY_VIOLATION) {
-        return LANE_PART_LOST; /* limits.transaction_partitions */
-    }
-    if (err == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER ||
-        err == ERR_INVALID_PRODUCER_EPOCH) {
-        return LANE_PART_REFUSED;
-    }
-    return err ? LANE_PART_BUSY : LANE_PART_STORED;
-}
-
 static void homes_delivered(struct delivery *delivery)
 {
     struct homes_part *part =
@@ -162,7 +143,7 @@ static void homes_delivered(struct delivery *delivery)
 
     list_remove(&part->node);
     part->err = delivery->err;
-    part->result = homes_result(delivery->err, part->serial);
+    part->result = lane_part_result_of(delivery->err, part->serial);
     if (home != NULL && part->result == LANE_PART_BUSY) {
         home_pause(home);
     } else if (home != NULL && part->result == LANE_PART_STORED) {

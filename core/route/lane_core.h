@@ -232,6 +232,9 @@ enum lane_part_result {
                           fails with POLICY_VIOLATION */
 };
 
+/* The result for a home's answer. serial: of the part's request. */
+enum lane_part_result lane_part_result_of(enum err err, int64_t serial);
+
 enum lane_probe_result {
     LANE_PROBE_ANSWERED,
     LANE_PROBE_BUSY, /* as LANE_PART_BUSY, or the last part is not committed */

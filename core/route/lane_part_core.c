@@ -517,6 +517,25 @@ static void lane_part_refused(struct lane *lane, struct lane_part *part,
     lane_answer_all(lane, batch, ERR_REQUEST_TIMED_OUT, out);
 }
 
+/* No error means "deleted": a replica is also removed when it moves to another
+ * broker. Only the metadata tells, when the part is sent again. */
+enum lane_part_result lane_part_result_of(enum err err, int64_t serial)
+{
+    if (serial != 0 &&
+        (err == ERR_INVALID_TXN_STATE || err == ERR_INVALID_PRODUCER_EPOCH ||
+         err == ERR_INVALID_PRODUCER_ID_MAPPING)) {
+        return LANE_PART_ENDED;
+    }
+    if (serial != 0 && err == ERR_POLICY_VIOLATION) {
+        return LANE_PART_LOST; /* limits.transaction_partitions */
+    }
+    if (err == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER ||
+        err == ERR_INVALID_PRODUCER_EPOCH) {
+        return LANE_PART_REFUSED;
+    }
+    return err ? LANE_PART_BUSY : LANE_PART_STORED;
+}
+
 void lane_sent(struct lane *lane, struct lane_request *request, int32_t index,
                enum lane_part_result result, struct lane_effects *out)
 {
