@@ -6,6 +6,7 @@ import shutil
 import pytest
 
 import records
+import test_wal
 import txn
 from cluster import until
 from placing import create_on
@@ -75,14 +76,16 @@ def test_aborts_survive_repairs_and_a_recovery(cluster):
 
 
 @pytest.mark.slow
-@txn.protocols
+@pytest.mark.parametrize("cuts_power", [False, True])
 def test_a_recovered_commit_leaves_out_the_next_transaction(
-        cluster, tmp_path, new):
-    """The copy of "t" is ahead of its broker's metadata."""
+        new_cluster, tmp_path, cuts_power):
+    """The copy of "t" is ahead of its broker's metadata. After the power cut,
+    only the write-ahead log has its last batch."""
+    cluster = new_cluster(**{"limits.loops": 1}).start()
     one, two, three = cluster
     create_on(one, "t", [3])
     create_on(one, "late", [2])
-    with Producer(cluster, new=new) as producer:
+    with Producer(cluster) as producer:
         producer.send("t", b"a").send("late", b"a")
         two.stop()
         producer.commit()
@@ -91,10 +94,16 @@ def test_a_recovered_commit_leaves_out_the_next_transaction(
         three.stop()
         old = shutil.copytree(three.data, tmp_path / "old",
                               ignore=shutil.ignore_patterns("log"))
+        three.spawn(journal=True)
         cluster.start()
-        producer.await_markers().send("t", b"never committed")
+        producer.await_markers()
+        if cuts_power:
+            test_wal.create(cluster, [3]).fill_wal(three)
+        producer.send("t", b"never committed")
     for node in cluster:
         node.kill()
+    if cuts_power:
+        test_wal.cut_power(three)
     (three.data / "log").rename(three.disk / "log")
     shutil.rmtree(three.data)
     shutil.copytree(old, three.data)
