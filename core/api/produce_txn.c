@@ -80,5 +80,11 @@ void produce_txn_explain(struct produce_part *part)
         part->checked.text =
             "the transaction has ended or timed out, or a newer producer has "
             "taken over the transactional id";
+    } else if (part->err == ERR_POLICY_VIOLATION &&
+               (part->lane == NULL ||
+                part->lane->append.admission.err == part->err)) {
+        part->checked.text =
+            "the transaction has too many partitions: abort it, and write to "
+            "fewer partitions or raise limits.transaction_partitions";
     }
 }

@@ -47,7 +47,8 @@ struct gate_admission {
 
 /* Owner loop. Waits for an open gate, and calls Join if there is none.
  * Errors (in admission->err). Final: ERR_INVALID_TXN_STATE,
- * ERR_INVALID_PRODUCER_EPOCH, ERR_INVALID_PRODUCER_ID_MAPPING. Retriable:
+ * ERR_INVALID_PRODUCER_EPOCH, ERR_INVALID_PRODUCER_ID_MAPPING,
+ * ERR_POLICY_VIOLATION (too many partitions). Retriable:
  * ERR_NOT_ENOUGH_REPLICAS, and the error of appends when the leader epoch ends.
  * After a retriable error, the client's next batch may arrive before the retry,
  * and must not overtake it. */

@@ -56,12 +56,20 @@ static void join_sender_unshare(struct join_sender *sender)
     }
 }
 
-/* The error for the producer. A limit keeps its own code, because a lane takes
- * INVALID_TXN_STATE for the end of the transaction. */
+/* Whether the error is the coordinator's final answer. A limit has its own
+ * code, because a lane takes INVALID_TXN_STATE for the end of the
+ * transaction. */
+static bool join_call_is_verdict(enum err err)
+{
+    return err == ERR_INVALID_PRODUCER_ID_MAPPING ||
+           err == ERR_INVALID_PRODUCER_EPOCH || err == ERR_INVALID_TXN_STATE ||
+           err == ERR_POLICY_VIOLATION;
+}
+
+/* The error for the producer. */
 static enum err join_call_translate(enum err err)
 {
-    if (err == ERR_NONE || err == ERR_INVALID_PRODUCER_ID_MAPPING ||
-        err == ERR_INVALID_PRODUCER_EPOCH || err == ERR_POLICY_VIOLATION) {
+    if (err == ERR_NONE || join_call_is_verdict(err)) {
         return err;
     }
     if (err == ERR_PRODUCER_FENCED) {
@@ -120,12 +128,9 @@ static void join_sender_replied(struct mesh_call *call)
     struct reader reader;
 
     if (call->err != ERR_NONE) {
-        bool is_verdict = call->err == ERR_INVALID_PRODUCER_ID_MAPPING ||
-                          call->err == ERR_INVALID_PRODUCER_EPOCH ||
-                          call->err == ERR_INVALID_TXN_STATE;
-
-        join_sender_finish(sender,
-                           is_verdict ? call->err : ERR_NOT_COORDINATOR);
+        join_sender_finish(sender, join_call_is_verdict(call->err)
+                                       ? call->err
+                                       : ERR_NOT_COORDINATOR);
         return;
     }
     reader_init(&reader, call->reply.ptr, call->reply.len);

@@ -7,12 +7,14 @@ import threading
 import pytest
 
 import clients
-from cluster import until
+import txn
+from cluster import RETRIABLE, until
 from sifting import write_plugins
 from transactor import Transactor
 from txn_lanes import HOMES, PLUGINS, SETTINGS, committed, mixed, placed
 
 TOPIC = "orders"
+POLICY_VIOLATION = 44
 
 
 class Worker:
@@ -91,3 +93,28 @@ def test_each_broker_is_killed_under_transactions(new_cluster, client):
     *wanted, dead = placed([value for n in shown for value in mixed(n)])
     assert homes == wanted
     assert sorted(letters) == sorted(dead)
+
+
+@pytest.mark.slow
+def test_every_broker_reports_the_limit_of_partitions(new_cluster):
+    """The controller's refusal of a Join is final for other leaders too."""
+    def refusal(topic, partition, home):
+        data = p.batch(topic, b"keep %d a" % home, partition=partition)
+        part = until("a final answer", lambda: (
+            part := p.produce_batch(topic, data, partition)
+        )["ErrorCode"] not in RETRIABLE and part)
+        assert "limits.transaction_partitions" in part["ErrorMessage"]
+        return part["ErrorCode"]
+
+    cluster = new_cluster(3, f"topics = {{ {TOPIC} = {{ {SETTINGS} }} }}",
+                          **{"limits.transaction_partitions": 1})
+    write_plugins(cluster.plugins, **PLUGINS)
+    cluster.start().create("plain", HOMES)
+    cluster.wait_in_sync(TOPIC, TOPIC + ".dlq", "plain", copies=3)
+    with txn.Producer(cluster[1].bootstrap, "id", new=True) as p:
+        for full in range(HOMES):
+            lane = (full + 1) % HOMES
+            p.init().send(TOPIC, b"keep %d a" % lane, partition=lane)
+            assert refusal("plain", full, full) == POLICY_VIOLATION
+            assert refusal(TOPIC, full, full) == POLICY_VIOLATION
+            assert refusal(TOPIC, lane, full) == POLICY_VIOLATION

@@ -189,6 +189,22 @@ def test_plugins_change_in_a_transaction(shop, producer, commits):
         [b"dead 1 attached", b"bad 1 replaced"]] if commits else placed([]))
 
 
+@pytest.mark.parametrize("kills", [
+    False, pytest.param(True, marks=pytest.mark.slow)])
+def test_dead_letters_are_discarded_in_a_transaction(shop, topic, producer,
+                                                     kills):
+    p = producer()
+    p.send(topic, *mixed("a"))
+    with shop.served.connect() as raw:
+        calls.delete(raw, topic + ".dlq")
+    if kills:
+        shop.kill(p)
+    p.send(topic, *mixed("b")).commit().await_markers()
+    *homes, letters = shop.committed(topic)
+    assert homes == placed(mixed("a") + mixed("b"))[:HOMES]
+    assert letters == [b"dead 1 b"]
+
+
 def test_an_abort_overtakes_batches_at_the_plugin(shop, topic, producer):
     p = producer().send(topic, *mixed("a"))
     with shop.served.connect() as raw:
