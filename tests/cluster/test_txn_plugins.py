@@ -7,9 +7,11 @@ import threading
 import pytest
 
 import clients
+import network
 import txn
 from cluster import RETRIABLE, until
 from sifting import write_plugins
+from test_partitioners import reassign
 from transactor import Transactor
 from txn_lanes import HOMES, PLUGINS, SETTINGS, committed, mixed, placed
 
@@ -118,3 +120,25 @@ def test_every_broker_reports_the_limit_of_partitions(new_cluster):
             assert refusal("plain", full, full) == POLICY_VIOLATION
             assert refusal(TOPIC, full, full) == POLICY_VIOLATION
             assert refusal(TOPIC, lane, full) == POLICY_VIOLATION
+
+
+@pytest.mark.slow
+def test_parts_of_a_transaction_take_a_detour(new_cluster):
+    """The link from the lane to its homes is cut, so the controller passes the
+    parts on."""
+    cluster = new_cluster(3, f"topics = {{ {TOPIC} = {{ {SETTINGS} }} }}",
+                          network=network.cuttable)
+    write_plugins(cluster.plugins, **PLUGINS)
+    one, other = cluster.start().others(cluster.controller())
+    cluster.wait_in_sync(TOPIC, copies=3)
+    reassign(cluster, [one.id], [other.id], [other.id])
+    with txn.Producer(one.bootstrap, "id", timeout_ms=600000) as p:
+        p.init().send(TOPIC, b"keep 1 before")
+        cluster.network.cut(one, other)
+        data = p.batch(TOPIC, b"keep 1 after", b"keep 2 after")
+        cluster.at_leader(TOPIC, 0, lambda _: p.produce_batch(TOPIC, data))
+        p.commit().await_markers().init()
+        p.send(TOPIC, b"keep 1 aborted").abort().await_markers()
+    with other.connect() as raw:
+        assert [txn.read(raw, TOPIC, home) for home in (1, 2)] == [
+            [b"keep 1 before", b"keep 1 after"], [b"keep 2 after"]]
