@@ -328,6 +328,11 @@ static void broker_open_txn(struct server *server)
             .requests = settings->limits.transaction_requests}});
 }
 
+static void broker_make_room(void *arg)
+{
+    reserve_give(((struct server *)arg)->reserve);
+}
+
 /* The metadata is there, the logs are open. */
 static void broker_metadata_ready(void *arg,
                                   const struct controller_report *report)
@@ -353,8 +358,8 @@ static void broker_metadata_ready(void *arg,
         repair_open(&(struct repair_options){.controller = server->controller,
                                              .manager = server->replica_manager,
                                              .replicas = server->replicas});
-    server->txn_link =
-        txn_link_open(server->controller, server->replica_manager);
+    server->txn_link = txn_link_open(
+        server->controller, server->replica_manager, broker_make_room, server);
     broker_tell_old_partitions(server);
     server->coordinator = coordinator_open(&options);
     broker_open_txn(server);
@@ -380,11 +385,6 @@ static void broker_metadata_ready(void *arg,
     broker_open_admin(server);
     broker_open_api(server);
     broker_apply_config(server);
-}
-
-static void broker_make_room(void *arg)
-{
-    reserve_give(((struct server *)arg)->reserve);
 }
 
 static void broker_waiting(void *arg, const char *reason)

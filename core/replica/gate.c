@@ -158,12 +158,16 @@ static void gate_answer(const struct gate_effect *effect)
     admission->done(admission);
 }
 
-static void gate_confirm(const struct gate_effect *effect)
+static void gate_confirm(const struct replica *replica,
+                         const struct gate_effect *effect)
 {
     struct gate_ending *ending =
         container_of(effect->question, struct gate_ending, question);
 
     ending->err = effect->err;
+    if (effect->err == ERR_REQUEST_TIMED_OUT && replica->gates->lacks_room) {
+        ending->err = ERR_FULL;
+    }
     ending->done(ending);
 }
 
@@ -189,7 +193,7 @@ static void gate_perform(struct replica *replica,
         gate_markers_write(replica, &effect->txn, effect->ticket);
         break;
     case GATE_CONFIRM:
-        gate_confirm(effect);
+        gate_confirm(replica, effect);
         break;
     }
 }

@@ -111,7 +111,7 @@ struct gate_ending {
 };
 
 /* Owner loop. Ends when the transaction's markers are below the high watermark.
- * Errors (in ending->err): those of gates_ask(). */
+ * Errors (in ending->err): those of gates_ask(), and ERR_FULL. */
 void gate_await_markers(struct gate_ending *ending);
 
 #endif

@@ -12,6 +12,7 @@ struct replica_gates {
     struct env_timer tick;
     bool is_ticking;
     bool is_running;
+    bool lacks_room; /* the last write of markers found the disk full */
 };
 
 /* gate.c */

@@ -57,7 +57,11 @@ static void ended_question_returned(struct call *call)
 {
     struct ended_question *question =
         container_of(call, struct ended_question, call);
+    const struct txn_link *link = question->served->link;
 
+    if (question->ending.err == ERR_FULL && link->make_room != NULL) {
+        link->make_room(link->make_room_arg);
+    }
     *question->error = err_wire(question->ending.err);
     ended_served_count_down(question->served);
 }

@@ -84,7 +84,8 @@ static void txn_link_request(void *arg, struct mesh_request *request)
 }
 
 struct txn_link *txn_link_open(struct controller *controller,
-                               struct replica_manager *manager)
+                               struct replica_manager *manager,
+                               void (*make_room)(void *arg), void *arg)
 {
     struct txn_link *link = MEM_NEW(struct txn_link);
 
@@ -93,6 +94,8 @@ struct txn_link *txn_link_open(struct controller *controller,
     link->joiner = replica_manager_joiner(manager);
     link->joiner->join = join_call_take;
     link->joiner->arg = link;
+    link->make_room = make_room;
+    link->make_room_arg = arg;
     link->send.run = join_call_send_gathered;
     list_init(&link->gathered);
     list_init(&link->sent);
@@ -110,6 +113,7 @@ void txn_link_stop(struct txn_link *link)
 {
     link->is_stopped = true;
     link->serve = NULL;
+    link->make_room = NULL;
     link->joiner->join = NULL;
     mesh_handle(controller_mesh(link->controller), MESH_TXN, NULL);
     controller_unwatch(&link->watch);

@@ -18,9 +18,11 @@
 struct txn_link;
 struct txn_link_round;
 
-/* Leaders can call Join from now on, and answer Ended. */
+/* Leaders can call Join from now on, and answer Ended. make_room, which may be
+ * NULL, is called when markers wait for a full disk. */
 struct txn_link *txn_link_open(struct controller *controller,
-                               struct replica_manager *manager);
+                               struct replica_manager *manager,
+                               void (*make_room)(void *arg), void *arg);
 /* Before controller_close(). Fails the Joins of this broker's partitions, and
  * takes no more calls. txn_link_reply() and txn_link_cancel() stay valid. */
 void txn_link_stop(struct txn_link *link);

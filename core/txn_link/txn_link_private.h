@@ -16,6 +16,8 @@ struct txn_link {
     struct controller_watch watch;
     struct watch applied; /* the index of the state */
     bool is_stopped;
+    void (*make_room)(void *arg);
+    void *make_room_arg;
 
     void (*serve)(void *arg, struct txn_link_join *join);
     void *serve_arg;

@@ -1,8 +1,12 @@
 """On a full volume no transaction begins, and open ones still end."""
+import pytest
+
 import calls
 import test_full
 import txn
 from test_full import MadeUp, fill, soon
+
+volume = test_full.volume
 
 
 def test_transactions_end_on_a_full_volume(node):
@@ -31,3 +35,22 @@ def test_transactions_end_on_a_full_volume(node):
         late.init().send("t", b"late").commit()
         assert txn.read(raw, "t", until=2) == [b"shown", b"late"]
     node.kill()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("volume", ["mounted"], indirect=True)
+def test_markers_get_the_space_of_the_reserve_file(node, volume):
+    """The decision finds enough room, and does not free the reserve."""
+    partitions = 300
+    node.start(**volume.start)
+    with node.connect() as raw, txn.Producer(
+            node.bootstrap, "id", timeout_ms=600000) as p:
+        calls.create(raw, "t", partitions)
+        p.init().succeed(
+            p.add_partitions, *(("t", n) for n in range(partitions)))
+        value = b"x" * 4000  # the marker needs another block
+        for index in range(partitions):
+            p.send("t", value, partition=index)
+        fill(volume, but=1100 << 10)
+        p.commit().await_markers()
+        assert txn.read(raw, "t", partitions - 1) == [value]

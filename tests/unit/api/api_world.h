@@ -99,7 +99,7 @@ static inline void world_served(void *arg,
 
     w->coordinator = coordinator_open(&groups);
     options.coordinator = w->coordinator;
-    w->link = txn_link_open(w->controller, w->manager);
+    w->link = txn_link_open(w->controller, w->manager, NULL, NULL);
     w->txn = txn_open(&(struct txn_options){.controller = w->controller,
                                             .coordinator = w->coordinator,
                                             .link = w->link,
