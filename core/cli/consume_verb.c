@@ -34,7 +34,6 @@
 enum {
     CONSUME_WAIT_MS = 500,
     CONSUME_PENDING_MS = 100,
-    CONSUME_HELD_MS = 2000,
     CONSUME_COMMIT_MS = 5000,
     CONSUME_PATIENCE_MS = 60000,
 };
@@ -58,7 +57,6 @@ struct consume_job {
     struct receiver receiver;
     bool joined;
     bool told_pending;
-    bool told_held;
     bool told_from;        /* whether --from or the group's offsets apply */
     int64_t away_since_ms; /* the coordinator; 0: it is there */
     struct arena arena;    /* of the partitions */
@@ -475,25 +473,6 @@ static enum err consume_attend(struct consume_job *job, struct why *why)
     return member_is_passing(err) ? ERR_NONE : err;
 }
 
-/* Says once why stored records do not come. */
-static void consume_tell_held(struct consume_job *job)
-{
-    for (int32_t i = 0; !job->told_held && i < job->receiver.partition_count;
-         i++) {
-        const struct receiver_partition *part = &job->receiver.partitions[i];
-
-        if (part->held_since_ms != 0 &&
-            client_now_ms() - part->held_since_ms >= CONSUME_HELD_MS) {
-            job->told_held = true;
-            fprintf(stderr,
-                    "tidemark: \"%.*s-%" PRId32 "\" waits at offset %" PRId64
-                    " for an open transaction; see `tidemark transaction "
-                    "list`, or use --uncommitted\n",
-                    STR_ARG(job->topic), part->index, part->position);
-        }
-    }
-}
-
 /* A member without partitions waits for a rebalance. */
 static bool consume_is_done(const struct consume_job *job)
 {
@@ -525,7 +504,6 @@ static enum err consume_run(struct consume_job *job, struct why *why)
         }
         if (!err) {
             consume_check_reader(job);
-            consume_tell_held(job);
         }
         if (!err && job->member != NULL && !consume_is_done(job)) {
             err = consume_attend(job, why);

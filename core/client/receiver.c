@@ -24,6 +24,7 @@
 #include <stdio.h>
 
 enum {
+    RECEIVER_HELD_MS = 2000,
     RECEIVER_BYTES_MAX = 32 << 20,
     RECEIVER_PARTITION_BYTES_MAX = 1 << 20,
     RECEIVER_PAYLOAD_BYTES_MAX = 256 << 20,
@@ -230,7 +231,9 @@ static enum err receiver_out_of_range(struct receiver *receiver,
     return ERR_NONE;
 }
 
-static void receiver_note_held(struct receiver_partition *part,
+/* Says once why stored records do not come. */
+static void receiver_note_held(struct receiver *receiver,
+                               struct receiver_partition *part,
                                const struct fetch_response_partition *in)
 {
     if (in->records.bytes > 0 || in->last_stable_offset < 0 ||
@@ -239,6 +242,13 @@ static void receiver_note_held(struct receiver_partition *part,
         part->held_since_ms = 0;
     } else if (part->held_since_ms == 0) {
         part->held_since_ms = client_now_ms();
+    } else if (!receiver->told_held &&
+               client_now_ms() - part->held_since_ms >= RECEIVER_HELD_MS) {
+        receiver->told_held = true;
+        fprintf(stderr,
+                "tidemark: \"%.*s-%" PRId32 "\" waits at offset %" PRId64
+                " for an open transaction; see `tidemark transaction list`\n",
+                STR_ARG(receiver->topic), part->index, part->position);
     }
 }
 
@@ -257,7 +267,7 @@ static enum err receiver_partition(struct receiver *receiver,
         isolation_init(&isolation, in);
         err = receiver_records(receiver, part, &in->records, &isolation, why);
         isolation_fini(&isolation);
-        receiver_note_held(part, in);
+        receiver_note_held(receiver, part, in);
         return err;
     }
     if (err == ERR_OFFSET_OUT_OF_RANGE) {

@@ -4,8 +4,8 @@
  * asks their leaders once and hands the records on, in order within a
  * partition. Leaders that move are followed.
  *
- * It reads committed records only, and waits at an open transaction. So an end
- * that must not wait comes from PLACE_STABLE_END. */
+ * It reads committed records only, and waits at an open transaction; it reports
+ * a long wait. An end that must not wait comes from PLACE_STABLE_END. */
 #ifndef CLIENT_RECEIVER_H
 #define CLIENT_RECEIVER_H
 
@@ -19,8 +19,7 @@ struct receiver_partition {
     int32_t leader;
     int64_t position; /* of the next record */
     int64_t end;      /* stops before it; RECEIVER_NO_END: never */
-    /* Out: since when an open transaction holds it at its position, by
-     * client_now_ms(). 0: it is not held. */
+    /* Private: since when an open transaction holds it; 0: none does. */
     int64_t held_since_ms;
 };
 
@@ -48,6 +47,7 @@ struct receiver {
     void *arg;
     /* private from here on */
     bool enough;
+    bool told_held;
     bool stale;       /* a leader has moved */
     enum err refused; /* a retriable error of a leader, in the last poll */
     int64_t failing_since_ms;
