@@ -65,6 +65,8 @@ static void check_compacted(const struct copy *copy, const struct survey *whole)
     const struct copy_log *log = &copy->logs[DATA];
     struct survey survey = survey_log(log, true);
     bool is_replaced[KEYS] = {0};
+    /* Otherwise a record that has replaced others may not be readable yet. */
+    bool has_all = copy->leads && log->high_watermark == log->end;
 
     if (survey.stable_end < whole->stable_end) {
         wrong("compaction has left a transaction open in %d/%d",
@@ -78,7 +80,7 @@ static void check_compacted(const struct copy *copy, const struct survey *whole)
             wrong("compaction has changed the outcome of %s",
                   text_of(entry->batch));
         }
-        for (int k = RECORDS - 1; is_committed && k >= 0; k--) {
+        for (int k = RECORDS - 1; has_all && is_committed && k >= 0; k--) {
             bool *is_key_replaced = &is_replaced[(int)entry->batch->keys[k]];
 
             if (!*is_key_replaced && (entry->records & ~entry->kept) >> k & 1) {
@@ -107,10 +109,7 @@ static int check_reader(const struct copy *copy)
                   text_of(entry->batch), i);
         }
     }
-    /* Only a leader's high watermark covers all that it has compacted. */
-    if (copy->leads && log->high_watermark == log->end) {
-        check_compacted(copy, &survey);
-    }
+    check_compacted(copy, &survey);
     aborted_list_fini(&survey.aborted);
     return survey.stable_end;
 }

@@ -308,6 +308,10 @@ static void part_arrive(struct delivery *part)
     int64_t open = gates_open_serial(
         &append->copy->gates, lane_id_client(append->entry.header.producer_id));
 
+    if (w.bug == BUG_JOIN && open == 0) {
+        append_write(append, false);
+        return;
+    }
     gate_admit(append, w.bug == BUG_SERIAL && open != 0
                            ? open
                            : part->produce->request.serial);

@@ -40,7 +40,8 @@ enum bug {
     BUG_STALE,
     BUG_REUSE,
     BUG_CONNECTION,
-    BUG_SERIAL,
+    BUG_JOIN,
+ BUG_SERIAL,
     BUG_LANES,
     BUG_APART,
     BUG_NUMBERS,
@@ -173,6 +174,7 @@ struct copy_log {
     int start;
     int end;
     int high_watermark;
+    int64_t stalled_ms; /* a follower does not fetch until then */
     int fetched[BROKERS]; /* of a leader; -1: the follower has not cut yet */
 };
 
@@ -211,7 +213,6 @@ struct copy {
     int partition;
     struct role role; /* as far as the broker has applied the metadata */
     bool leads;
-    int64_t stalled_ms; /* it does not fetch until then */
     struct copy_log logs[LOGS];
 
     /* Of a leader. */

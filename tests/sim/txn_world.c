@@ -40,6 +40,7 @@
  *   stale       a new leader loads its gates from older metadata
  *   reuse       a batch counts as a duplicate of one before the marker
  *   connection  EndTxn is taken from an abandoned connection
+ *   join        a home takes a part without joining its transaction
  *   serial      a part enters any open transaction of its client
  *   lanes       only the client's own id gets a marker
  *   apart       a client's first marker is confirmed without its others
@@ -61,12 +62,24 @@ static const char *const bug_names[BUG_COUNT] = {
     [BUG_STALE] = "stale",
     [BUG_REUSE] = "reuse",
     [BUG_CONNECTION] = "connection",
-    [BUG_SERIAL] = "serial",
+    [BUG_JOIN] = "join", [BUG_SERIAL] = "serial",
     [BUG_LANES] = "lanes",
     [BUG_APART] = "apart",
     [BUG_NUMBERS] = "numbers",
     [BUG_TAIL] = "tail",
     [BUG_ABSENT] = "absent",
+};
+
+/* A run with one of these bugs has much of its faults, and few others. */
+static const unsigned bug_faults[BUG_COUNT] = {
+    [BUG_COMPLETE] = 1 << FAULT_ELECTION | 1 << FAULT_FOLLOWER,
+    [BUG_EMPTY] = 1 << FAULT_ELECTION | 1 << FAULT_EXPIRY,
+    [BUG_REUSE] = 1 << FAULT_EXPIRY,
+    [BUG_CONNECTION] = 1 << FAULT_NETWORK,
+    [BUG_SERIAL] = 1 << FAULT_NETWORK,
+    [BUG_APART] = 1 << FAULT_ELECTION,
+    [BUG_TAIL] = 1 << FAULT_ELECTION,
+    [BUG_ABSENT] = 1 << FAULT_FOLLOWER | 1 << FAULT_EXPIRY,
 };
 
 /* ---- brokers ---- */
@@ -175,7 +188,7 @@ static void broker_install(struct node *broker)
 static void copy_step(struct copy *copy)
 {
     if (!copy->leads) {
-        if (copy->role.leader >= 0 && copy->stalled_ms <= w.now_ms &&
+        if (copy->role.leader >= 0 &&
             chance(w.fetch_percent)) {
             follower_fetch(copy,
                            copy->partition < LANES ? (int)below(LOGS) : DATA);
@@ -194,17 +207,24 @@ static void copy_step(struct copy *copy)
     }
 }
 
+/* As in the quorum, the controller applies its own entries first. */
+static uint64_t facts_for(const struct node *broker)
+{
+    const struct node *controller = &w.brokers[w.controller.leader];
+
+    return broker != controller && is_controller(controller) ? controller->applied : w.facts_count;
+}
+
 static void broker_step(struct node *broker)
 {
     if (broker->id == w.controller.leader &&
         (!is_controller(broker) || broker->stalled_ms > w.now_ms)) {
         w.disturbed_ms = w.now_ms;
     }
-    if (broker->stalled_ms == w.now_ms && broker->id != w.controller.leader &&
-        chance(30)) {
+    if (broker->stalled_ms == w.now_ms && broker->id != w.controller.leader && facts_for(broker) == w.facts_count && chance(30)) {
         broker_install(broker);
     }
-    while (broker->applied < w.facts_count && broker->stalled_ms <= w.now_ms &&
+    while (broker->applied < facts_for(broker) && broker->stalled_ms <= w.now_ms &&
            chance(60)) {
         broker_apply(broker);
     }
@@ -219,28 +239,38 @@ static void broker_step(struct node *broker)
 /* ---- faults ---- */
 
 /* Any copy in sync may win, and the others keep their tails for now. */
-static void elect(int partition)
+static void elect(int partition, int candidate)
 {
     struct role *role = &w.roles[partition];
 
-    if (role->leader < 0) {
+    if (role->leader < 0 || (role->isr >> candidate & 1) == 0) {
         return;
     }
-    do {
-        role->leader = (int)below(BROKERS);
-    } while ((role->isr >> role->leader & 1) == 0);
+    role->leader = candidate;
     role->epoch++;
-    say("fact %d: %d/%d is elected", (int)w.facts_count + 1, partition,
-        role->leader);
     fact_add((struct fact){
         .kind = FACT_ELECTION, .partition = partition, .role = *role});
+    say("fact %d: %d/%d is elected", (int)w.facts_count, partition, candidate);
 }
 
-/* Elections come in bursts, so that a stale tail can return. */
-static void elect_again(void *role)
+static void elect_copy(void *arg)
 {
+    const struct copy *copy = arg;
+
     if (!w.is_calm) {
-        elect((int)((struct role *)role - w.roles));
+        elect(copy->partition, copy->broker->id);
+    }
+}
+
+/* A copy with a longer tail often stays away, and wins the next election. */
+static void elect_twice(int partition, int candidate)
+{
+    struct copy *other = copy_at((candidate + 1 + (int)below(2)) % BROKERS, partition);
+
+    elect(partition, candidate);
+    if (other->logs[DATA].end > copy_at(candidate, partition)->logs[DATA].end) {
+        other->logs[DATA].stalled_ms = much_later();
+        deliver_at(other->logs[DATA].stalled_ms - 2, elect_copy, other);
     }
 }
 
@@ -296,13 +326,10 @@ static void inject_fault(void)
     int partition = (int)below(PARTITIONS);
     int broker = (int)below(BROKERS);
 
-    if (fault(FAULT_ELECTION, 250)) {
-        elect(partition);
-        while (chance(50)) {
-            deliver_at(much_later(), elect_again, &w.roles[partition]);
-        }
+    if (fault(FAULT_ELECTION, 150)) {
+        elect_twice(partition, broker);
     } else if (fault(FAULT_FOLLOWER, 150)) {
-        copy_at(broker, partition)->stalled_ms = much_later();
+        copy_at(broker, partition)->logs[chance(70) ? DATA : JOURNAL].stalled_ms = much_later();
     } else if (fault(FAULT_LAG, 600)) {
         w.brokers[broker].stalled_ms = much_later();
     } else if (fault(FAULT_COORDINATOR, 500)) {
@@ -338,7 +365,9 @@ static void step(void)
         int partition = (int)below(PARTITIONS);
         struct copy *copy = copy_at((int)below(BROKERS), partition);
 
-        if (partition >= PLAIN - 1 && chance(50)) {
+        if (partition % 2 == 0) {
+            copy_compact(copy_at(w.roles[partition].leader, partition));
+        } else if (partition == LETTERS) {
             copy_compact(copy);
         }
         (void)check_reader(copy);
@@ -400,7 +429,7 @@ static void metadata_init(void)
     }
     for (int i = 0; i < PARTITIONS; i++) {
         w.roles[i].isr = ALL_BROKERS;
-        elect(i);
+        elect(i, (int)below(BROKERS));
     }
     for (int i = 0; i < IDS; i++) {
         epochs[i] = (int16_t)(chance(50) ? 0 : TXN_EPOCH_MAX - below(20));
@@ -423,6 +452,9 @@ static void world_init(void)
     w.now_ms = 1000;
     for (int i = 0; i < FAULT_COUNT; i++) {
         w.rates[i] = rates[below(ARRAY_COUNT(rates))];
+        if (bug_faults[w.bug] != 0) {
+            w.rates[i] = bug_faults[w.bug] >> i & 1 ? 10 : 0;
+        }
     }
     w.stay_percent = 10 + 35 * below(3);
     w.fetch_percent = chance(50) ? 80 : 30;
