@@ -96,7 +96,8 @@ static void client_give_up(struct client *client, bool needs_epoch)
     }
 }
 
-/* A client that keeps the rules never gets these errors. */
+/* A client that keeps the rules gets these errors only from a replaced leader,
+ * which has missed batches. */
 static void check_refusal(const struct client *client,
                           const struct batch *batch, enum err err)
 {
@@ -129,7 +130,9 @@ static void produce_return(void *arg)
                batch != stream_oldest(batch->attempt, batch->stream)) {
         stream_reconnect(client, batch->stream);
     } else {
-        check_refusal(client, batch, err);
+        if (!produce->is_stale) {
+            check_refusal(client, batch, err);
+        }
         client_give_up(client, err == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
     }
 }
@@ -143,6 +146,8 @@ static void produce_answer(struct append *append, enum err err)
         text_of(append->entry.batch), err_name(err));
     produce->is_answered = true;
     produce->err = err;
+    produce->is_stale =
+        append->copy->role.epoch != w.roles[append->copy->partition].epoch;
     append->entry.batch->attempt->client->produces--;
     if (!fault(FAULT_NETWORK, 200)) {
         deliver_at(in_order(&append->copy->answered_ms), produce_return,

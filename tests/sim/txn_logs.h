@@ -80,7 +80,8 @@ static void append_write(struct append *append, bool is_in_order)
 {
     struct copy *copy = append->copy;
     const struct gate_batch *gate = &append->gate;
-    enum err err = w.bug == BUG_RECHECK || w.bug == BUG_JOIN ? ERR_NONE
+    enum err err = w.bug == BUG_RECHECK || w.bug == BUG_JOIN
+                       ? ERR_NONE
                        : gates_check(&copy->gates, gate->producer_id,
                                      gate->epoch, gate->serial);
 
@@ -180,7 +181,8 @@ static void follower_fetch(struct copy *copy, int which)
     struct copy_log *log = &copy->logs[which];
     int *fetched = &from->fetched[copy->broker->id];
 
-    if (!leader->leads || leader->role.epoch != copy->role.epoch || log->stalled_ms > w.now_ms) {
+    if (!leader->leads || leader->role.epoch != copy->role.epoch ||
+        log->stalled_ms > w.now_ms) {
         return;
     }
     if (*fetched < 0) {
@@ -212,7 +214,8 @@ static void leader_review_isr(struct copy *leader, int follower)
         has_all &= leader->logs[i].fetched[follower] == leader->logs[i].end;
     }
     if (role->isr == ALL_BROKERS && !has_all && chance(10) &&
-        copy_at(follower, leader->partition)->logs[DATA].stalled_ms > w.now_ms) {
+        copy_at(follower, leader->partition)->logs[DATA].stalled_ms >
+            w.now_ms) {
         role->isr &= ~bit;
     } else if (has_all) {
         role->isr |= bit;

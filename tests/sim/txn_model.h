@@ -41,7 +41,7 @@ enum bug {
     BUG_REUSE,
     BUG_CONNECTION,
     BUG_JOIN,
- BUG_SERIAL,
+    BUG_SERIAL,
     BUG_LANES,
     BUG_APART,
     BUG_NUMBERS,
@@ -174,7 +174,7 @@ struct copy_log {
     int start;
     int end;
     int high_watermark;
-    int64_t stalled_ms; /* a follower does not fetch until then */
+    int64_t stalled_ms;   /* a follower does not fetch until then */
     int fetched[BROKERS]; /* of a leader; -1: the follower has not cut yet */
 };
 

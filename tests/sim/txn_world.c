@@ -62,7 +62,8 @@ static const char *const bug_names[BUG_COUNT] = {
     [BUG_STALE] = "stale",
     [BUG_REUSE] = "reuse",
     [BUG_CONNECTION] = "connection",
-    [BUG_JOIN] = "join", [BUG_SERIAL] = "serial",
+    [BUG_JOIN] = "join",
+    [BUG_SERIAL] = "serial",
     [BUG_LANES] = "lanes",
     [BUG_APART] = "apart",
     [BUG_NUMBERS] = "numbers",
@@ -70,14 +71,15 @@ static const char *const bug_names[BUG_COUNT] = {
     [BUG_ABSENT] = "absent",
 };
 
-/* A run with one of these bugs has much of its faults, and few others. */
+/* A run with one of these bugs has only the faults that show it, and many of
+ * them. So have some runs without a bug. */
 static const unsigned bug_faults[BUG_COUNT] = {
     [BUG_COMPLETE] = 1 << FAULT_ELECTION | 1 << FAULT_FOLLOWER,
     [BUG_EMPTY] = 1 << FAULT_ELECTION | 1 << FAULT_EXPIRY,
     [BUG_REUSE] = 1 << FAULT_EXPIRY,
     [BUG_CONNECTION] = 1 << FAULT_NETWORK,
     [BUG_SERIAL] = 1 << FAULT_NETWORK,
-    [BUG_APART] = 1 << FAULT_ELECTION,
+    [BUG_APART] = 1 << FAULT_ELECTION | 1 << FAULT_FOLLOWER,
     [BUG_TAIL] = 1 << FAULT_ELECTION,
     [BUG_ABSENT] = 1 << FAULT_FOLLOWER | 1 << FAULT_EXPIRY,
 };
@@ -188,8 +190,7 @@ static void broker_install(struct node *broker)
 static void copy_step(struct copy *copy)
 {
     if (!copy->leads) {
-        if (copy->role.leader >= 0 &&
-            chance(w.fetch_percent)) {
+        if (copy->role.leader >= 0 && chance(w.fetch_percent)) {
             follower_fetch(copy,
                            copy->partition < LANES ? (int)below(LOGS) : DATA);
         }
@@ -212,7 +213,9 @@ static uint64_t facts_for(const struct node *broker)
 {
     const struct node *controller = &w.brokers[w.controller.leader];
 
-    return broker != controller && is_controller(controller) ? controller->applied : w.facts_count;
+    return broker != controller && is_controller(controller)
+               ? controller->applied
+               : w.facts_count;
 }
 
 static void broker_step(struct node *broker)
@@ -221,11 +224,12 @@ static void broker_step(struct node *broker)
         (!is_controller(broker) || broker->stalled_ms > w.now_ms)) {
         w.disturbed_ms = w.now_ms;
     }
-    if (broker->stalled_ms == w.now_ms && broker->id != w.controller.leader && facts_for(broker) == w.facts_count && chance(30)) {
+    if (broker->stalled_ms == w.now_ms && broker->id != w.controller.leader &&
+        facts_for(broker) == w.facts_count && chance(30)) {
         broker_install(broker);
     }
-    while (broker->applied < facts_for(broker) && broker->stalled_ms <= w.now_ms &&
-           chance(60)) {
+    while (broker->applied < facts_for(broker) &&
+           broker->stalled_ms <= w.now_ms && chance(60)) {
         broker_apply(broker);
     }
     if (broker->term != 0) {
@@ -265,7 +269,8 @@ static void elect_copy(void *arg)
 /* A copy with a longer tail often stays away, and wins the next election. */
 static void elect_twice(int partition, int candidate)
 {
-    struct copy *other = copy_at((candidate + 1 + (int)below(2)) % BROKERS, partition);
+    struct copy *other =
+        copy_at((candidate + 1 + (int)below(2)) % BROKERS, partition);
 
     elect(partition, candidate);
     if (other->logs[DATA].end > copy_at(candidate, partition)->logs[DATA].end) {
@@ -329,7 +334,9 @@ static void inject_fault(void)
     if (fault(FAULT_ELECTION, 150)) {
         elect_twice(partition, broker);
     } else if (fault(FAULT_FOLLOWER, 150)) {
-        copy_at(broker, partition)->logs[chance(70) ? DATA : JOURNAL].stalled_ms = much_later();
+        copy_at(broker, partition)
+            ->logs[chance(70) ? DATA : JOURNAL]
+            .stalled_ms = much_later();
     } else if (fault(FAULT_LAG, 600)) {
         w.brokers[broker].stalled_ms = much_later();
     } else if (fault(FAULT_COORDINATOR, 500)) {
@@ -448,12 +455,14 @@ static void metadata_init(void)
 static void world_init(void)
 {
     static const uint64_t rates[] = {0, 1, 2, 5};
+    unsigned focus =
+        bug_faults[w.bug == BUG_NONE && chance(30) ? below(BUG_COUNT) : w.bug];
 
     w.now_ms = 1000;
     for (int i = 0; i < FAULT_COUNT; i++) {
         w.rates[i] = rates[below(ARRAY_COUNT(rates))];
-        if (bug_faults[w.bug] != 0) {
-            w.rates[i] = bug_faults[w.bug] >> i & 1 ? 10 : 0;
+        if (focus != 0) {
+            w.rates[i] = focus >> i & 1 ? 10 : 0;
         }
     }
     w.stay_percent = 10 + 35 * below(3);
