@@ -193,6 +193,9 @@ static void check_step(const struct txn_effect *effect)
     if (ask != NULL && effect->step.kind == TXN_STEP_INIT) {
         w.owners[ask->client->id] = ask->instance;
     }
+    if (effect->step.kind == TXN_STEP_OFFSETS) {
+        w.is_reset[ask->client->id] = false;
+    }
     if (!effect->step.is_commit || attempt->is_committed) {
         return;
     }
@@ -204,7 +207,7 @@ static void check_step(const struct txn_effect *effect)
               attempt->number);
     }
     attempt->is_committed = true;
-    if (attempt->has_offsets) {
+    if (attempt->has_offsets && !w.is_reset[ask->client->id]) {
         w.offsets[ask->client->id] = attempt->number;
     }
 }

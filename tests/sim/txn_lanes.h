@@ -413,8 +413,15 @@ static void hosted_watch_home(struct copy *copy, int home)
 
 /* ---- effects ---- */
 
+/* After a failed write, all writes fail until the lane has heard of it. */
 static void hosted_journal(struct copy *copy, const struct lane_effect *effect)
 {
+    if (copy->failed_write == 0 && fault(FAULT_FULL, 300)) {
+        copy->failed_write = effect->write + 1;
+    }
+    if (copy->failed_write != 0) {
+        return;
+    }
     if (copy->journaled == copy->logs[JOURNAL].end) {
         copy->next_write = effect->write;
     }
@@ -583,6 +590,7 @@ static void hosted_begin(struct copy *copy)
     }
     lane_seeded(copy->lane, w.now_ms);
     copy->journaled = journal->end;
+    copy->failed_write = 0;
     for (int i = 0; i < PARTITIONS; i++) {
         copy->channels[i] = (struct channel){0};
         list_init(&copy->channels[i].flight);
@@ -611,9 +619,27 @@ static void hosted_end(struct copy *copy)
     }
 }
 
+static void hosted_report_journal(struct copy *copy)
+{
+    const struct copy_log *journal = &copy->logs[JOURNAL];
+    struct lane_effects effects = {0};
+
+    while (copy->journaled < journal->high_watermark) {
+        lane_journaled(copy->lane, copy->next_write++, ERR_NONE,
+                       copy->journaled++, &effects);
+        hosted_perform(copy, &effects);
+        effects = (struct lane_effects){0};
+    }
+    if (copy->failed_write != 0 && copy->journaled == journal->end) {
+        lane_journaled(copy->lane, copy->failed_write - 1,
+                       ERR_KAFKA_STORAGE_ERROR, -1, &effects);
+        copy->failed_write = 0;
+        hosted_perform(copy, &effects);
+    }
+}
+
 static void hosted_step(struct copy *copy)
 {
-    struct lane_effects effects = {0};
 
     if (copy->lane == NULL) {
         if (!list_is_empty(&copy->waiting) && hosted_may_begin(copy)) {
@@ -621,12 +647,7 @@ static void hosted_step(struct copy *copy)
         }
         return;
     }
-    while (copy->journaled < copy->logs[JOURNAL].high_watermark) {
-        lane_journaled(copy->lane, copy->next_write++, ERR_NONE,
-                       copy->journaled++, &effects);
-        hosted_perform(copy, &effects);
-        effects = (struct lane_effects){0};
-    }
+    hosted_report_journal(copy);
     for (int i = 0; i < PARTITIONS; i++) {
         hosted_watch_home(copy, i);
     }

@@ -58,13 +58,14 @@ enum fault {
     FAULT_ELECTION,    /* of a partition's leader */
     FAULT_COORDINATOR, /* a new controller */
     FAULT_STEP,        /* steps fail, or their outcome is unknown */
-    FAULT_FULL,        /* an append fails */
+    FAULT_FULL,        /* a write to a log or a journal fails */
     FAULT_ZOMBIE,      /* a second client takes an id over */
     FAULT_PAUSE,       /* a client pauses, often beyond its time-out */
     FAULT_EXPIRY,      /* a client gives up its batches */
     FAULT_OPERATOR,    /* aborts a transaction */
     FAULT_REJECTION,   /* by the plugin */
     FAULT_RELOAD,      /* a lane begins again in the same leader epoch */
+    FAULT_RESET,       /* a plain commit replaces the offset of a group */
     FAULT_DELETION,
     FAULT_COUNT,
 };
@@ -230,6 +231,7 @@ struct copy {
     int begin_end;       /* the lane waits for the log up to here */
     uint64_t next_write; /* the lane's number for the entry at `journaled` */
     int journaled;
+    uint64_t failed_write; /* plus one; 0: the journal works */
     struct channel channels[PARTITIONS];
 };
 
@@ -305,6 +307,7 @@ static struct {
     struct attempt *attempts; /* the latest first */
     int owners[IDS];          /* the instance whose init was stored last */
     int64_t offsets[IDS];     /* that the committed attempts have left */
+    bool is_reset[IDS];       /* since the last pending offset was stored */
     int commits[IDS];         /* that clients were told */
     bool is_closing;          /* clients begin no transaction */
 } w;

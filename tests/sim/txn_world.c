@@ -14,7 +14,8 @@
  * The checks:
  *
  *   1. a committed reader sees each committed record once, and no other;
- *   2. a group has the offsets of exactly the committed transactions;
+ *   2. a group has the offsets of exactly the committed transactions, unless a
+ *      later plain commit has replaced them;
  *   3. a fenced producer neither appends nor commits;
  *   4. no transaction outlives its time-out;
  *   5. a client that is told an outcome is told the true one;
@@ -28,8 +29,8 @@
  *   - an old client's abandoned batch or offsets that reach its next
  *     transaction of the same epoch: the old protocol cannot tell them apart;
  *   - files (log_world.c has snapshots and .txnindex), retention, tombstones;
- *   - group members, RequireStable and plain offset commits;
- *   - plain producers and failing journals (lane_world.c has them).
+ *   - group members and RequireStable;
+ *   - plain producers (lane_world.c has them).
  *
  * Each planted bug breaks one rule. A run that begins with seed 1 fails unless
  * it finds all of them.
@@ -72,7 +73,7 @@ static const char *const bug_names[BUG_COUNT] = {
 };
 
 /* A run with one of these bugs has only the faults that show it, and many of
- * them. So have some runs without a bug. */
+ * them. Half of the runs without a bug have a few random ones instead. */
 static const unsigned bug_faults[BUG_COUNT] = {
     [BUG_COMPLETE] = 1 << FAULT_ELECTION | 1 << FAULT_FOLLOWER,
     [BUG_EMPTY] = 1 << FAULT_ELECTION | 1 << FAULT_EXPIRY,
@@ -313,6 +314,14 @@ static void operator_abort(int id)
     transmit(ask_arrive, ask);
 }
 
+/* This offset wins over a pending one. */
+static void reset_offset(int id)
+{
+    commit_line(arena_printf(&w.arena, "commit g 1 I:%d:0", id).ptr);
+    w.offsets[id] = 0;
+    w.is_reset[id] = true;
+}
+
 static void take_over(int id)
 {
     struct client *first = &w.clients[id];
@@ -345,6 +354,8 @@ static void inject_fault(void)
         take_over((int)below(IDS));
     } else if (fault(FAULT_OPERATOR, 600)) {
         operator_abort((int)below(IDS));
+    } else if (fault(FAULT_RESET, 300)) {
+        reset_offset((int)below(IDS));
     } else if (fault(FAULT_DELETION, 6000) && w.roles[LETTERS].leader >= 0) {
         w.roles[LETTERS].leader = -1;
         w.roles[LETTERS].epoch++;
@@ -421,8 +432,9 @@ static void broker_init(struct node *broker,
 
 static void metadata_init(void)
 {
-    static const char *const lines[] = {
-        "topic t T 2", "topic p P 1", "topic d D 1", "topic i I 3", "ids 1 10"};
+    static const char *const lines[] = {"topic t T 2", "topic p P 1",
+                                        "topic d D 1", "topic i I 3",
+                                        "ids 1 10",    "slots 1 1"};
     struct topic_settings defaults;
     int16_t epochs[IDS];
 
@@ -455,10 +467,12 @@ static void metadata_init(void)
 static void world_init(void)
 {
     static const uint64_t rates[] = {0, 1, 2, 5};
-    unsigned focus =
-        bug_faults[w.bug == BUG_NONE && chance(30) ? below(BUG_COUNT) : w.bug];
+    unsigned focus = bug_faults[w.bug];
 
     w.now_ms = 1000;
+    for (int i = 0; w.bug == BUG_NONE && w.seed % 2 == 0 && i < 4; i++) {
+        focus |= 1U << below(FAULT_COUNT);
+    }
     for (int i = 0; i < FAULT_COUNT; i++) {
         w.rates[i] = rates[below(ARRAY_COUNT(rates))];
         if (focus != 0) {
