@@ -251,6 +251,7 @@ static void txn_join(void *arg, struct txn_link_join *join)
                 .request = {.kind = kinds[join->kind],
                             .id = join->transactional_id,
                             .producer = {join->producer_id, join->epoch},
+                            .is_v2 = join->kind == TXN_LINK_ADD,
                             .serial = join->serial,
                             .partitions = join->partitions,
                             .partitions_count = join->partitions_count}}};

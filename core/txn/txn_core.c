@@ -152,13 +152,23 @@ static void txn_live_complete(struct txn_core *core, struct txn_live *live)
         txn_rules_step(&live->head, TXN_STEP_COMPLETE, TXN_BUMP_NONE));
 }
 
+/* Whether a success from an old state does no harm, because gates or later
+ * steps check again. A gate cannot tell the transactions of an old client
+ * apart, so its AddPartitionsToTxn must prove that the last one has ended. */
+static bool txn_success_is_harmless(const struct txn_request *request)
+{
+    if (request->kind == TXN_ADD) {
+        return request->is_v2 || request->partitions_count == 0;
+    }
+    return request->kind != TXN_END;
+}
+
 /* Answers without a step. A replaced controller could do that from an old
- * state. That is harmless only for a join, which the later steps check again.
- */
+ * state. */
 static void txn_live_answer(struct txn_core *core, const struct txn_head *head,
                             struct txn_request *request, enum err err)
 {
-    bool is_harmless = err == ERR_NONE && request->kind != TXN_END;
+    bool is_harmless = err == ERR_NONE && txn_success_is_harmless(request);
 
     request->given = head->producer;
     txn_effect_answer(core, request,
@@ -193,14 +203,17 @@ static bool txn_live_store_for(struct txn_core *core, struct txn_live *live,
 
     if (step->kind == TXN_STEP_JOIN && effect->step.partitions_count == 0 &&
         txn_effect_continued(core, effect) != NULL) {
-        request->given = live->head.producer;
-        err = ERR_NONE;
-    } else if (txn_limits_must_wait(core, effect)) {
+        mem_free(effect);
+        txn_live_answer(core, &live->head, request, ERR_NONE);
+        return true;
+    }
+    if (txn_limits_must_wait(core, effect)) {
         live->is_blocked = true;
         mem_free(effect);
         return false;
-    } else if (txn_live_admits(live, request) &&
-               (err = txn_limits_check_step(core, effect)) == ERR_NONE) {
+    }
+    if (txn_live_admits(live, request) &&
+        (err = txn_limits_check_step(core, effect)) == ERR_NONE) {
         txn_effect_propose(core, effect);
         return true;
     }

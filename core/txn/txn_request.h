@@ -47,7 +47,8 @@ struct txn_request {
     /* conn_id(), for the connection rule; 0 for a leader's Join, and for a
      * client that gave no software name. */
     uint64_t connection;
-    /* TxnOffsetCommit 5+ opens a transaction; EndTxn 5+ raises the epoch. */
+    /* TxnOffsetCommit 5+ opens a transaction; EndTxn 5+ raises the epoch. Also
+     * set in the Join for Produce 12+. */
     bool is_v2;
     bool is_commit;     /* TXN_END */
     int32_t timeout_ms; /* TXN_INIT */

@@ -80,6 +80,7 @@ static void join_start(struct copy *copy, const struct gate_effect *effect)
                              .partitions = join->ask.partitions,
                              .partitions_count = 1};
     if (batch->serial == 0) {
+        request->is_v2 = append->may_add;
         request->kind = append->may_add ? TXN_ADD : TXN_VERIFY;
         request->id = id_name(append->entry.batch->attempt->client->id);
     }

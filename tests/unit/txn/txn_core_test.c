@@ -24,7 +24,7 @@ static void an_old_client_commits_and_keeps_its_epoch(void **state)
     SAY("verify a 0.0", "a: INVALID_TXN_STATE?");
     open_transaction(state);
     SAY("verify a 0.0", "a: ok");
-    SAY("add a 0.0 T0", "a: ok");
+    SAY("add a 0.0 T0", "a: ok?");
     SAY("add a 0.0", "a: ok");
     SAY("commit a 0.0", "+commit a #1");
     SAY("store", "a: 0.0; ask 1 of 0 #1");
@@ -50,7 +50,7 @@ static void the_next_join_waits_and_shares_an_entry_with_complete(void **state)
     SAY("add a 0.0 T0", "");
     SAY("add a 0.0 T1", "");
     SAY("ended a", "+complete a #1; +join a #2; +join a #2");
-    SAY("store", "a: ok; a: ok");
+    SAY("store", "a: ok; a: ok?");
     SAY("abort a 0.0", "+abort a #2");
     SAY("store", "a: 0.0; ask 2 of 0 #2");
     SAY("ended a", "");
@@ -314,11 +314,23 @@ static void idle_ids_are_forgotten_and_then_no_timer_runs(void **state)
     assert_int_equal(w->state.transactions.id_bytes, 0);
 }
 
+/* A replaced controller may have missed the commit. If the client went on, a
+ * leader that has missed it too would add the next records to that commit. */
+static void an_old_clients_add_without_a_step_is_confirmed(void **state)
+{
+    SAY("add a 0.0 T0", "+join a #1");
+    SAY("store", "a: ok");
+    SAY("add a 0.0 T0", "a: ok?");
+    SAY("add a 0.0", "a: ok");
+    SAY("add a 0.0 T0 v2", "a: ok");
+    SAY("home - 0.0 1 T0", "-: ok");
+}
+
 static void a_repeated_request_does_not_count_twice(void **state)
 {
     SAY("add a 0.0 T0 T1 T2", "+join a #1");
     SAY("add a 0.0 T0 T1 T2", "");
-    SAY("store", "a: ok; a: ok");
+    SAY("store", "a: ok; a: ok?");
     SAY("offsets a 0.0 T0=1 T1=1 T2=1", "+offsets a #1");
     SAY("offsets a 0.0 T0=1 T1=1 T2=1", "");
     SAY("store", "a: ok; +offsets a #1");
@@ -391,6 +403,7 @@ int main(void)
         WORLD_TEST(a_step_that_is_applied_late_gets_its_timer),
         WORLD_TEST(a_transaction_ends_on_a_full_disk),
         WORLD_TEST(idle_ids_are_forgotten_and_then_no_timer_runs),
+        WORLD_TEST(an_old_clients_add_without_a_step_is_confirmed),
         WORLD_TEST(a_repeated_request_does_not_count_twice),
         WORLD_TEST(limits_count_the_steps_under_way),
         WORLD_TEST(few_transactions_may_have_the_same_pending_offset),
