@@ -50,7 +50,7 @@ static void the_next_join_waits_and_shares_an_entry_with_complete(void **state)
     SAY("add a 0.0 T0", "");
     SAY("add a 0.0 T1", "");
     SAY("ended a", "+complete a #1; +join a #2; +join a #2");
-    SAY("store", "a: ok; a: ok?");
+    SAY("store", "a: ok; a: ok");
     SAY("abort a 0.0", "+abort a #2");
     SAY("store", "a: 0.0; ask 2 of 0 #2");
     SAY("ended a", "");
