@@ -111,7 +111,8 @@ public class Pipeline {
         retry(producer::initTransactions);
         consumer = new KafkaConsumer<>(settings(args, Map.of(
             "group.id", args[1], "enable.auto.commit", false,
-            "auto.offset.reset", "earliest", "max.poll.records", 20,
+            "group.instance.id", args[2],
+            "auto.offset.reset", "earliest", "max.poll.records", 5,
             "isolation.level", "read_committed", "request.timeout.ms", 5000,
             "max.poll.interval.ms", 20000, "session.timeout.ms", 6000,
             "heartbeat.interval.ms", 1000)),

@@ -18,6 +18,11 @@ def tell(*words):
     print(*words, flush=True)
 
 
+def report(error, _):
+    if error and not error.name().startswith("_PURGE"):
+        tell("error", f"{error.name()}(record)")
+
+
 def retry(call, *args):
     while True:
         try:
@@ -30,7 +35,7 @@ def retry(call, *args):
 def poll():
     """A consumer of librdkafka 2.16 can deadlock when connections fail."""
     faulthandler.dump_traceback_later(DEADLOCK_S, exit=True)
-    found = consumer.consume(random.choice((1, 5, 50)), 0.2)
+    found = consumer.consume(random.choice((1, 2, 5, 20)), 0.05)
     faulthandler.cancel_dump_traceback_later()
     return [record for record in found if not record.error()]
 
@@ -85,9 +90,11 @@ def forget_polled(*_):
 rebalances = []
 producer = Producer({**COMMON, "transactional.id": transactional_id,
                      "transaction.timeout.ms": 10000, "debug": "eos",
-                     "socket.timeout.ms": 3000, "request.timeout.ms": 2000})
+                     "socket.timeout.ms": 3000, "request.timeout.ms": 2000,
+                     "on_delivery": report})
 retry(producer.init_transactions)
 consumer = Consumer({**COMMON, "group.id": group, "enable.auto.commit": False,
+                     "group.instance.id": transactional_id,
                      "auto.offset.reset": "earliest",
                      "socket.timeout.ms": 5000, "session.timeout.ms": 6000,
                      "heartbeat.interval.ms": 1000})
