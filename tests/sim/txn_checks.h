@@ -163,19 +163,23 @@ static void check_all(void)
 
 /* ---- writers ---- */
 
-/* As far as the leader knows, the batch's producer has an open transaction. */
-static void check_writer(const struct copy *copy, const struct batch *batch)
+/* Whether the batch's producer has an open transaction in the partition. */
+static bool has_joined(const struct state *state, const struct batch *batch,
+                       int partition)
 {
     const struct attempt *attempt = batch->attempt;
-    const struct transaction *txn = transactions_find(
-        &copy->broker->state.transactions, id_name(attempt->client->id));
+    const struct transaction *txn =
+        transactions_find(&state->transactions, id_name(attempt->client->id));
 
-    if (copy->broker->is_applying) {
-        return;
-    }
-    if (txn == NULL || txn->head.state != TXN_ONGOING ||
-        !txn_producer_eq(txn->head.producer, attempt->producer) ||
-        !transaction_has_partition(txn, partition_of(copy->partition))) {
+    return txn != NULL && txn->head.state == TXN_ONGOING &&
+           txn_producer_eq(txn->head.producer, attempt->producer) &&
+           transaction_has_partition(txn, partition_of(partition));
+}
+
+static void check_writer(const struct copy *copy, const struct batch *batch)
+{
+    if (!copy->broker->is_applying &&
+        !has_joined(&copy->broker->state, batch, copy->partition)) {
         wrong("%d/%d appends %s, whose producer is fenced or has no "
               "transaction there",
               COPY_ARG(copy), text_of(batch));

@@ -96,8 +96,8 @@ static void client_give_up(struct client *client, bool needs_epoch)
     }
 }
 
-/* A client that keeps the rules gets these errors only from a replaced leader,
- * which has missed batches. */
+/* A client that keeps the rules gets these errors only from a leader that has
+ * missed its own replacement, or the end of the transaction. */
 static void check_refusal(const struct client *client,
                           const struct batch *batch, enum err err)
 {
@@ -147,7 +147,8 @@ static void produce_answer(struct append *append, enum err err)
     produce->is_answered = true;
     produce->err = err;
     produce->is_stale =
-        append->copy->role.epoch != w.roles[append->copy->partition].epoch;
+        append->copy->role.epoch != w.roles[append->copy->partition].epoch ||
+        !has_joined(&w.truth, append->entry.batch, append->copy->partition);
     append->entry.batch->attempt->client->produces--;
     if (!fault(FAULT_NETWORK, 200)) {
         deliver_at(in_order(&append->copy->answered_ms), produce_return,
@@ -393,6 +394,9 @@ static void client_begin(struct client *client)
             batch_fill(&attempt->batches[i][k], attempt, i);
         }
         stream_reconnect(client, i);
+    }
+    if (fault(FAULT_SPLIT, 20)) {
+        client_reconnect(client); /* perhaps to a replaced controller */
     }
     attempt->has_offsets = batches == 0 || chance(40);
     client->phase = client->family == FAMILY_NEW ? PHASE_PRODUCE : PHASE_ADD;

@@ -170,7 +170,7 @@ static void ask_answer(struct node *broker, const struct txn_effect *effect)
 
     ask->index = broker->applied;
     ask->term = broker->term;
-    if (effect->kind == TXN_EFFECT_CONFIRM) {
+    if (effect->kind == TXN_EFFECT_CONFIRM && w.bug != BUG_CONFIRM) {
         deliver_at(soon(), ask_confirm, ask);
     } else {
         transmit(ask_return, ask);
@@ -331,7 +331,7 @@ static void coordinator_step(struct node *broker)
     if (broker->steps_count > 0 && chance(50)) {
         coordinator_commit(broker);
     }
-    if (!is_controller(broker) && below(100) == 0) {
+    if (!is_controller(broker) && below(600) == 0) {
         coordinator_resign(broker);
     } else if (broker->steps_count > 0 && fault(FAULT_STEP, 1500)) {
         say("the steps of broker %d fail", broker->id);

@@ -14,7 +14,7 @@ struct produce {
     struct lane_wrote wrote;
     enum err err;
     bool is_answered;
-    bool is_stale; /* a replaced leader has answered */
+    bool is_stale; /* its leader was behind the metadata */
     bool is_released;
     bool is_busy; /* with the plugin, or not written yet */
     bool is_cut;

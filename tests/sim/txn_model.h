@@ -40,6 +40,7 @@ enum bug {
     BUG_STALE,
     BUG_REUSE,
     BUG_CONNECTION,
+    BUG_CONFIRM,
     BUG_JOIN,
     BUG_SERIAL,
     BUG_LANES,
@@ -57,15 +58,16 @@ enum fault {
     FAULT_FOLLOWER,    /* a copy does not fetch for a while */
     FAULT_ELECTION,    /* of a partition's leader */
     FAULT_COORDINATOR, /* a new controller */
-    FAULT_STEP,        /* steps fail, or their outcome is unknown */
-    FAULT_FULL,        /* a write to a log or a journal fails */
-    FAULT_ZOMBIE,      /* a second client takes an id over */
-    FAULT_PAUSE,       /* a client pauses, often beyond its time-out */
-    FAULT_EXPIRY,      /* a client gives up its batches */
-    FAULT_OPERATOR,    /* aborts a transaction */
-    FAULT_REJECTION,   /* by the plugin */
-    FAULT_RELOAD,      /* a lane begins again in the same leader epoch */
-    FAULT_RESET,       /* a plain commit replaces the offset of a group */
+    FAULT_SPLIT,    /* only clients reach a broker, and others take its roles */
+    FAULT_STEP,     /* steps fail, or their outcome is unknown */
+    FAULT_FULL,     /* a write to a log or a journal fails */
+    FAULT_ZOMBIE,   /* a second client takes an id over */
+    FAULT_PAUSE,    /* a client pauses, often beyond its time-out */
+    FAULT_EXPIRY,   /* a client gives up its batches */
+    FAULT_OPERATOR, /* aborts a transaction */
+    FAULT_REJECTION, /* by the plugin */
+    FAULT_RELOAD,    /* a lane begins again in the same leader epoch */
+    FAULT_RESET,     /* a plain commit replaces the offset of a group */
     FAULT_DELETION,
     FAULT_COUNT,
 };

@@ -41,6 +41,7 @@
  *   stale       a new leader loads its gates from older metadata
  *   reuse       a batch counts as a duplicate of one before the marker
  *   connection  EndTxn is taken from an abandoned connection
+ *   confirm     a replaced controller answers without asking the majority
  *   join        a home takes a part without joining its transaction
  *   serial      a part enters any open transaction of its client
  *   lanes       only the client's own id gets a marker
@@ -63,6 +64,7 @@ static const char *const bug_names[BUG_COUNT] = {
     [BUG_STALE] = "stale",
     [BUG_REUSE] = "reuse",
     [BUG_CONNECTION] = "connection",
+    [BUG_CONFIRM] = "confirm",
     [BUG_JOIN] = "join",
     [BUG_SERIAL] = "serial",
     [BUG_LANES] = "lanes",
@@ -79,6 +81,7 @@ static const unsigned bug_faults[BUG_COUNT] = {
     [BUG_EMPTY] = 1 << FAULT_ELECTION | 1 << FAULT_EXPIRY,
     [BUG_REUSE] = 1 << FAULT_EXPIRY,
     [BUG_CONNECTION] = 1 << FAULT_NETWORK,
+    [BUG_CONFIRM] = 1 << FAULT_SPLIT,
     [BUG_SERIAL] = 1 << FAULT_NETWORK,
     [BUG_APART] = 1 << FAULT_ELECTION | 1 << FAULT_FOLLOWER,
     [BUG_TAIL] = 1 << FAULT_ELECTION,
@@ -280,11 +283,30 @@ static void elect_twice(int partition, int candidate)
     }
 }
 
-static void elect_controller(void)
+static void elect_controller(int candidate)
 {
-    w.controller.leader = (int)below(BROKERS);
+    w.controller.leader = candidate;
     w.controller.epoch++;
     fact_add((struct fact){.kind = FACT_TERM, .role = w.controller});
+}
+
+static void split_off(struct node *broker)
+{
+    int successor = (broker->id + 1) % BROKERS;
+
+    say("broker %d is split off", broker->id);
+    broker->stalled_ms = much_later() + 2 * REQUEST_MS;
+    if (w.controller.leader == broker->id) {
+        elect_controller(successor);
+    }
+    for (int i = 0; i < PARTITIONS; i++) {
+        broker->copies[i].logs[DATA].stalled_ms = broker->stalled_ms;
+        if (w.roles[i].leader == broker->id && w.roles[i].isr == ALL_BROKERS &&
+            chance(50)) {
+            w.roles[i].isr &= ~(1U << broker->id);
+            elect(i, successor);
+        }
+    }
 }
 
 static void commit_line(const char *line)
@@ -349,7 +371,9 @@ static void inject_fault(void)
     } else if (fault(FAULT_LAG, 600)) {
         w.brokers[broker].stalled_ms = much_later();
     } else if (fault(FAULT_COORDINATOR, 500)) {
-        elect_controller();
+        elect_controller(broker);
+    } else if (fault(FAULT_SPLIT, 800)) {
+        split_off(&w.brokers[broker]);
     } else if (fault(FAULT_ZOMBIE, 600)) {
         take_over((int)below(IDS));
     } else if (fault(FAULT_OPERATOR, 600)) {
@@ -461,7 +485,7 @@ static void metadata_init(void)
         }
         state_prepare(&w.brokers[i].state, epochs);
     }
-    elect_controller();
+    elect_controller((int)below(BROKERS));
 }
 
 static void world_init(void)
