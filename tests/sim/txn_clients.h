@@ -395,7 +395,7 @@ static void client_begin(struct client *client)
         }
         stream_reconnect(client, i);
     }
-    if (fault(FAULT_SPLIT, 20)) {
+    if (fault(FAULT_SPLIT, 10)) {
         client_reconnect(client); /* perhaps to a replaced controller */
     }
     attempt->has_offsets = batches == 0 || chance(40);

@@ -651,7 +651,8 @@ static void hosted_step(struct copy *copy)
     for (int i = 0; i < PARTITIONS; i++) {
         hosted_watch_home(copy, i);
     }
-    if (w.steps % 4 == 0) {
+    /* A planted bug must show to clients, not in an assertion. */
+    if (w.steps % 4 == 0 && w.bug == BUG_NONE) {
         lane_check(copy->lane);
     }
     if (fault(FAULT_RELOAD, 3000)) {

@@ -7,6 +7,8 @@
 #include "sim/txn_checks.h"
 
 static void gates_run(struct copy *copy);
+static void elect_copy(void *copy);
+static void depose_copy(void *copy);
 
 /* ---- appends ---- */
 
@@ -106,6 +108,9 @@ static void append_write(struct append *append, bool is_in_order)
     if (append->slot < 0) {
         check_writer(copy, append->entry.batch);
         append->slot = log_put(copy, DATA, append->entry);
+        if (fault(FAULT_TAIL, is_in_order ? 40 : 400)) {
+            deliver_at(w.now_ms, depose_copy, copy);
+        }
     }
     if (append->slot < copy->logs[DATA].high_watermark) {
         append->done(append, ERR_NONE);
@@ -191,6 +196,10 @@ static void follower_fetch(struct copy *copy, int which)
     while (log->end < from->end && chance(90)) {
         log->entries[log->end] = from->entries[log->end];
         log->end++;
+    }
+    if (which == DATA && log->end < from->end && fault(FAULT_SHORT, 60)) {
+        log->stalled_ms = w.now_ms + (int64_t)below(REQUEST_MS);
+        deliver_at(log->stalled_ms - 2, elect_copy, copy);
     }
     *fetched = log->end;
     log->start = MAX(log->start, MIN(from->start, log->end));

@@ -53,10 +53,12 @@ enum bug {
 
 /* Each seed gives each kind of fault its own rate, which may be zero. */
 enum fault {
-    FAULT_NETWORK,     /* a message is lost, or very late */
-    FAULT_LAG,         /* a broker applies no metadata for a while */
-    FAULT_FOLLOWER,    /* a copy does not fetch for a while */
-    FAULT_ELECTION,    /* of a partition's leader */
+    FAULT_NETWORK,  /* a message is lost, or very late */
+    FAULT_LAG,      /* a broker applies no metadata for a while */
+    FAULT_FOLLOWER, /* a copy does not fetch for a while */
+    FAULT_ELECTION, /* of a partition's leader */
+    FAULT_TAIL,     /* a leader is replaced right after an append */
+    FAULT_SHORT,    /* a follower stops within a write, and is then elected */
     FAULT_COORDINATOR, /* a new controller */
     FAULT_SPLIT,    /* only clients reach a broker, and others take its roles */
     FAULT_STEP,     /* steps fail, or their outcome is unknown */

@@ -30,7 +30,7 @@
  *     transaction of the same epoch: the old protocol cannot tell them apart;
  *   - files (log_world.c has snapshots and .txnindex), retention, tombstones;
  *   - group members and RequireStable;
- *   - plain producers (lane_world.c has them).
+ *   - plain producers (lane_world.c has them), and restarts of brokers.
  *
  * Each planted bug breaks one rule. A run that begins with seed 1 fails unless
  * it finds all of them.
@@ -83,8 +83,8 @@ static const unsigned bug_faults[BUG_COUNT] = {
     [BUG_CONNECTION] = 1 << FAULT_NETWORK,
     [BUG_CONFIRM] = 1 << FAULT_SPLIT,
     [BUG_SERIAL] = 1 << FAULT_NETWORK,
-    [BUG_APART] = 1 << FAULT_ELECTION | 1 << FAULT_FOLLOWER,
-    [BUG_TAIL] = 1 << FAULT_ELECTION,
+    [BUG_APART] = 1 << FAULT_SHORT,
+    [BUG_TAIL] = 1 << FAULT_TAIL,
     [BUG_ABSENT] = 1 << FAULT_FOLLOWER | 1 << FAULT_EXPIRY,
 };
 
@@ -283,6 +283,13 @@ static void elect_twice(int partition, int candidate)
     }
 }
 
+static void depose_copy(void *arg)
+{
+    const struct copy *copy = arg;
+
+    elect_twice(copy->partition, (copy->broker->id + 1) % BROKERS);
+}
+
 static void elect_controller(int candidate)
 {
     w.controller.leader = candidate;
@@ -373,7 +380,7 @@ static void inject_fault(void)
     } else if (fault(FAULT_COORDINATOR, 500)) {
         elect_controller(broker);
     } else if (fault(FAULT_SPLIT, 800)) {
-        split_off(&w.brokers[broker]);
+        split_off(&w.brokers[chance(70) ? w.controller.leader : broker]);
     } else if (fault(FAULT_ZOMBIE, 600)) {
         take_over((int)below(IDS));
     } else if (fault(FAULT_OPERATOR, 600)) {
