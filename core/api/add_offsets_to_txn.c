@@ -7,6 +7,7 @@
 #include "wire/add_offsets_to_txn.h"
 #include "api/ask_txn.h"
 #include "api/dispatch.h"
+#include "api/handover.h"
 
 struct add_offsets {
     struct api_request *r;
@@ -18,6 +19,9 @@ static void add_offsets_done(struct txn_ask *ask)
     struct api_request *r = container_of(ask, struct add_offsets, ask)->r;
     struct add_offsets_to_txn_response response;
 
+    if (ask->request.err == ERR_NONE) {
+        handover_expect_offsets(r);
+    }
     add_offsets_to_txn_response_init(&response);
     response.error_code = ask_txn_code(r, ask->request.err, 2);
     add_offsets_to_txn_response_encode(api_answer_begin(r, 32), r->version,

@@ -7,6 +7,7 @@
 #include "wire/end_txn.h"
 #include "api/ask_txn.h"
 #include "api/dispatch.h"
+#include "api/handover.h"
 
 struct end_txn {
     struct api_request *r;
@@ -36,6 +37,7 @@ void handle_end_txn(struct api_request *r)
     if (!api_decoded(r)) {
         return;
     }
+    handover_note_end(r);
     end->r = r;
     end->ask = ask_txn_make(
         r, TXN_END, body.transactional_id,

@@ -10,6 +10,9 @@ enum {
     /* The default session time-outs. A member that is later has expired. */
     REJOIN_MS = 30000,
     LISTED_MS = 60000,
+    CACHED_MS = 900000, /* librdkafka's default metadata.max.age.ms */
+    /* librdkafka asks again only if it has waited for a second. */
+    OFFSETS_MS = 2000,
     KAFKAJS_FETCH_VERSION = 11,
     PLATFORMATIC_METADATA_VERSION = 12,
     FORMERS_MAX = HANDOVER_LISTED_MAX - 1,
@@ -25,8 +28,8 @@ struct handover {
     struct controller_watch watch;
     struct controller *controller;
     int32_t coordinator_id;
-    /* The control loop writes these; rejoin_until_ms before count. */
-    _Atomic int64_t rejoin_until_ms;
+    /* The control loop writes these; changed_ms before count. */
+    _Atomic int64_t changed_ms;
     _Atomic uint32_t count;
     pthread_mutex_t lock;
     struct handover_former formers[FORMERS_MAX]; /* a ring, under the lock */
@@ -55,7 +58,7 @@ static void handover_note(struct controller_watch *watch)
         old_id, state->brokers == NULL ? NULL : brokers_ref(state->brokers),
         handover_now_ms() + LISTED_MS};
     pthread_mutex_unlock(&handover->lock);
-    handover->rejoin_until_ms = handover_now_ms() + REJOIN_MS;
+    handover->changed_ms = handover_now_ms();
     handover->count++;
 }
 
@@ -91,26 +94,46 @@ void handover_close(struct handover *handover)
     mem_free(handover);
 }
 
+/* Whether the coordinator has changed within span_ms. True at most once for
+ * each connection and change. */
+static bool handover_take_change(struct api_request *r, int64_t span_ms)
+{
+    const struct handover *handover = r->api->handover;
+    struct conn *conn = r->request->conn;
+    uint32_t count = handover->count;
+
+    if (conn_stamp(conn) == count) {
+        return false;
+    }
+    conn_set_stamp(conn, count);
+    return handover_now_ms() < handover->changed_ms + span_ms;
+}
+
 /* New connections are told too: a consumer opens them when the old coordinator
  * led its partitions. Their first request is spared, so that a client which
  * reconnects after each error still gets records. */
 bool handover_take_rejoin(struct api_request *r)
 {
-    const struct handover *handover = r->api->handover;
-    struct conn *conn = r->request->conn;
-    uint32_t count;
+    const struct conn *conn = r->request->conn;
 
-    if (r->version != KAFKAJS_FETCH_VERSION ||
-        conn_mark(conn) != API_CLIENT_UNANNOUNCED ||
-        conn_request_count(conn) < 2) {
-        return false;
+    return r->version == KAFKAJS_FETCH_VERSION &&
+           conn_mark(conn) == API_CLIENT_UNANNOUNCED &&
+           conn_request_count(conn) >= 2 && handover_take_change(r, REJOIN_MS);
+}
+
+void handover_expect_offsets(struct api_request *r)
+{
+    struct conn *conn = r->request->conn;
+
+    if (conn_mark(conn) == API_CLIENT_LIBRDKAFKA &&
+        handover_take_change(r, CACHED_MS)) {
+        conn_close_later(conn, OFFSETS_MS);
     }
-    count = handover->count;
-    if (conn_stamp(conn) == count) {
-        return false;
-    }
-    conn_set_stamp(conn, count);
-    return handover_now_ms() < handover->rejoin_until_ms;
+}
+
+void handover_note_end(struct api_request *r)
+{
+    conn_keep_open(r->request->conn);
 }
 
 /* Gives the new number of brokers in out. broker: may be NULL. */

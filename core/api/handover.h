@@ -1,11 +1,15 @@
-/* handover.h - helps two Node.js clients to find a new group coordinator.
+/* handover.h - helps three clients to find a new group coordinator.
  *
  * kafkajs looks for the coordinator only when it joins, and joins again after a
  * Fetch with NOT_LEADER_OR_FOLLOWER. @platformatic/kafka 2 looks for it after a
  * failed connection, but only if Metadata still lists the old coordinator.
  *
  * Neither client sends ApiVersions on most of its connections, unlike nearly
- * all others. That and the versions of their requests identify them. */
+ * all others. That and the versions of their requests identify them.
+ *
+ * A producer of librdkafka caches the coordinator for TxnOffsetCommit. Once
+ * Metadata has stopped listing that broker, the producer waits for it until any
+ * of its connections opens or closes (librdkafka's issue 5511). */
 #ifndef API_HANDOVER_H
 #define API_HANDOVER_H
 
@@ -20,6 +24,11 @@ void handover_close(struct handover *handover);
 /* Whether this Fetch must fail with NOT_LEADER_OR_FOLLOWER. True once for each
  * connection of kafkajs, within 30 s of a change of the coordinator. */
 bool handover_take_rejoin(struct api_request *r);
+/* After a successful AddOffsetsToTxn. If the producer may have cached a former
+ * coordinator, closes its connection unless an EndTxn follows within 2 s. */
+void handover_expect_offsets(struct api_request *r);
+/* For an EndTxn: the producer does not wait for a former coordinator. */
+void handover_note_end(struct api_request *r);
 /* For a Metadata request that names topics. If it may come from
  * @platformatic/kafka 2, gives the coordinators of the last 60 s that the
  * directory lacks. Gives their number. */

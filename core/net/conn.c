@@ -129,6 +129,7 @@ void conn_close(struct conn *conn)
     list_remove(&conn->dirty_node);
     env_timer_stop(conn->net_loop->env, &conn->unmute);
     env_timer_stop(conn->net_loop->env, &conn->resume);
+    conn_keep_open(conn);
     list_remove(&conn->handshake_node);
     conn_admit(conn); /* only ends its time as a newcomer */
     block_unref(conn->block);
@@ -230,6 +231,32 @@ void conn_mute(struct conn *conn, int64_t ms)
         env_timer_set(conn->net_loop->env, &conn->unmute, ms);
         list_remove(&conn->half_node); /* the client is not the slow one */
     }
+}
+
+enum { EXPIRY_RETRY_MS = 500 };
+
+static void conn_expire(struct env_timer *timer)
+{
+    struct conn *conn = container_of(timer, struct conn, expiry);
+
+    if (list_is_empty(&conn->requests)) {
+        conn_close(conn);
+    } else {
+        conn_close_later(conn, EXPIRY_RETRY_MS);
+    }
+}
+
+void conn_close_later(struct conn *conn, int64_t ms)
+{
+    if (!conn->closing) {
+        conn->expiry.fire = conn_expire;
+        env_timer_set(conn->net_loop->env, &conn->expiry, ms);
+    }
+}
+
+void conn_keep_open(struct conn *conn)
+{
+    env_timer_stop(conn->net_loop->env, &conn->expiry);
 }
 
 /* Noticed while the connection is not read from: what it sent before is still

@@ -116,6 +116,7 @@ struct conn {
     struct list dirty_node;
     struct env_timer unmute;
     struct env_timer resume;
+    struct env_timer expiry; /* see conn_close_later() */
     bool is_muted;
     bool is_paused; /* until resume: more of a large frame gathers */
     struct list newcomer_node;

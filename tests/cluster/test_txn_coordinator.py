@@ -102,3 +102,29 @@ def test_a_broker_coordinates_what_a_snapshot_has_brought(new_cluster):
     await_committed(three, topic, [b"b", b"c"])
     await_committed(three, offline, [b"a", b"d"])
     assert "differs" not in three.told()
+
+
+def test_librdkafka_sends_offsets_after_its_coordinator_has_gone(cluster):
+    """It keeps the group's coordinator in a cache, also after Metadata has
+    stopped listing that broker. Then it waits, and ignores its time-out."""
+    client, = (c for c in clients.ALL if c.name == "confluent-kafka")
+    controller = cluster.controller()
+    others = cluster.others(controller)
+    topic = create(cluster, [controller, *others])
+    source, seed = create(cluster, others), others[0].bootstrap
+    cluster.produce(source, [b"1", b"2"])
+    with Transactor(client) as driver:
+        driver.do("open", "p", seed, "id", 600000)
+        driver.do("begin", "p")
+        driver.do("send", "p", topic, 0, "a")
+        driver.do("take", "p", seed, "g", source)
+        driver.do("commit", "p")
+        controller.kill()
+        cluster.wait_brokers()
+        for value in "bc":
+            driver.do("begin", "p")
+            driver.do("send", "p", topic, 0, value)
+            if value == "c":  # now all of its connections are open again
+                driver.do("take", "p", seed, "g", source)
+            driver.do("commit", "p")
+    await_committed(cluster, topic, [b"a", b"b", b"c"])
