@@ -24,13 +24,20 @@ struct handover_former {
     int64_t until_ms;
 };
 
+/* Events that the control loop counts; it writes last_ms before count. */
+struct handover_changes {
+    _Atomic int64_t last_ms;
+    _Atomic uint32_t count;
+};
+
 struct handover {
     struct controller_watch watch;
     struct controller *controller;
     int32_t coordinator_id;
-    /* The control loop writes these; changed_ms before count. */
-    _Atomic int64_t changed_ms;
-    _Atomic uint32_t count;
+    struct handover_changes moves; /* to another coordinator */
+    /* Elections of a controller. The winner may be the former coordinator, or
+     * have just started, so these are more than the moves. */
+    struct handover_changes elections;
     pthread_mutex_t lock;
     struct handover_former formers[FORMERS_MAX]; /* a ring, under the lock */
 };
@@ -40,12 +47,23 @@ static int64_t handover_now_ms(void)
     return env_now_ms(loop_env(loop_current()));
 }
 
+static void handover_count(struct handover_changes *changes)
+{
+    changes->last_ms = handover_now_ms();
+    changes->count++;
+}
+
+static void handover_note_role(struct controller_watch *watch)
+{
+    handover_count(&container_of(watch, struct handover, watch)->elections);
+}
+
 static void handover_note(struct controller_watch *watch)
 {
     struct handover *handover = container_of(watch, struct handover, watch);
     const struct state *state = controller_state(handover->controller);
     struct handover_former *former =
-        &handover->formers[handover->count % FORMERS_MAX];
+        &handover->formers[handover->moves.count % FORMERS_MAX];
     int32_t old_id = handover->coordinator_id;
 
     handover->coordinator_id = state->coordinators[0].broker_id;
@@ -58,8 +76,7 @@ static void handover_note(struct controller_watch *watch)
         old_id, state->brokers == NULL ? NULL : brokers_ref(state->brokers),
         handover_now_ms() + LISTED_MS};
     pthread_mutex_unlock(&handover->lock);
-    handover->changed_ms = handover_now_ms();
-    handover->count++;
+    handover_count(&handover->moves);
 }
 
 static void handover_applied(struct controller_watch *watch,
@@ -77,6 +94,8 @@ struct handover *handover_open(struct controller *controller)
     handover->controller = controller;
     handover->coordinator_id =
         controller_state(controller)->coordinators[0].broker_id;
+    handover_count(&handover->elections);
+    handover->watch.role = handover_note_role;
     handover->watch.applied = handover_applied;
     handover->watch.installed = handover_note;
     pthread_mutex_init(&handover->lock, NULL);
@@ -94,19 +113,18 @@ void handover_close(struct handover *handover)
     mem_free(handover);
 }
 
-/* Whether the coordinator has changed within span_ms. True at most once for
- * each connection and change. */
-static bool handover_take_change(struct api_request *r, int64_t span_ms)
+/* Whether the last change was within span_ms. True at most once for each
+ * connection and change. */
+static bool handover_take(const struct handover_changes *changes,
+                          struct conn *conn, int64_t span_ms)
 {
-    const struct handover *handover = r->api->handover;
-    struct conn *conn = r->request->conn;
-    uint32_t count = handover->count;
+    uint32_t count = changes->count;
 
     if (conn_stamp(conn) == count) {
         return false;
     }
     conn_set_stamp(conn, count);
-    return handover_now_ms() < handover->changed_ms + span_ms;
+    return handover_now_ms() < changes->last_ms + span_ms;
 }
 
 /* New connections are told too: a consumer opens them when the old coordinator
@@ -114,11 +132,12 @@ static bool handover_take_change(struct api_request *r, int64_t span_ms)
  * reconnects after each error still gets records. */
 bool handover_take_rejoin(struct api_request *r)
 {
-    const struct conn *conn = r->request->conn;
+    struct conn *conn = r->request->conn;
 
     return r->version == KAFKAJS_FETCH_VERSION &&
            conn_mark(conn) == API_CLIENT_UNANNOUNCED &&
-           conn_request_count(conn) >= 2 && handover_take_change(r, REJOIN_MS);
+           conn_request_count(conn) >= 2 &&
+           handover_take(&r->api->handover->moves, conn, REJOIN_MS);
 }
 
 void handover_expect_offsets(struct api_request *r)
@@ -126,7 +145,8 @@ void handover_expect_offsets(struct api_request *r)
     struct conn *conn = r->request->conn;
 
     if (conn_mark(conn) == API_CLIENT_LIBRDKAFKA &&
-        handover_take_change(r, CACHED_MS)) {
+        controller_is_clustered(r->api->options.controller) &&
+        handover_take(&r->api->handover->elections, conn, CACHED_MS)) {
         conn_close_later(conn, OFFSETS_MS);
     }
 }

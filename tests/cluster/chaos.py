@@ -198,9 +198,8 @@ class Run:
             for copies in (self.witness.stored([topic]), kept):
                 problems += chaos_sum.check_compacted(stored, copies)
         if problems:
-            pytest.fail("\n".join([f"PIPELINE {pipeline.group}: "
-                                   f"{len(problems)} problems", *problems[:12]]),
-                        pytrace=False)
+            title = f"PIPELINE {pipeline.group}: {len(problems)} problems"
+            pytest.fail("\n".join([title, *problems[:12]]), pytrace=False)
 
     def round(self, seconds, may_cut_all):
         watched = self.cluster[1].process

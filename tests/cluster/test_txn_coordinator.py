@@ -104,7 +104,10 @@ def test_a_broker_coordinates_what_a_snapshot_has_brought(new_cluster):
     assert "differs" not in three.told()
 
 
-def test_librdkafka_sends_offsets_after_its_coordinator_has_gone(cluster):
+@pytest.mark.parametrize(
+    "restarts", [False, pytest.param(True, marks=pytest.mark.slow)])
+def test_librdkafka_sends_offsets_after_its_coordinator_has_gone(cluster,
+                                                                 restarts):
     """It keeps the group's coordinator in a cache, also after Metadata has
     stopped listing that broker. Then it waits, and ignores its time-out."""
     client, = (c for c in clients.ALL if c.name == "confluent-kafka")
@@ -122,6 +125,10 @@ def test_librdkafka_sends_offsets_after_its_coordinator_has_gone(cluster):
         controller.kill()
         cluster.wait_brokers()
         for value in "bc":
+            if restarts and value == "c":  # no broker remembers the change
+                for node in others:
+                    node.kill()
+                cluster.start(*others)
             driver.do("begin", "p")
             driver.do("send", "p", topic, 0, value)
             if value == "c":  # now all of its connections are open again

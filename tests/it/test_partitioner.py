@@ -12,7 +12,7 @@ import pytest
 import clients
 import records
 import txn
-from calls import append, produce, producer_id
+from calls import append, producer_id
 from clients import Record
 from wire import Connection
 

@@ -31,6 +31,7 @@ static int describe(const struct gate_effect *effect, char *into, size_t bytes)
 
     switch (effect->kind) {
     case GATE_ANSWER:
+        must(effect->batch != NULL);
         return effect->err != ERR_NONE
                    ? snprintf(into, bytes, "refuse %c %s; ", name,
                               err_name(effect->err))
