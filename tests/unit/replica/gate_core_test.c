@@ -9,6 +9,7 @@
 #include "replica/gate_core.h"
 
 #include "base/mem.h"
+#include "base/must.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
