@@ -1,5 +1,6 @@
 """pipeline.py BOOTSTRAP GROUP ID NAME SOURCE TARGET [COMPACTED]: a worker with
 confluent-kafka; see ../chaos_pipeline.py."""
+import contextlib
 import faulthandler
 import itertools
 import random
@@ -11,7 +12,7 @@ bootstrap, group, transactional_id, name, source, target, *compacted = (
     sys.argv[1:])
 COMMON = {"bootstrap.servers": bootstrap, "client.id": name,
           "reconnect.backoff.max.ms": 1000}
-DEADLOCK_S = 60
+DEADLOCK_S = 30
 
 
 def tell(*words):
@@ -32,11 +33,20 @@ def retry(call, *args):
                 raise
 
 
-def poll():
-    """A consumer of librdkafka 2.16 can deadlock when connections fail."""
+@contextlib.contextmanager
+def exit_if_stuck():
+    """When connections fail, librdkafka 2.16 can deadlock in a consumer, or
+    wait for ever for the coordinator of a transaction's offsets."""
     faulthandler.dump_traceback_later(DEADLOCK_S, exit=True)
-    found = consumer.consume(random.choice((1, 2, 5, 20)), 0.05)
-    faulthandler.cancel_dump_traceback_later()
+    try:
+        yield
+    finally:
+        faulthandler.cancel_dump_traceback_later()
+
+
+def poll():
+    with exit_if_stuck():
+        found = consumer.consume(random.choice((1, 2, 5, 20)), 0.05)
     return [record for record in found if not record.error()]
 
 
@@ -57,9 +67,10 @@ def transform(records, mark):
         for topic in compacted:
             producer.produce(topic, value, record.key()[-1:],
                              record.partition())
-    retry(producer.send_offsets_to_transaction,
-          consumer.position(consumer.assignment()),
-          consumer.consumer_group_metadata())
+    with exit_if_stuck():
+        retry(producer.send_offsets_to_transaction,
+              consumer.position(consumer.assignment()),
+              consumer.consumer_group_metadata())
     if random.random() < 0.15:
         producer.flush(random.choice((0, 5)))
         return False
