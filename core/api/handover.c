@@ -36,7 +36,7 @@ struct handover {
     int32_t coordinator_id;
     struct handover_changes moves; /* to another coordinator */
     /* Elections of a controller. The winner may be the former coordinator, or
-     * have just started, so these are more than the moves. */
+     * may have just started, so not every election counts as a move. */
     struct handover_changes elections;
     pthread_mutex_t lock;
     struct handover_former formers[FORMERS_MAX]; /* a ring, under the lock */

@@ -129,7 +129,7 @@ void conn_close(struct conn *conn)
     list_remove(&conn->dirty_node);
     env_timer_stop(conn->net_loop->env, &conn->unmute);
     env_timer_stop(conn->net_loop->env, &conn->resume);
-    conn_keep_open(conn);
+    env_timer_stop(conn->net_loop->env, &conn->expiry);
     list_remove(&conn->handshake_node);
     conn_admit(conn); /* only ends its time as a newcomer */
     block_unref(conn->block);
