@@ -22,6 +22,7 @@ struct aborted_list {
     size_t capacity;
 };
 
+/* Appends a copy. */
 void aborted_list_add(struct aborted_list *list, const struct aborted_txn *txn);
 /* Frees the items; the list is empty again. */
 void aborted_list_fini(struct aborted_list *list);
@@ -33,6 +34,7 @@ static inline bool aborted_overlaps(const struct aborted_txn *txn, int64_t from,
     return txn->last_offset >= from && txn->first_offset < to;
 }
 
+/* Writes an entry of Kafka's .txnindex. */
 void aborted_encode(uint8_t out[ABORTED_BYTES], const struct aborted_txn *txn);
 /* False: the version is unknown, or the offsets are impossible. */
 bool aborted_decode(const uint8_t bytes[ABORTED_BYTES],

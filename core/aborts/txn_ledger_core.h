@@ -39,6 +39,7 @@ struct txn_ledger {
 /* Frees its memory; it is zero again. */
 void txn_ledger_fini(struct txn_ledger *ledger);
 
+/* Whether the log has ever had a transaction. */
 static inline bool txn_ledger_is_used(const struct txn_ledger *ledger)
 {
     return ledger->markers_end > 0 || ledger->open.count > 0;

@@ -24,7 +24,7 @@ static int64_t ahead_oldest_commit_ms(const struct restore_txns *txns)
 
     while ((it = transactions_next_active(all, it)) != NULL) {
         if (it->head.state == TXN_PREPARE_COMMIT &&
-            transaction_has_partition(it, txns->partition)) {
+            transactions_has_partition(it, txns->partition)) {
             oldest_ms = MIN(oldest_ms, it->head.started_at_ms);
         }
     }

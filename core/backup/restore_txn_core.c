@@ -45,7 +45,7 @@ restore_txns_find_committing(const struct restore_txns *txns, int64_t client)
 
     return known != NULL && known->head.state == TXN_PREPARE_COMMIT &&
                    known->head.writer.id == client &&
-                   transaction_has_partition(known, txns->partition)
+                   transactions_has_partition(known, txns->partition)
                ? known
                : NULL;
 }

@@ -91,6 +91,7 @@ struct txn_core {
     uint64_t open_bytes_ahead;
 };
 
+/* The node is not the coordinator yet. limits: copied. */
 void txn_core_init(struct txn_core *core, const struct txn_limits *limits);
 /* After txn_core_end(), when all effects are taken and all steps are back. */
 void txn_core_fini(struct txn_core *core);

@@ -92,7 +92,7 @@ static void txn_effect_add_partitions(const struct txn_core *core,
     for (int32_t i = 0; i < request->partitions_count; i++) {
         struct txn_partition partition = request->partitions[i];
 
-        if (stored == NULL || !transaction_has_partition(stored, partition)) {
+        if (stored == NULL || !transactions_has_partition(stored, partition)) {
             step->partitions[step->partitions_count++] =
                 (struct command_change_transactions_partition){
                     .topic_id = partition.topic_id, .index = partition.index};

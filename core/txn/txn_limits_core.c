@@ -72,7 +72,7 @@ static int64_t txn_limits_count_offsets(const struct txn_core *core,
         return count;
     }
     for (int32_t i = 0; i < step->offsets_count; i++) {
-        count -= transaction_find_offset(
+        count -= transactions_find_own_offset(
                      &core->state->transactions, stored, step->group_id,
                      (struct txn_partition){step->offsets[i].topic_id,
                                             step->offsets[i].index}) != NULL;

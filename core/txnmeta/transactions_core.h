@@ -68,6 +68,7 @@ struct transactions {
 void transactions_init(struct transactions *all);
 void transactions_fini(struct transactions *all);
 
+/* Of all ids, active or idle. */
 size_t transactions_count(const struct transactions *all);
 /* NULL: there is no such id. */
 struct transaction *transactions_find(const struct transactions *all,
@@ -83,17 +84,16 @@ struct transaction *transactions_next_active(const struct transactions *all,
 struct transaction *transactions_next_idle(const struct transactions *all,
                                            const struct transaction *after);
 /* A binary search. */
-bool transaction_has_partition(const struct transaction *transaction,
-                               struct txn_partition partition);
+bool transactions_has_partition(const struct transaction *transaction,
+                                struct txn_partition partition);
 /* The oldest pending offset of a group in a partition; NULL: there is none. */
 struct txn_offset *transactions_find_offset(const struct transactions *all,
                                             struct str group_id,
                                             struct txn_partition partition);
 /* The same, of one transaction. */
-struct txn_offset *
-transaction_find_offset(const struct transactions *all,
-                        const struct transaction *transaction,
-                        struct str group_id, struct txn_partition partition);
+struct txn_offset *transactions_find_own_offset(
+    const struct transactions *all, const struct transaction *transaction,
+    struct str group_id, struct txn_partition partition);
 /* Whether the group has any pending offset. */
 bool transactions_has_group(const struct transactions *all,
                             struct str group_id);

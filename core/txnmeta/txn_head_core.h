@@ -54,6 +54,7 @@ struct txn_producer {
 
 #define TXN_NO_PRODUCER ((struct txn_producer){.id = -1, .epoch = -1})
 
+/* Whether both the ids and the epochs are equal. */
 static inline bool txn_producer_eq(struct txn_producer a, struct txn_producer b)
 {
     return a.id == b.id && a.epoch == b.epoch;

@@ -62,8 +62,8 @@ static void check_transactions(const struct transactions *all)
         must(is_open || (t->offsets_count == 0 && t->partitions_count > 0));
         must(transactions_find_producer(all, t->head.writer.id) == t);
         for (int32_t i = 0; i < t->offsets_count; i++) {
-            must(transaction_find_offset(all, t, t->offsets[i]->group_id,
-                                         t->offsets[i]->partition) ==
+            must(transactions_find_own_offset(all, t, t->offsets[i]->group_id,
+                                              t->offsets[i]->partition) ==
                  t->offsets[i]);
         }
         count++;

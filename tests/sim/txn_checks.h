@@ -173,7 +173,7 @@ static bool has_joined(const struct state *state, const struct batch *batch,
 
     return txn != NULL && txn->head.state == TXN_ONGOING &&
            txn_producer_eq(txn->head.producer, attempt->producer) &&
-           transaction_has_partition(txn, partition_of(partition));
+           transactions_has_partition(txn, partition_of(partition));
 }
 
 static void check_writer(const struct copy *copy, const struct batch *batch)

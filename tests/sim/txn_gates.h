@@ -248,7 +248,7 @@ static uint32_t gates_list(const struct copy *copy, struct gate_txn *out)
     uint32_t count = 0;
 
     while ((txn = transactions_next_active(all, txn)) != NULL) {
-        if (transaction_has_partition(txn, partition_of(copy->partition))) {
+        if (transactions_has_partition(txn, partition_of(copy->partition))) {
             out[count++] = gate_txn_of(txn);
         }
     }
