@@ -30,6 +30,7 @@ void transactions_init(struct transactions *all)
     *all = (struct transactions){0};
     list_init(&all->active);
     list_init(&all->idle);
+    list_init(&all->added);
 }
 
 void transactions_fini(struct transactions *all)
@@ -87,6 +88,27 @@ struct transaction *transactions_next_idle(const struct transactions *all,
     return transactions_next(&all->idle, after);
 }
 
+struct transaction *transactions_step(const struct transactions *all,
+                                      struct transactions_cursor *cursor)
+{
+    const struct transaction *last =
+        transactions_find_producer(all, cursor->producer_id);
+    struct list *node = last != NULL && last->number == cursor->number
+                            ? last->added.next
+                            : all->added.next;
+
+    for (; node != &all->added; node = node->next) {
+        struct transaction *it = container_of(node, struct transaction, added);
+
+        if (it->number > cursor->number) {
+            *cursor =
+                (struct transactions_cursor){it->number, it->head.producer.id};
+            return it;
+        }
+    }
+    return NULL;
+}
+
 /* The producer id under which an active transaction is also found. */
 static int64_t transactions_writer_id(const struct txn_head *head)
 {
@@ -132,7 +154,9 @@ static struct transaction *transactions_add(struct transactions *all,
     char *text = (char *)(transaction + 1);
 
     *transaction = (struct transaction){.id = transactions_copy(&text, id),
-                                        .head = txn_head_none()};
+                                        .head = txn_head_none(),
+                                        .number = ++all->last_number};
+    list_push(&all->added, &transaction->added);
     (void)map_put(&all->by_id, id, transaction);
     all->id_bytes += id.len;
     return transaction;
@@ -166,6 +190,7 @@ void transactions_remove(struct transactions *all,
     transactions_clear_offsets(all, transaction);
     transactions_unlist(all, transaction);
     transactions_index(all, transaction, &none);
+    list_remove(&transaction->added);
     (void)map_remove(&all->by_id, transaction->id);
     all->id_bytes -= transaction->id.len;
     mem_free(transaction);

@@ -49,7 +49,9 @@ struct transaction {
     struct txn_offset **offsets;
     int32_t partitions_count;
     int32_t offsets_count;
-    struct list node; /* private */
+    struct list node; /* private from here on */
+    struct list added;
+    int64_t number; /* higher than those of the ids that were added before */
 };
 
 struct transactions {
@@ -62,6 +64,15 @@ struct transactions {
     struct map groups;  /* group id -> map of places -> oldest txn_offset */
     struct list active; /* open or ending */
     struct list idle;   /* the least recently changed first */
+    struct list added;  /* all ids, by their numbers */
+    int64_t last_number;
+};
+
+/* A place in a walk over all ids. It stays valid over commands, but means
+ * nothing to another broker. Zero is the start. */
+struct transactions_cursor {
+    int64_t number;      /* of the last id that the walk gave */
+    int64_t producer_id; /* finds that id again, unless it has changed */
 };
 
 /* The transactions must not move afterwards. */
@@ -83,6 +94,10 @@ struct transaction *transactions_next_active(const struct transactions *all,
 /* The same for all other ids, from the least recently changed one. */
 struct transaction *transactions_next_idle(const struct transactions *all,
                                            const struct transaction *after);
+/* Moves the cursor to the next id; NULL: the end. A walk that takes many turns
+ * gives each id once that exists all the time. */
+struct transaction *transactions_step(const struct transactions *all,
+                                      struct transactions_cursor *cursor);
 /* A binary search. */
 bool transactions_has_partition(const struct transaction *transaction,
                                 struct txn_partition partition);
@@ -97,6 +112,11 @@ struct txn_offset *transactions_find_own_offset(
 /* Whether the group has any pending offset. */
 bool transactions_has_group(const struct transactions *all,
                             struct str group_id);
+/* The number of such groups. */
+size_t transactions_count_groups(const struct transactions *all);
+/* Walks them in no order: start with *at = 0; false at the end. */
+bool transactions_next_group(const struct transactions *all, size_t *at,
+                             struct str *group_id);
 
 /* The functions below are for meta/, which applies commands and loads tables.
  */

@@ -47,6 +47,19 @@ bool transactions_has_group(const struct transactions *all, struct str group_id)
     return map_find(&all->groups, group_id) != NULL;
 }
 
+size_t transactions_count_groups(const struct transactions *all)
+{
+    return map_count(&all->groups);
+}
+
+bool transactions_next_group(const struct transactions *all, size_t *at,
+                             struct str *group_id)
+{
+    void *places;
+
+    return map_next(&all->groups, at, group_id, &places);
+}
+
 static size_t txn_offset_bytes(const struct txn_offset *offset)
 {
     return sizeof(*offset) + offset->group_id.len + offset->metadata.len;
