@@ -110,6 +110,19 @@ static struct txn_verdict txn_judge_ended(const struct txn_head *head,
                           : ERR_INVALID_TXN_STATE);
 }
 
+/* A client of KIP-890 has not heard of its new epoch. If it commits what is
+ * aborted, the abort was the coordinator's. Kafka Streams recovers from being
+ * fenced, but not from INVALID_TXN_STATE (KAFKA-20785). */
+static struct txn_verdict txn_judge_repeat(const struct txn_head *head,
+                                           const struct txn_request *request)
+{
+    struct txn_verdict verdict = txn_judge_ended(head, request);
+
+    return verdict.err != ERR_NONE && request->is_commit
+               ? txn_answer(ERR_PRODUCER_FENCED)
+               : verdict;
+}
+
 static struct txn_verdict txn_judge_end(const struct txn_head *head,
                                         const struct txn_request *request)
 {
@@ -186,7 +199,7 @@ struct txn_verdict txn_rules_judge(const struct txn_head *head,
     }
     if (request->kind == TXN_END && request->is_v2 &&
         head->state != TXN_EMPTY && txn_is_repeat(head, request)) {
-        return txn_judge_ended(head, request);
+        return txn_judge_repeat(head, request);
     }
     err = txn_check_producer(head, request);
     return err != ERR_NONE ? txn_answer(err) : txn_judge_current(head, request);

@@ -55,17 +55,21 @@ FENCED = {
         "commit": ("code 90 fatal", "code 90 fatal", False),
         "send": ("code 47 abortable", "code 90 fatal", False)},
 }
+# Java and franz-go get another error from Kafka 4.4, which lacks the fix of
+# KAFKA-20785.
 TIMED_OUT = {
     **FENCED,
     "java": {
-        "commit": ("InvalidTxnStateException",
-                   "KafkaException from InvalidTxnStateException", False),
+        "commit": FENCED["java"]["commit"] if clients.OURS else (
+            "InvalidTxnStateException",
+            "KafkaException from InvalidTxnStateException", False),
         "send": ("InvalidProducerEpochException", "ok", True)},
     "kafka-python-3": {
         "commit": ("ProducerFencedError", "KafkaError", False),
         "send": ("InvalidProducerEpochError", ANY, ANY)},
     "franz-go": {
-        "commit": ("INVALID_TXN_STATE", "ok", False),
+        "commit": ("PRODUCER_FENCED" if clients.OURS else "INVALID_TXN_STATE",
+                   "ok", False),
         "send": ("INVALID_PRODUCER_EPOCH", "ok", True)},
 }
 

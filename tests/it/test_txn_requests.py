@@ -6,6 +6,7 @@ import time
 import pytest
 
 import calls
+import clients
 import records
 import txn
 from txn import (CONCURRENT_TRANSACTIONS, INVALID_PRODUCER_EPOCH,
@@ -245,6 +246,9 @@ def test_a_retry_inside_its_transaction_is_a_duplicate(
 
 # EndTxn
 
+# Kafka 4.4 lacks the fix of KAFKA-20785.
+COMMIT_OF_ABORTED = PRODUCER_FENCED if clients.OURS else INVALID_TXN_STATE
+
 
 @pytest.mark.parametrize("commit", [True, False])
 def test_an_old_end_may_be_repeated_but_not_reversed(commit, topic, producer):
@@ -265,7 +269,7 @@ def test_a_new_end_raises_the_epoch_once(commit, topic, producer):
         assert p.settled(p.end_txn, commit, ProducerEpoch=0) == 0
         assert p.epoch == 1
     assert p.settled(p.end_txn, not commit, ProducerEpoch=0) == (
-        INVALID_TXN_STATE)
+        INVALID_TXN_STATE if commit else COMMIT_OF_ABORTED)
     p.send(topic, b"b")
     assert p.end_txn(commit, ProducerEpoch=0) == PRODUCER_FENCED
     assert p.describe()["TransactionState"] == "Ongoing"
@@ -292,7 +296,7 @@ def test_a_time_out_aborts_and_fences(new, raw, topic, producer):
     p.await_state("CompleteAbort")
     assert markers(raw, topic) == [("abort", p.id, 1)]
     assert p.produce(topic, b"y") == INVALID_PRODUCER_EPOCH
-    assert p.end_txn(True) == (INVALID_TXN_STATE if new else PRODUCER_FENCED)
+    assert p.end_txn(True) == (COMMIT_OF_ABORTED if new else PRODUCER_FENCED)
     assert txn.read(raw, topic) == []
 
 

@@ -177,7 +177,7 @@ static void a_timeout_aborts_with_a_higher_epoch(void **state)
     SAY("commit a 0.0", "");
     SAY("store", "a: ok; log; ask 2 of 0 #1; a: PRODUCER_FENCED?");
     SAY("verify a 0.0", "a: PRODUCER_FENCED?");
-    SAY("commit a 0.0 v2", "a: INVALID_TXN_STATE?");
+    SAY("commit a 0.0 v2", "a: PRODUCER_FENCED?");
     SAY("abort a 0.0 v2", "a: 0.1?");
     assert_int_equal(w->core.counts.timeouts, 1);
     assert_int_equal(w->core.counts.aborts, 1);
