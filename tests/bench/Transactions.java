@@ -30,12 +30,13 @@ public class Transactions {
         for (int i = 0; i < records; i++) {
             client.send(record);
         }
+        // Without this, the client's commit can overtake its records.
+        client.flush();
     }
 
     long connect() {
         client.initTransactions();
         send();
-        client.flush();
         client.abortTransaction();
         return 0;
     }

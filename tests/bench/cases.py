@@ -55,7 +55,7 @@ class Case:
         return self.run(kafka, scale)
 
 
-def client(broker, units, program, *words, prints=("rate",)):
+def client(broker, units, program, *words, prints=("rate",), env=None):
     """Runs a load program. Returns the figures that it prints, the broker's CPU
     time for a unit, and the share of that time which a JVM spent compiling."""
     pin = ["chrt", "-f", "10"] if FIFO else []
@@ -69,7 +69,8 @@ def client(broker, units, program, *words, prints=("rate",)):
             [*pin, "taskset", "-c", CLIENT_CPU,
              program if program == "java" else OUT / program,
              *map(str, words)],
-            capture_output=True, text=True, timeout=CLIENT_S)
+            capture_output=True, text=True, timeout=CLIENT_S,
+            env={**os.environ, **(env or {})})
         spent = sum(map(brokers.cpu_s, pids)) - before
         compiled = sum(map(warmup.compiler_s, pids)) - compiled
     if done.returncode:

@@ -5,6 +5,7 @@ import functools
 import os
 import pathlib
 import statistics
+import subprocess
 from collections.abc import Iterator
 
 import apache_kafka
@@ -13,7 +14,7 @@ import brokers
 import layout
 import partitions
 from cases import Case, Goal, client, load
-from options import OUT, PAIRS, SCALE
+from options import OUT, PAIRS, ROOT, SCALE
 from results import Row, expect, progress, spread
 
 SMALL, LARGE = 10, 10_000  # records of a transaction
@@ -35,6 +36,17 @@ def java() -> tuple[str, ...]:
     return ("-XX:TieredStopAtLevel=1", "-cp", f"{jars}:{OUT}", "Transactions")
 
 
+@functools.cache
+def librdkafka() -> dict[str, str]:
+    """The environment in which a load program uses the library of the tests'
+    confluent-kafka. Debian 12's spins for a millisecond in each transaction,
+    and so would limit both brokers alike."""
+    subprocess.run([ROOT / "tests/it/setup", "new"], check=True)
+    library, = ROOT.glob("build/it/new/lib/*/site-packages/"
+                         "confluent_kafka.libs/librdkafka-*")
+    return {"LD_PRELOAD": str(library)}
+
+
 def commit(broker: partitions.Brokers, in_java: bool, producers: int,
            records: int, seconds: float) -> Figures:
     """Checks that each transaction has stored its records and one marker."""
@@ -45,7 +57,8 @@ def commit(broker: partitions.Brokers, in_java: bool, producers: int,
 
     before = stored()
     figures = client(broker, 1, *program, broker.boot, broker.topic, producers,
-                     records, seconds, prints=("rate", "commits"))
+                     records, seconds, prints=("rate", "commits"),
+                     env=None if in_java else librdkafka())
     wanted = before + int(figures["commits"] + producers) * (records + 1)
     ask.wait_for("the last markers are stored", lambda: stored() >= wanted, 30)
     expect(stored(), wanted, f"records and markers stored by {broker.name}")
