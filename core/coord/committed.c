@@ -323,10 +323,9 @@ static enum err committed_check_absent(const struct committed_commit *commit)
 {
     struct coordinator *coordinator = commit->ask.coordinator;
     const struct state *state = committed_state(coordinator);
-    bool has_offsets =
-        offsets_find_group(&state->offsets, commit->ask.group_id) != NULL;
-    bool known = has_offsets ||
-                 groups_find(&state->groups, commit->ask.group_id) != NULL;
+    bool known =
+        offsets_find_group(&state->offsets, commit->ask.group_id) != NULL ||
+        groups_find(&state->groups, commit->ask.group_id) != NULL;
 
     if (commit->in.generation >= 0) {
         if (known) {
@@ -335,8 +334,8 @@ static enum err committed_check_absent(const struct committed_commit *commit)
         return commit->tells_missing ? ERR_GROUP_ID_NOT_FOUND
                                      : ERR_ILLEGAL_GENERATION;
     }
-    if (!has_offsets &&
-        offsets_group_count(&state->offsets) >= coordinator->options.groups) {
+    if (!pending_counts_group(state, commit->ask.group_id) &&
+        !pending_has_room(state, 1, coordinator->options.groups)) {
         trace_gated(&coordinator->refusals, env_now_ms(coordinator->env),
                     COORDINATOR_LINES_A_SECOND,
                     "limits.groups (%u) is reached: group \"%.*s\" "

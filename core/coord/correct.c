@@ -6,6 +6,7 @@
 #include "coord/correct.h"
 
 #include "coord/coordinator_private.h"
+#include "coord/pending.h"
 #include <stdio.h>
 
 enum {
@@ -73,7 +74,7 @@ static enum err correct_check(struct correct *correct)
     const struct state *state =
         controller_state(coordinator->options.controller);
     const struct command_correct_groups *command = &correct->command;
-    size_t there = offsets_group_count(&state->offsets);
+    size_t more = 0;
 
     for (int32_t i = 0; i < command->groups_count; i++) {
         struct str group_id = command->groups[i].group_id;
@@ -90,10 +91,10 @@ static enum err correct_check(struct correct *correct)
                            "was changed",
                            STR_ARG(group_id));
         }
-        there += offsets_find_group(&state->offsets, group_id) == NULL ? 1 : 0;
+        more += !pending_counts_group(state, group_id);
     }
-    return there > coordinator->options.groups &&
-                   there > offsets_group_count(&state->offsets)
+    return more > 0 &&
+                   !pending_has_room(state, more, coordinator->options.groups)
                ? why_set(&correct->why, ERR_COORDINATOR_NOT_AVAILABLE,
                          "there would be more than %u groups (limits.groups)",
                          coordinator->options.groups)

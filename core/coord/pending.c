@@ -62,3 +62,25 @@ bool pending_has(const struct pending *pending, struct str group_id,
     return map_find(&pending->held, str_sub(&place, sizeof(place))) != NULL ||
            pending_is_stored(pending->state, group_id, partition);
 }
+
+bool pending_counts_group(const struct state *state, struct str group_id)
+{
+    return offsets_find_group(&state->offsets, group_id) != NULL ||
+           transactions_has_group(&state->transactions, group_id);
+}
+
+bool pending_has_room(const struct state *state, size_t more, size_t limit)
+{
+    const struct transactions *all = &state->transactions;
+    size_t count = offsets_group_count(&state->offsets) + more;
+    struct str group_id;
+
+    if (count + transactions_count_groups(all) <= limit) {
+        return true;
+    }
+    for (size_t at = 0;
+         count <= limit && transactions_next_group(all, &at, &group_id);) {
+        count += offsets_find_group(&state->offsets, group_id) == NULL;
+    }
+    return count <= limit;
+}

@@ -22,4 +22,11 @@ void pending_fini(struct pending *pending);
 bool pending_has(const struct pending *pending, struct str group_id,
                  struct txn_partition partition);
 
+/* Whether the group has stored or pending offsets. Such groups count towards
+ * limits.groups, because a commit cannot refuse its offsets any more. */
+bool pending_counts_group(const struct state *state, struct str group_id);
+/* Whether so many more groups keep their number within the limit. Near the
+ * limit, it walks the groups with pending offsets. */
+bool pending_has_room(const struct state *state, size_t more, size_t limit);
+
 #endif
