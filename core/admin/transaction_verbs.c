@@ -23,11 +23,13 @@ static bool transaction_is_operator(const struct admin_call *call)
 
 /* --- transaction.list --- */
 
-/* The ids are copied, because the answer may take many turns. */
+/* The answer may take many turns, so it has copies of its ids, or a cursor. */
 struct transaction_list {
     struct str *ids;
     size_t count;
     size_t at;
+    bool is_all;
+    struct transactions_cursor cursor;
     bool is_operator;
 };
 
@@ -82,13 +84,15 @@ static void transaction_write(struct admin_call *call,
 static bool transaction_list_row(struct admin_call *call)
 {
     struct transaction_list *list = call->own;
-    const struct transaction *it;
+    const struct transactions *all = &transaction_state(call)->transactions;
+    const struct transaction *it =
+        list->is_all ? transactions_step(all, &list->cursor) : NULL;
 
-    if (list->at == list->count) {
+    if (list->at < list->count) {
+        it = transactions_find(all, list->ids[list->at++]);
+    } else if (it == NULL) {
         return false;
     }
-    it = transactions_find(&transaction_state(call)->transactions,
-                           list->ids[list->at++]);
     if (it != NULL &&
         (list->is_operator ||
          admin_allows(call, transaction_access(ACL_DESCRIBE, it->id)))) {
@@ -108,8 +112,10 @@ static void transaction_list(struct admin_call *call)
 
     call->own = list;
     list->is_operator = transaction_is_operator(call);
+    list->is_all =
+        str_is_null(id) && lists_idle != NULL && lists_idle->whole != 0;
     list->ids =
-        arena_array(&call->arena, transactions_count(all) + 1, sizeof(id));
+        arena_array(&call->arena, (size_t)all->active_count + 1, sizeof(id));
     if (!str_is_null(id)) {
         if (!list->is_operator &&
             !admin_require(call, transaction_access(ACL_DESCRIBE, id))) {
@@ -117,12 +123,8 @@ static void transaction_list(struct admin_call *call)
         }
         list->ids[list->count++] = id;
     }
-    while (str_is_null(id) &&
+    while (str_is_null(id) && !list->is_all &&
            (it = transactions_next_active(all, it)) != NULL) {
-        list->ids[list->count++] = arena_str(&call->arena, it->id);
-    }
-    while (str_is_null(id) && lists_idle != NULL && lists_idle->whole != 0 &&
-           (it = transactions_next_idle(all, it)) != NULL) {
         list->ids[list->count++] = arena_str(&call->arena, it->id);
     }
     admin_rows(call, transaction_list_row, admin_done);

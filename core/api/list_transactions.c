@@ -3,11 +3,27 @@
  * Clients ask every broker. Only the coordinator lists ids, and only those that
  * the caller may describe.
  *
+ * There may be a million ids, so each turn handles one slice: the control loop
+ * copies it, and the request's loop filters it and encodes it into a piece. The
+ * answer begins with the count, so the pieces are copied into it at the end.
+ *
  * Source: KIP-664, KIP-994 (duration), KIP-1152 (pattern). */
 #include "wire/list_transactions.h"
 #include "api/ask_txn.h"
 #include "api/dispatch.h"
 #include "base/regex.h"
+
+enum {
+    LIST_SLICE_IDS = 4096,
+    LIST_SLICE_BYTES = 256 << 10, /* of ids */
+    LIST_COPY_BYTES = 2 << 20,    /* of pieces, in one turn */
+    LIST_PAUSE_MS = 1,
+};
+
+struct list_transactions_piece {
+    struct str bytes;
+    struct list node;
+};
 
 struct list_transactions {
     struct api_request *r;
@@ -18,6 +34,15 @@ struct list_transactions {
     struct map producers;  /* the wanted producer ids, as a set; empty: all */
     struct regex *pattern; /* NULL: none */
     int64_t now_ms;
+    struct transactions_cursor cursor;
+    bool has_more;
+    struct arena scratch; /* has the slice */
+    struct list_transactions_response_transaction_state *slice;
+    size_t slice_count;
+    struct list pieces;
+    size_t bytes;  /* of all pieces */
+    int32_t count; /* of their ids */
+    struct env_timer pause;
 };
 
 static bool list_transactions_wants(const struct list_transactions *l,
@@ -32,85 +57,159 @@ static bool list_transactions_wants(const struct list_transactions *l,
             l->now_ms - head->started_at_ms > l->body.duration_filter);
 }
 
-/* Walks the active transactions, and then the idle ids if their states are
- * wanted: there may be a million of those. */
-static const struct transaction *
-list_transactions_next(const struct list_transactions *l,
-                       const struct transactions *all,
-                       const struct transaction *after)
+/* Returns the number of bytes that it has copied. */
+static size_t list_transactions_take(struct list_transactions *l,
+                                     const struct transaction *it)
 {
-    const uint32_t idle_states =
-        1U << TXN_EMPTY | 1U << TXN_COMPLETE_COMMIT | 1U << TXN_COMPLETE_ABORT;
-    const struct transaction *next;
-
-    if (after != NULL && !txn_state_is_active(after->head.state)) {
-        return transactions_next_idle(all, after);
+    if (!list_transactions_wants(l, &it->head)) {
+        return 0;
     }
-    next = transactions_next_active(all, after);
-    return next == NULL && (l->states & idle_states) != 0
-               ? transactions_next_idle(all, NULL)
-               : next;
+    l->slice[l->slice_count++] =
+        (struct list_transactions_response_transaction_state){
+            .transactional_id = arena_str(&l->scratch, it->id),
+            .producer_id = it->head.producer.id,
+            .transaction_state = str_of(txn_state_name(it->head.state))};
+    return it->id.len;
 }
 
 /* On the control loop. */
 static void list_transactions_read(struct txn_read *read,
                                    const struct state *state)
 {
+    const uint32_t idle_states =
+        1U << TXN_EMPTY | 1U << TXN_COMPLETE_COMMIT | 1U << TXN_COMPLETE_ABORT;
     struct list_transactions *l =
         container_of(read, struct list_transactions, read);
-    struct list_transactions_response *response = &l->response;
     const struct transactions *all = &state->transactions;
+    size_t room = MIN(transactions_count(all) + 1, (size_t)LIST_SLICE_IDS);
     const struct transaction *it = NULL;
-    size_t count = 0;
+    size_t bytes = 0;
 
     l->now_ms = env_wall_ms(loop_env(loop_current()));
-    while ((it = list_transactions_next(l, all, it)) != NULL) {
-        count += list_transactions_wants(l, &it->head);
-    }
-    response->transaction_states =
-        arena_array(l->r->arena, count, sizeof(*response->transaction_states));
-    while ((it = list_transactions_next(l, all, it)) != NULL) {
-        if (list_transactions_wants(l, &it->head)) {
-            response->transaction_states[response->transaction_states_count++] =
-                (struct list_transactions_response_transaction_state){
-                    .transactional_id = arena_str(l->r->arena, it->id),
-                    .producer_id = it->head.producer.id,
-                    .transaction_state =
-                        str_of(txn_state_name(it->head.state))};
+    l->slice = arena_array(&l->scratch, room, sizeof(*l->slice));
+    l->slice_count = 0;
+    if ((l->states & idle_states) == 0 && !l->has_more &&
+        all->active_count <= LIST_SLICE_IDS) {
+        while ((it = transactions_next_active(all, it)) != NULL) {
+            (void)list_transactions_take(l, it);
         }
+        return;
     }
+    for (size_t i = 0; i < room && bytes < LIST_SLICE_BYTES &&
+                       (it = transactions_step(all, &l->cursor)) != NULL;
+         i++) {
+        bytes += list_transactions_take(l, it);
+    }
+    l->has_more = it != NULL;
 }
 
-/* Applies the filters that are too slow for the control loop. */
-static enum err list_transactions_filter(struct list_transactions *l)
+/* Applies the filters that need no state, and makes a piece of the rest. */
+static enum err list_transactions_encode_slice(struct list_transactions *l)
 {
-    struct list_transactions_response *response = &l->response;
-    int32_t kept = 0;
+    struct list_transactions_piece *piece =
+        ARENA_NEW(l->r->arena, struct list_transactions_piece);
+    struct writer w;
 
-    for (int32_t i = 0; i < response->transaction_states_count; i++) {
-        struct str id = response->transaction_states[i].transactional_id;
+    writer_init(&w, &l->scratch, 64 * l->slice_count + 64);
+    for (size_t i = 0; i < l->slice_count; i++) {
+        struct str id = l->slice[i].transactional_id;
 
         if (authorize_lists(l->r, ACL_TRANSACTIONAL_ID, id) &&
             (l->pattern == NULL || regex_matches(l->pattern, id))) {
-            response->transaction_states[kept++] =
-                response->transaction_states[i];
+            writer_str(&w, true, false, id);
+            writer_i64(&w, l->slice[i].producer_id);
+            writer_str(&w, true, false, l->slice[i].transaction_state);
+            writer_uvarint(&w, 0);
+            l->count++;
         }
     }
-    if (l->pattern != NULL && regex_is_spent(l->pattern)) {
-        response->transaction_states_count = 0;
-        return ERR_INVALID_REGULAR_EXPRESSION;
-    }
-    response->transaction_states_count = kept;
-    return ERR_NONE;
+    piece->bytes = arena_str(l->r->arena, writer_output(&w));
+    list_push(&l->pieces, &piece->node);
+    l->bytes += piece->bytes.len;
+    return l->pattern != NULL && regex_is_spent(l->pattern)
+               ? ERR_INVALID_REGULAR_EXPRESSION
+               : ERR_NONE;
 }
 
+/* The pieces and the answer together may take half of limits.memory. */
+static enum err list_transactions_check_memory(struct list_transactions *l)
+{
+    struct budget *budget = l->r->arena->budget;
+    struct loop *loop = loop_current();
+
+    if (l->bytes <= LIST_COPY_BYTES ||
+        (l->bytes <= MIN(budget->limit_bytes / 4, (uint64_t)INT32_MAX / 2) &&
+         !budget_is_over(budget))) {
+        return ERR_NONE;
+    }
+    trace_gated(&l->r->api->gates[loop_index(loop)].slow,
+                env_now_ms(loop_env(loop)), 1,
+                "ListTransactions of %s is refused: its answer does not fit "
+                "into limits.memory. Filter by state or pattern, or use "
+                "`tidemark transaction list --all`",
+                conn_peer(l->r->request->conn));
+    return ERR_UNKNOWN_SERVER_ERROR;
+}
+
+static void list_transactions_pause(struct list_transactions *l,
+                                    void (*then)(struct env_timer *pause))
+{
+    l->pause.fire = then;
+    env_timer_set(loop_env(loop_current()), &l->pause, LIST_PAUSE_MS);
+}
+
+static void list_transactions_copy_pieces(struct env_timer *pause)
+{
+    struct list_transactions *l =
+        container_of(pause, struct list_transactions, pause);
+    struct writer *w = &l->r->writer;
+    size_t end = writer_total(w) + LIST_COPY_BYTES;
+    struct list *node;
+
+    while ((node = list_pop(&l->pieces)) != NULL) {
+        struct str bytes =
+            container_of(node, struct list_transactions_piece, node)->bytes;
+
+        writer_raw(w, bytes.ptr, bytes.len);
+        if (writer_total(w) >= end) {
+            list_transactions_pause(l, list_transactions_copy_pieces);
+            return;
+        }
+    }
+    writer_uvarint(w, 0);
+    api_answer_end(l->r);
+}
+
+/* All versions have this layout. After an error, the pieces are dropped. */
 static void list_transactions_answer(struct list_transactions *l, enum err err)
 {
+    const struct list_transactions_response *response = &l->response;
+    size_t bytes = 256;
+    struct writer *w;
+
     map_fini(&l->producers);
-    l->response.error_code = err_wire(err);
-    list_transactions_response_encode(api_answer_begin(l->r, 256),
-                                      l->r->version, &l->response);
-    api_answer_end(l->r);
+    if (err != ERR_NONE) {
+        list_init(&l->pieces);
+        l->bytes = 0;
+        l->count = 0;
+    }
+    for (int32_t i = 0; i < response->unknown_state_filters_count; i++) {
+        bytes += response->unknown_state_filters[i].len + 5;
+    }
+    w = api_answer_begin(l->r, bytes + l->bytes);
+    writer_i32(w, response->throttle_time_ms);
+    writer_error(w, err_wire(err));
+    (void)writer_count(w, true, false, response->unknown_state_filters_count);
+    for (int32_t i = 0; i < response->unknown_state_filters_count; i++) {
+        writer_str(w, true, false, response->unknown_state_filters[i]);
+    }
+    (void)writer_count(w, true, false, l->count);
+    list_transactions_copy_pieces(&l->pause);
+}
+
+static void list_transactions_read_more(struct env_timer *pause)
+{
+    txn_read(&container_of(pause, struct list_transactions, pause)->read);
 }
 
 static void list_transactions_done(struct txn_read *read)
@@ -122,15 +221,21 @@ static void list_transactions_done(struct txn_read *read)
     enum err err = read->err;
 
     if (err == ERR_NONE) {
-        err = list_transactions_filter(l);
+        err = list_transactions_encode_slice(l);
+        err = err ? err : list_transactions_check_memory(l);
     } else if (err == ERR_NOT_COORDINATOR) {
-        /* While the role moves, an empty list would hide all transactions. */
-        err = image->controller_id == options->node_id ||
+        /* While the role moves, a short list would hide transactions. */
+        err = l->has_more || image->controller_id == options->node_id ||
                       image->coordinators[0].broker_id == options->node_id
                   ? ERR_COORDINATOR_LOAD_IN_PROGRESS
                   : ERR_NONE;
     }
-    list_transactions_answer(l, err);
+    arena_reset(&l->scratch);
+    if (err == ERR_NONE && l->has_more) {
+        list_transactions_pause(l, list_transactions_read_more);
+    } else {
+        list_transactions_answer(l, err);
+    }
 }
 
 static void list_transactions_take_states(struct list_transactions *l)
@@ -166,6 +271,7 @@ void handle_list_transactions(struct api_request *r)
         return;
     }
     l->r = r;
+    list_init(&l->pieces);
     list_transactions_response_init(&l->response);
     list_transactions_take_states(l);
     if (body->transactional_id_pattern.len > 0) {

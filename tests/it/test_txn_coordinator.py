@@ -122,6 +122,40 @@ def test_limits_are_named_in_the_log_and_sql_shows_what_passed(site):
             ("CompleteCommit", 1, 0, 0, 5)])
 
 
+def test_groups_with_pending_offsets_count_towards_the_limit(site):
+    broker, make = site(**{"limits.groups": 2})
+    p, place = make("id", new=True, timeout_ms=600000).init(), {("t", 0): 1}
+    p.send_offsets("stored", place).commit()
+    p.send_offsets("stored", place).send_offsets("pending", place)
+    assert p.offset_commit("third", place) == [txn.COORDINATOR_NOT_AVAILABLE]
+    assert p.offset_commit("pending", {("t", 1): 1}) == [0]
+    p.abort().send_offsets("third", place).commit()
+
+
+def test_a_long_list_of_ids_is_whole_or_refused_for_memory(site):
+    broker, make = site(**{"limits.memory": "16MiB",
+                           "limits.transactional_id_length": 30000})
+    names = [f"{i:03}".ljust(30000, "x") for i in range(160)]
+    with Connection(broker.bootstrap) as raw:
+        one = make("id")
+
+        def add(some):
+            for one.transactional_id in some:
+                one.init()
+
+        def listed(**filters):
+            answer = raw.call("ListTransactions", 2, **filters)
+            return answer["ErrorCode"], sorted(
+                t["TransactionalId"] for t in answer["TransactionStates"])
+
+        add(names[:100])
+        assert listed() == (0, names[:100])
+        add(names[100:])
+        assert listed() == (-1, [])
+        assert listed(TransactionalIdPattern="15.*") == (0, names[150:])
+        assert listed(StateFilters=["Ongoing"]) == (0, [])
+
+
 def test_an_abandoned_transaction_times_out_and_its_id_is_forgotten(site):
     broker, make = site(**{"coordinator.transactional_id_expiration": "2s"})
     p = make("gone", timeout_ms=50)

@@ -182,6 +182,34 @@ static void edited_tables_are_refused(void **state)
     }
 }
 
+static void a_walk_over_all_ids_survives_their_changes(void **state)
+{
+    struct transactions_cursor cursor = {0};
+    struct txn_head head = txn_head_none();
+    struct transactions all;
+    char seen[8] = "";
+
+    transactions_init(&all);
+    for (const char *id = "abcde"; *id != '\0'; id++) {
+        head.producer.id++;
+        (void)transactions_put(&all, str_sub(id, 1), &head);
+    }
+    seen[0] = transactions_step(&all, &cursor)->id.ptr[0];
+    head.producer.id++;
+    (void)transactions_put(&all, STR_LIT("a"), &head);
+    seen[1] = transactions_step(&all, &cursor)->id.ptr[0];
+    transactions_remove(&all, transactions_find(&all, STR_LIT("b")));
+    transactions_remove(&all, transactions_find(&all, STR_LIT("c")));
+    head.producer.id++;
+    head.state = TXN_ONGOING;
+    (void)transactions_put(&all, STR_LIT("d"), &head);
+    seen[2] = transactions_step(&all, &cursor)->id.ptr[0];
+    seen[3] = transactions_step(&all, &cursor)->id.ptr[0];
+    assert_null(transactions_step(&all, &cursor));
+    assert_string_equal(seen, "abde");
+    transactions_fini(&all);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -193,6 +221,7 @@ int main(void)
         WORLD_TEST(the_tables_give_back_each_state),
         WORLD_TEST(the_oldest_id_is_still_the_first_after_a_load),
         WORLD_TEST(edited_tables_are_refused),
+        cmocka_unit_test(a_walk_over_all_ids_survives_their_changes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
