@@ -3,6 +3,7 @@
 #include "base/jsonwrite.h"
 #include "base/memtext.h"
 #include "base/units.h"
+#include "base/escape.h"
 #include "cli/print.h"
 #include "cli_ops/cluster_job.h"
 #include "cli_ops/ops_commands.h"
@@ -170,7 +171,8 @@ static struct str transaction_id_member(struct arena *arena, const char *id)
 static enum err transaction_check_open(struct cluster_job *job,
                                        const struct transaction_rows *rows)
 {
-    const char *id = job->args->operands[0];
+    const char *id =
+        escape_text(&job->view.arena, str_of(job->args->operands[0])).ptr;
 
     if (rows->count == 0) {
         return why_set(&job->why, ERR_NOT_FOUND,

@@ -104,9 +104,12 @@ struct open_txns;
 struct log_txn_state {
     _Atomic int64_t aborts_end;  /* no abort has its marker here or above */
     _Atomic int64_t markers_end; /* nor has any transaction */
+    _Atomic int64_t holder;      /* see log_stable_holder() */
     _Atomic uint32_t changes;    /* see log_aborts_toggle() */
     _Atomic bool is_rebuilding;  /* the mail or the job pins the log */
     bool has_failed;             /* the last rebuild has, and that was logged */
+    bool needs_markers; /* the next repair must close the segments with markers
+                         */
     struct mail mail;
     struct log_aborts_job *job; /* NULL: none */
 };

@@ -112,6 +112,11 @@ int64_t log_stable_end(const struct log *log)
     return MAX(stable, log_start_offset(log));
 }
 
+int64_t log_stable_holder(const struct log *log)
+{
+    return atomic_load_explicit(&log->txn.holder, memory_order_relaxed);
+}
+
 /* position: of the batch at offset, or 0. */
 static struct view_mark log_txn_mark(struct log *log, int64_t offset,
                                      uint64_t position)
@@ -139,8 +144,16 @@ void log_show_stable(struct log *log, bool has_moved)
     int64_t first = INT64_MAX;
 
     if (ledger != NULL && txn_ledger_is_used(ledger)) {
+        const struct open_txns *open = &ledger->open;
+
         txn_ledger_release(ledger, mark.offset);
         first = txn_ledger_first_unstable(ledger, &position);
+        atomic_store_explicit(&log->txn.holder,
+                              open->count > 0 &&
+                                      open->items[0].first_offset == first
+                                  ? open->items[0].producer_id
+                                  : -1,
+                              memory_order_relaxed);
     }
     if (!has_moved && MAX(MIN(first, mark.offset), log_start_offset(log)) ==
                           view_end_offset(&log->view.stable)) {

@@ -30,6 +30,10 @@ void log_open_txns(const struct log *log, int64_t client_id,
  * rises or the log is cut. A log_visible_end() that is read after it is not
  * lower, except after a truncation. */
 int64_t log_stable_end(const struct log *log);
+/* Any loop. While the last stable offset is below the visible end: the producer
+ * id of the transaction that holds it there; -1: that transaction has its
+ * marker already, above the visible end. */
+int64_t log_stable_holder(const struct log *log);
 
 /* log_read() and log_readable_bytes() up to the last stable offset. It adds the
  * range's aborted transactions to `aborted`, as log_find_aborted() does, and

@@ -2,9 +2,12 @@
  * partitions that this broker leads, or by their pending offsets. */
 #include "problems/problems.h"
 
+#include "base/escape.h"
 #include "base/shell_word.h"
 #include "base/units.h"
+#include "log/log_txn.h"
 #include "settings/settings.h"
+#include "wire/lane_id.h"
 
 /* The first partition that a transaction holds, and the number of all. */
 struct held {
@@ -14,6 +17,17 @@ struct held {
     int64_t high_watermark;
     int32_t count;
 };
+
+/* Other transactions of the partition may be as old, but wait behind this one.
+ */
+static bool problems_is_holder(struct replica *replica,
+                               const struct transaction *it)
+{
+    int64_t holder = log_stable_holder(replica_log(replica));
+
+    return holder < 0 ? txn_state_is_ending(it->head.state)
+                      : lane_id_client(holder) == it->head.writer.id;
+}
 
 static struct held problems_find_held(const struct problems_options *options,
                                       const struct transaction *it)
@@ -34,7 +48,7 @@ static struct held problems_find_held(const struct problems_options *options,
         }
         stats = replica_stats(replica);
         if (stats.last_stable_offset < stats.high_watermark &&
-            held.count++ == 0) {
+            problems_is_holder(replica, it) && held.count++ == 0) {
             held = (struct held){topic, p.index, stats.last_stable_offset,
                                  stats.high_watermark, 1};
         }
@@ -77,9 +91,9 @@ static void problems_add_held(struct problems *problems,
     if (problems->counts[problem.kind] < PROBLEMS_LISTED_MAX) {
         problem.text = arena_printf(
             arena,
-            "transaction \"%.*s\" began %s ago, and holds read_committed "
+            "transaction \"%s\" began %s ago, and holds read_committed "
             "consumers back at offset %lld of %s-%d%s",
-            STR_ARG(it->id), units_duration_about(arena, age_ms),
+            escape_text(arena, it->id).ptr, units_duration_about(arena, age_ms),
             (long long)held.stable, problem.topic.ptr, held.partition,
             held.count == 1
                 ? ""
@@ -116,11 +130,11 @@ static void problems_add_pending(struct problems *problems,
     if (problems->counts[problem.kind] < PROBLEMS_LISTED_MAX) {
         problem.text = arena_printf(
             arena,
-            "transaction \"%.*s\" began %s ago, and has pending offsets of "
-            "group \"%.*s\", whose consumers wait for it after a start or a "
+            "transaction \"%s\" began %s ago, and has pending offsets of "
+            "group \"%s\", whose consumers wait for it after a start or a "
             "rebalance",
-            STR_ARG(it->id), units_duration_about(arena, age_ms),
-            STR_ARG(offset->group_id));
+            escape_text(arena, it->id).ptr, units_duration_about(arena, age_ms),
+            escape_text(arena, offset->group_id).ptr);
         problem.remedy = problems_held_remedy(arena, it, age_ms);
     }
     problems_add(problems, &problem);

@@ -92,6 +92,30 @@ def test_an_operator_finds_and_aborts_a_transaction(start_broker):
     assert " control ABORT," in run("log", "dump", partition).stdout
 
 
+def test_only_the_transaction_that_holds_a_partition_is_named(start_broker):
+    broker = start_broker(**{"limits.slow_transaction": "1ms"})
+
+    def named():
+        told = run("cluster", "status", "--data", broker.dir()).stdout
+        return [line.split('"')[1] for line in told.splitlines()
+                if line.startswith("transaction ")]
+
+    with (Connection(broker.bootstrap) as raw,
+          txn.Producer(broker.bootstrap, "two\nlines", **LONG).init() as first,
+          txn.Producer(broker.bootstrap, "behind", **LONG).init() as second):
+        calls.create(raw, "t")
+        second.succeed(second.add_partitions, ("t", 0))
+        first.send("t", b"a")
+        second.send("t", b"b")
+        assert txn.until(named) == [r"two\nlines"]
+        assert r"two\nlines" in run("transaction", "list", "--data",
+                                    broker.dir()).stdout
+        first.commit().await_markers()
+        assert named() == ["behind"]
+        assert r"two\nlines" in run("transaction", "abort", "two\nlines",
+                                    "--data", broker.dir(), status=1).stderr
+
+
 def test_users_see_and_abort_only_their_own_transactions():
     with running() as secure, contextlib.ExitStack() as stack:
         secure.add_user("ann", "--read", "orders")
