@@ -1,4 +1,6 @@
 """On a full volume no transaction begins, and open ones still end."""
+import time
+
 import pytest
 
 import calls
@@ -9,13 +11,17 @@ from test_full import MadeUp, fill, soon
 volume = test_full.volume
 
 
-def test_transactions_end_on_a_full_volume(node):
+def start_on_a_volume(node):
     folder = node.folder / "volume"
     folder.mkdir()
     node.data = folder / "data"
     node.settings["node.data_dir"] = node.data
     node.start(FULL_BYTES=test_full.BYTES, FULL_FOLDER=folder)
-    volume = MadeUp(folder)
+    return MadeUp(folder)
+
+
+def test_transactions_end_on_a_full_volume(node):
+    volume = start_on_a_volume(node)
     with (node.connect() as raw,
           txn.Producer(node.bootstrap, "commits", timeout_ms=600000) as one,
           txn.Producer(node.bootstrap, "aborts", timeout_ms=600000) as two,
@@ -34,6 +40,38 @@ def test_transactions_end_on_a_full_volume(node):
         (volume.seen / "filler").unlink()
         late.init().send("t", b"late").commit()
         assert txn.read(raw, "t", until=2) == [b"shown", b"late"]
+    node.kill()
+
+
+@pytest.mark.slow
+@txn.protocols
+def test_without_any_space_transactions_wait_and_then_end(node, new):
+    volume = start_on_a_volume(node)
+    with (node.connect() as raw,
+          txn.Producer(node.bootstrap, "commits", new=new,
+                       timeout_ms=600000) as one,
+          txn.Producer(node.bootstrap, "expires", new=new,
+                       timeout_ms=5000) as two):
+        calls.create(raw, "t")
+        one.init().send("t", b"shown").send_offsets("g", {("t", 0): 7})
+        two.init().send("t", b"hidden")
+        (node.data / ".reserve").unlink()
+        fill(volume)
+        expired = time.monotonic() + 6
+        # The broker notices the full volume within a second.
+        time.sleep(2)
+        while time.monotonic() < expired:
+            fill(volume)
+            assert one.end_txn(True) in txn.RETRIABLE
+            time.sleep(0.1)
+        assert txn.read(raw, "t") == []
+
+        (volume.seen / "filler").unlink()
+        two.await_state("CompleteAbort")
+        assert two.settled(two.end_txn, True) != 0
+        one.commit().await_markers()
+        assert txn.read(raw, "t") == [b"shown"]
+        assert txn.stable_offset(raw, "g", "t") == (0, 7)
     node.kill()
 
 
