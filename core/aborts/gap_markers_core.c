@@ -45,15 +45,18 @@ enum gap_need {
 };
 
 /* A transaction needs no marker if its producer's next one has the same
- * outcome. */
+ * outcome. If it finds no room, that next marker becomes an abort. So those go
+ * first that may have none. */
 static enum gap_need gap_need_of_abort(const struct gap_txn *it)
 {
-    static const enum gap_need needs[] = {[GAP_SEQUEL_NONE] = GAP_NEED_URGENT,
-                                          [GAP_SEQUEL_COMMIT] = GAP_NEED_LIKELY,
-                                          [GAP_SEQUEL_OPEN] = GAP_NEED_POSSIBLE,
-                                          [GAP_SEQUEL_ABORT] = GAP_NEED_NONE};
-
-    return needs[it->sequel];
+    if (it->sequel == GAP_SEQUEL_ABORT) {
+        return GAP_NEED_NONE;
+    }
+    if (it->sequel == GAP_SEQUEL_NONE && it->next_offset == 0) {
+        return GAP_NEED_URGENT;
+    }
+    return it->sequel == GAP_SEQUEL_NONE || it->is_unended ? GAP_NEED_LIKELY
+                                                           : GAP_NEED_POSSIBLE;
 }
 
 /* The lost marker may also lie in further damage, which then has room for it.
@@ -84,10 +87,11 @@ static enum gap_need gap_need_of(const struct gap_txn *it,
     return it->is_commit ? gap_need_of_commit(it, aborted) : GAP_NEED_NONE;
 }
 
-void gap_markers_place(struct gap_txn *txns, uint32_t count, int64_t from,
+bool gap_markers_place(struct gap_txn *txns, uint32_t count, int64_t from,
                        int64_t to, const struct aborted_list *aborted)
 {
     struct gap_room room = {txns, count, from, to};
+    bool is_crowded = false;
 
     for (uint32_t i = 0; i < count; i++) {
         /* Not by its first offset: earlier damage may hide a marker. */
@@ -106,8 +110,10 @@ void gap_markers_place(struct gap_txn *txns, uint32_t count, int64_t from,
         for (uint32_t i = 0; i < count; i++) {
             if (gap_need_of(&txns[i], aborted) == need) {
                 txns[i].marker_offset = gap_take_offset(&room);
+                is_crowded |= aborted == NULL && txns[i].marker_offset < 0;
             }
         }
     }
     qsort(txns, count, sizeof(*txns), gap_compare);
+    return is_crowded;
 }

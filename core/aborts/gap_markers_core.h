@@ -4,7 +4,8 @@
  * Without its marker, a transaction would get the outcome of its producer's
  * next one. So each transaction that is open before the gap, and has ended in
  * it, gets a new marker there. If the outcome is lost too, it is an abort.
- * Pure. */
+ * If the gap has too few offsets, the repair turns the producers' next markers
+ * into aborts. Pure. */
 #ifndef ABORTS_GAP_MARKERS_CORE_H
 #define ABORTS_GAP_MARKERS_CORE_H
 
@@ -25,14 +26,17 @@ struct gap_txn {
     /* Of its producer's next batch; 0: none comes before further damage. */
     int64_t next_offset;
     bool is_next_marker;   /* that batch is the marker of `sequel` */
+    bool is_unended;       /* it is still open at the end of the log */
     int64_t marker_offset; /* out; -1: it gets no marker */
     bool is_commit;        /* out */
 };
 
 /* Places markers in [from, to), and sorts the transactions by their markers.
  * aborted: the aborts that overlap the offset before the gap, and perhaps those
- * of the next batches, after aborted_set_sort(); NULL: unknown. */
-void gap_markers_place(struct gap_txn *txns, uint32_t count, int64_t from,
+ * of the next batches, after aborted_set_sort(); NULL: unknown.
+ * Returns whether the gap is crowded: a transaction whose outcome is unknown
+ * got no marker. */
+bool gap_markers_place(struct gap_txn *txns, uint32_t count, int64_t from,
                        int64_t to, const struct aborted_list *aborted);
 
 #endif

@@ -18,6 +18,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "log/log_txn.h"
 #include "log/names.h"
 #include "mend/log_repair_run.h"
 #include "wire/marker.h"
@@ -50,6 +51,7 @@ struct log_repair_job {
     struct env_fence fence;
     struct env_timer timer;
     int64_t wait_until_ms;
+    int64_t closed_end; /* the offsets below it must be in closed segments */
     struct compact_level first; /* of the first piece with batches */
     bool has_first;
     bool is_from_start;   /* the pieces replace all that lies before them */
@@ -315,10 +317,12 @@ static void log_repair_done(struct work *work)
     } else if (job->phase == REPAIR_SWAPS) {
         log_repair_swapped(job);
     } else if (job->err || job->is_cancelled || job->repair == NULL) {
+        log->txn.needs_markers = job->run->txns.needs_markers;
         log_repair_enter(job, REPAIR_ENDS);
     } else if (!job->done) {
         env_timer_set(log->env, &job->timer, REPAIR_PAUSE_MS);
     } else if (job->phase == REPAIR_COMPLETES) {
+        job->repair->unknown_outcomes = job->run->txns.unknown_count;
         log_repair_note_producers(job);
         job->err = log_damage_store(log, &job->why);
         log_repair_enter(job, job->err ? REPAIR_ENDS : REPAIR_SWAPS);
@@ -341,7 +345,7 @@ static void log_repair_wait(struct log_repair_job *job)
         log_repair_enter(job, REPAIR_ENDS);
         return;
     }
-    if (job->repair->to > log_active(log)->base &&
+    if (job->closed_end > log_active(log)->base &&
         log->end_offset > log_active(log)->base) {
         job->err = log_roll(log, &job->why);
     }
@@ -351,7 +355,7 @@ static void log_repair_wait(struct log_repair_job *job)
     }
     if (job->err) {
         log_repair_enter(job, REPAIR_ENDS);
-    } else if (flush_store_from(&log->flush, job->repair->to) &&
+    } else if (flush_store_from(&log->flush, job->closed_end) &&
                !log_compact_is_busy(log)) {
         job->hooks.holds_segments = true;
         job->run = log_repair_run_open(log);
@@ -396,6 +400,7 @@ enum err log_repair_begin(struct log_repair *repair)
     repair->want_to = repair->to;
     repair->repaired_offsets = 0;
     repair->repaired_bytes = 0;
+    repair->unknown_outcomes = 0;
     job = repair->job = MEM_NEW(struct log_repair_job);
     job->hooks = (struct log_repair_hooks){.stop = log_repair_cancel,
                                            .cut = log_repair_cut,
@@ -403,6 +408,12 @@ enum err log_repair_begin(struct log_repair *repair)
     log->repair = &job->hooks;
     job->log = log;
     job->repair = repair;
+    /* A crowded gap needs the next markers of its transactions. */
+    job->closed_end =
+        repair->accepts_loss || log->txn.needs_markers
+            ? MAX(repair->to, MIN(log_markers_end(log), log->end_offset))
+            : repair->to;
+    log->txn.needs_markers = false;
     job->wait_until_ms = env_now_ms(log->env) + REPAIR_WAIT_MS;
     job->work = (struct work){.run = log_repair_work,
                               .done = log_repair_done,

@@ -32,7 +32,8 @@ struct log_repair {
     bool accepts_loss;
     /* In a later turn. Errors: ERR_CORRUPT (a bad CRC, or offsets or epochs
      * that are not this log's), ERR_DAMAGED (the copy lacks a part of the
-     * widened range), ERR_BUSY (the copy was compacted meanwhile: begin again),
+     * widened range), ERR_BUSY (the copy was compacted meanwhile, or a
+     * transaction whose outcome is lost has not ended: begin again),
      * ERR_CANCELLED (this log was cut or closed), ERR_FULL, ERR_LIMIT,
      * ERR_DISK. */
     void (*done)(struct log_repair *repair, enum err err);
@@ -41,6 +42,9 @@ struct log_repair {
     int64_t want_to;
     int64_t repaired_offsets; /* of [from, to), so far */
     uint64_t repaired_bytes;
+    /* Of an accepted loss: transactions whose outcome it has taken, and which
+     * count as aborted. */
+    uint32_t unknown_outcomes;
     struct why why;
     struct log_repair_job *job; /* private; NULL: the repair has ended */
 };

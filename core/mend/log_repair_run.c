@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "log/compact_batch_core.h"
 #include "log/log_rebuild.h"
+#include "log/log_txn.h"
 #include "log/names.h"
 #include "wire/marker.h"
 
@@ -27,6 +28,7 @@ struct repair_run *log_repair_run_open(struct log *log)
     run->producers.limit = REPAIR_PRODUCERS_MAX;
     run->txns.is_used =
         log_ledger(log) != NULL && txn_ledger_is_used(log_ledger(log));
+    log_open_txns(log, LOG_ALL_CLIENTS, &run->txns.unended);
     return run;
 }
 
@@ -151,18 +153,21 @@ static enum err repair_run_place(struct repair_run *run,
 }
 
 static enum err repair_run_write(struct repair_run *run,
-                                 const struct batch_header *h,
+                                 const struct batch_header *header,
                                  const void *batch, bool is_damaged,
                                  struct why *why)
 {
-    enum err err = repair_run_place(run, h, why);
+    struct batch_header h = *header;
+    uint8_t room[MARKER_BYTES];
+    const void *bytes = repair_txns_overrule(&run->txns, &h, batch, room);
+    enum err err = repair_run_place(run, &h, why);
 
-    run->low = batch_last_offset(h) + 1;
+    run->low = batch_last_offset(&h) + 1;
     err =
         err ? err
             : compact_writer_put(&run->writer, run->fresh[run->fresh_count - 1],
-                                 batch, (uint32_t)h->bytes, why);
-    return err ? err : repair_txns_note(run, h, is_damaged, why);
+                                 bytes, (uint32_t)h.bytes, why);
+    return err ? err : repair_txns_note(run, &h, is_damaged, why);
 }
 
 /* Writes batches without records for the offsets of [from, to) that the output
@@ -253,24 +258,22 @@ static enum err repair_run_write_markers(struct repair_run *run, int64_t from,
 
     for (uint32_t i = 0; !err && i < count; i++) {
         const struct gap_txn *it = &txns[i];
+        struct batch_header h = {.base_offset = it->marker_offset};
+        struct control_marker marker = {.type = it->is_commit ? CONTROL_COMMIT
+                                                              : CONTROL_ABORT};
         uint8_t batch[MARKER_BYTES];
-        struct batch_header h;
 
         if (it->marker_offset < 0) {
             continue;
         }
-        marker_write(batch, it->txn.producer_id, it->txn.producer_epoch,
-                     &(struct control_marker){
-                         .type = it->is_commit ? CONTROL_COMMIT : CONTROL_ABORT,
-                         .timestamp = MARKER_STAND_IN_TIME});
-        batch_set_base_offset(batch, it->marker_offset);
-        batch_set_leader_epoch(batch,
-                               log_epoch_of(run->log, it->marker_offset));
-        err = batch_header_parse(batch, sizeof(batch), &h);
-        err =
-            err ? err
-                : repair_run_write_empty(run, from, h.base_offset, false, why);
+        if (run->txns.is_crowded && i + 1 == count) {
+            marker.coordinator_epoch = MARKER_STAND_IN_CROWDED;
+        }
+        h.leader_epoch = log_epoch_of(run->log, h.base_offset);
+        repair_txns_stand_in(&it->txn, marker, &h, batch);
+        err = repair_run_write_empty(run, from, h.base_offset, false, why);
         err = err ? err : repair_run_write(run, &h, batch, false, why);
+        repair_txns_note_new(run, &h, batch);
     }
     mem_free(txns);
     return err;
@@ -490,8 +493,10 @@ static enum err repair_run_take(struct repair_run *run, struct why *why)
     }
     producer_state_note(&run->producers, &h,
                         MIN(h.max_timestamp, run->wall_ms));
-    return repair_run_add(run, &h, batch,
-                          (struct repair_range){piece->from, piece->to}, why);
+    err = repair_run_add(run, &h, batch,
+                         (struct repair_range){piece->from, piece->to}, why);
+    repair_txns_note_new(run, &h, batch);
+    return err;
 }
 
 static enum err repair_run_begin_slice(struct repair_run *run, struct why *why)
@@ -620,13 +625,29 @@ static enum err repair_run_store_level(struct repair_run *run, struct why *why)
     return err;
 }
 
+/* Merges the rest of the touched segments, and further ones as long as a doomed
+ * transaction lacks its marker. */
+static enum err repair_run_advance_last(struct repair_run *run, bool *done,
+                                        struct why *why)
+{
+    enum err err = repair_run_advance(run, run->piece.to, INT64_MAX, done, why);
+
+    while (!err && *done && run->txns.doomed.count > 0 &&
+           run->list->segments[run->at]->base < run->end_offset) {
+        /* The state at this base does not know the gap's markers. */
+        run->txns.needs_replay = true;
+        err = repair_run_advance(run, run->list->segments[run->at]->base + 1,
+                                 INT64_MAX, done, why);
+    }
+    return err;
+}
+
 enum err log_repair_run_complete(struct repair_run *run, bool *done,
                                  struct why *why)
 {
     enum err err = repair_run_begin_slice(run, why);
 
-    err = err ? err
-              : repair_run_advance(run, run->piece.to, INT64_MAX, done, why);
+    err = err ? err : repair_run_advance_last(run, done, why);
     if (err || !*done) {
         return err;
     }

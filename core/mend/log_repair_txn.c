@@ -3,10 +3,10 @@
 
 #include "aborts/aborted_set_core.h"
 #include "base/mem.h"
+#include "base/must.h"
 #include "mend/log_repair_run.h"
 #include "log/log_txn.h"
 #include "log/segment_aborts.h"
-#include "wire/marker.h"
 
 static struct str repair_txns_key(const int64_t *producer_id)
 {
@@ -22,6 +22,8 @@ void repair_txns_fini(struct repair_txns *txns)
         mem_free(offset);
     }
     map_fini(&txns->markers);
+    open_txns_fini(&txns->doomed);
+    open_txns_fini(&txns->unended);
 }
 
 enum err repair_txns_begin(struct repair_run *run, struct why *why)
@@ -47,11 +49,20 @@ static void repair_txns_note_marker(struct repair_txns *txns,
     *offset = h->base_offset;
 }
 
+static void repair_txns_doubt(struct repair_run *run, int64_t offset)
+{
+    const struct open_txns *open = &run->writer.ledger.open;
+
+    run->txns.is_in_doubt = true;
+    run->txns.doubt_from =
+        MIN(open->count > 0 ? open->items[0].first_offset : offset,
+            run->fresh[0]->base);
+}
+
 /* Copies the old entries whose markers lie in the batch. */
 static enum err repair_txns_copy(struct repair_run *run, struct segment *fresh,
                                  const struct batch_header *h, struct why *why)
 {
-    const struct open_txns *open = &run->writer.ledger.open;
     int64_t end = batch_last_offset(h) + 1;
     struct aborted_list old = {0};
     enum err err = ERR_NONE;
@@ -69,10 +80,7 @@ static enum err repair_txns_copy(struct repair_run *run, struct segment *fresh,
     }
     aborted_list_fini(&old);
     if (err == ERR_DAMAGED) {
-        run->txns.is_in_doubt = true;
-        run->txns.doubt_from =
-            MIN(open->count > 0 ? open->items[0].first_offset : h->base_offset,
-                run->fresh[0]->base);
+        repair_txns_doubt(run, h->base_offset);
     }
     return err == ERR_DAMAGED ? ERR_NONE : err;
 }
@@ -81,11 +89,26 @@ enum err repair_txns_note(struct repair_run *run, const struct batch_header *h,
                           bool is_damaged, struct why *why)
 {
     struct segment *fresh = run->fresh[run->fresh_count - 1];
+    struct open_txns *doomed = &run->txns.doomed;
     bool is_marker = (h->attributes & BATCH_CONTROL) != 0;
     enum err err = ERR_NONE;
 
     run->writer.skips_aborts |= is_damaged;
+    /* No old index has the aborts of doomed transactions. And a replay past the
+     * damage finds transactions open that ended in it. */
+    if (run->writer.skips_aborts && !run->txns.is_in_doubt &&
+        (doomed->count > 0 || run->txns.needs_replay)) {
+        repair_txns_doubt(run, h->base_offset);
+        if (doomed->count > 0) {
+            run->txns.doubt_from =
+                MIN(run->txns.doubt_from, doomed->items[0].first_offset);
+        }
+    }
     if (is_marker) {
+        struct aborted_txn ended;
+
+        (void)open_txns_note_marker(doomed, h->producer_id, h->base_offset,
+                                    &ended);
         repair_txns_note_marker(&run->txns, h);
     }
     if (run->writer.skips_aborts && !run->txns.is_in_doubt &&
@@ -99,6 +122,52 @@ enum err repair_txns_note(struct repair_run *run, const struct batch_header *h,
 }
 
 /* ---- an accepted loss ---- */
+
+void repair_txns_stand_in(const struct open_txn *txn,
+                          struct control_marker marker, struct batch_header *h,
+                          uint8_t out[MARKER_BYTES])
+{
+    marker.timestamp = MARKER_STAND_IN_TIME;
+    marker_write(out, txn->producer_id, txn->producer_epoch, &marker);
+    batch_set_base_offset(out, h->base_offset);
+    batch_set_leader_epoch(out, h->leader_epoch);
+    must(batch_header_parse(out, MARKER_BYTES, h) == ERR_NONE);
+}
+
+void repair_txns_note_new(struct repair_run *run, const struct batch_header *h,
+                          const void *batch)
+{
+    const struct open_txns *open = &run->writer.ledger.open;
+    struct open_txns *doomed = &run->txns.doomed;
+    struct control_marker marker;
+
+    if (!batch_stands_for_loss(h) || !marker_parse(batch, h, &marker) ||
+        marker.coordinator_epoch != MARKER_STAND_IN_CROWDED) {
+        return;
+    }
+    for (uint32_t i = 0; i < open->count; i++) {
+        if (open_txns_find(doomed, open->items[i].producer_id) == NULL) {
+            open_txns_add(doomed, &open->items[i]);
+        }
+    }
+}
+
+const void *repair_txns_overrule(struct repair_txns *txns,
+                                 struct batch_header *h, const void *batch,
+                                 uint8_t room[MARKER_BYTES])
+{
+    struct control_marker marker;
+
+    if (open_txns_find(&txns->doomed, h->producer_id) == NULL ||
+        !marker_parse(batch, h, &marker) || marker.type != CONTROL_COMMIT) {
+        return batch;
+    }
+    repair_txns_stand_in(
+        &(struct open_txn){.producer_id = h->producer_id,
+                           .producer_epoch = h->producer_epoch},
+        (struct control_marker){.type = CONTROL_ABORT}, h, room);
+    return room;
+}
 
 static void repair_txns_note_next(struct repair_run *run, int64_t from,
                                   const struct batch_header *h,
@@ -156,6 +225,15 @@ static enum err repair_txns_find_markers(struct repair_run *run, uint32_t at,
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
+/* Whether the transaction is still open in this later set. */
+static bool repair_txns_has(const struct open_txns *later,
+                            const struct open_txn *txn)
+{
+    const struct open_txn *open = open_txns_find(later, txn->producer_id);
+
+    return open != NULL && open->first_offset <= txn->first_offset;
+}
+
 /* Looks at the rest of the gap's last segment, and at the state behind it. */
 static enum err repair_txns_find_sequels(struct repair_run *run, int64_t to,
                                          struct gap_txn *txns, uint32_t count,
@@ -168,11 +246,9 @@ static enum err repair_txns_find_sequels(struct repair_run *run, int64_t to,
     err = err ? err
               : log_find_open_txns(run->log, run->list, at + 1, &later, why);
     for (uint32_t i = 0; i < count; i++) {
-        const struct open_txn *open =
-            open_txns_find(&later, txns[i].txn.producer_id);
-
-        if (txns[i].sequel == GAP_SEQUEL_NONE && open != NULL &&
-            open->first_offset <= txns[i].txn.first_offset) {
+        txns[i].is_unended = repair_txns_has(&run->txns.unended, &txns[i].txn);
+        if (txns[i].sequel == GAP_SEQUEL_NONE &&
+            repair_txns_has(&later, &txns[i].txn)) {
             txns[i].sequel = GAP_SEQUEL_OPEN;
         }
     }
@@ -211,7 +287,9 @@ enum err repair_txns_plan_gap(struct repair_run *run, int64_t from, int64_t to,
         }
     }
     aborted_set_sort(&aborted);
-    gap_markers_place(*out, *count, from, to, err ? NULL : &aborted);
+    run->txns.is_crowded =
+        gap_markers_place(*out, *count, from, to, err ? NULL : &aborted);
+    run->txns.unknown_count += err ? *count : 0;
     aborted_list_fini(&aborted);
     return !err || err == ERR_DAMAGED
                ? ERR_NONE
@@ -266,12 +344,20 @@ enum err repair_txns_end(struct repair_run *run, struct why *why)
     struct open_txns stored = {0};
     enum err err;
 
+    /* Damage that stays may hold the marker, and keeps the index in doubt. */
+    if (run->txns.doomed.count > 0 && !run->writer.skips_aborts) {
+        run->txns.needs_markers = true;
+        return why_set(why, ERR_BUSY,
+                       "a transaction whose outcome is lost with these offsets "
+                       "is still open: try again when it has ended (see "
+                       "`tidemark transaction list`)");
+    }
     if (run->writer.skips_aborts || !txn_ledger_is_used(&run->writer.ledger) ||
         !repair_txns_may_be_wrong(run)) {
         return ERR_NONE;
     }
     err = log_find_open_txns(run->log, run->list, run->at, &stored, why);
-    run->txns.needs_replay = !err && repair_txns_contradict(run, &stored);
+    run->txns.needs_replay |= !err && repair_txns_contradict(run, &stored);
     open_txns_fini(&stored);
     return err;
 }

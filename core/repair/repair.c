@@ -173,6 +173,12 @@ static void repair_log_job(const struct repair_partition *part)
               (long long)job->step.to - 1, name,
               (unsigned long long)job->repaired_bytes, job->step.source);
     }
+    if (job->unknown_outcomes > 0) {
+        trace(TRACE_WARN,
+              "transactions that were open at offset %lld of %s count as "
+              "aborted there, because their outcome is lost too: %u",
+              (long long)job->step.from, name, job->unknown_outcomes);
+    }
     arena_reset(&arena);
 }
 
@@ -264,11 +270,15 @@ static void repair_answer(struct repair_partition *part,
                            acceptance->consent.to, &left)) {
         struct repair_finding finding =
             repair_finding(part, place->topic, &left);
+        const struct repair_job *job = &part->job;
+        bool job_knows = job->step.kind == REPAIR_SKIP &&
+                         job->err == ERR_BUSY && job->log.why.text[0] != '\0';
         struct arena arena = {0};
 
         acceptance->err =
             why_set(&acceptance->why, ERR_BUSY, "the loss was not accepted: %s",
-                    repair_text_state(&finding, &arena).ptr);
+                    job_knows ? job->log.why.text
+                              : repair_text_state(&finding, &arena).ptr);
         arena_reset(&arena);
     }
     part->acceptance = NULL;

@@ -25,6 +25,9 @@ static inline bool batch_is_transactional_data(const struct batch_header *h)
 
 /* The time of a marker that replaces a lost one. */
 enum { MARKER_STAND_IN_TIME = -1 };
+/* Its coordinator epoch if it ends a gap that had no room for all markers: the
+ * transactions that are open behind it count as aborted too. Otherwise 0. */
+enum { MARKER_STAND_IN_CROWDED = 1 };
 
 /* Whether an accepted loss may have left the batch. */
 static inline bool batch_stands_for_loss(const struct batch_header *h)

@@ -2,6 +2,7 @@
  * Aborted values are capitals. */
 #include "aborts/txn_index.h"
 #include "unit/log/txn_logs.h"
+#include <stdlib.h>
 
 #define HISTORY                                                                \
     "1aa 2bX 1+ | 2cY 1dd 2! 2ee 1+ 1fZ 2+ 2gg | 2+ 1hW 3ii 3+ 1! 3jV 3! 3kk " \
@@ -209,6 +210,153 @@ static void a_lost_outcome_is_an_abort(void **state)
     }
 }
 
+/* As a new leader does with those that the coordinator does not know. */
+static void abort_open_transactions(struct one_log *one)
+{
+    struct open_txns open = {0};
+
+    log_open_txns(one->log, LOG_ALL_CLIENTS, &open);
+    for (uint32_t i = 0; i < open.count; i++) {
+        txn_write(one, arena_printf(&one->arena, "%d!",
+                                    (int)open.items[i].producer_id)
+                           .ptr);
+    }
+    open_txns_fini(&open);
+}
+
+/* The leader accepts the loss of one or two batches whose index is lost too,
+ * and a follower with the same damage copies that. Returns what both read. */
+static const char *lose_outcomes(struct one_log *one, const char *history,
+                                 const int64_t lost[2], enum loss loss)
+{
+    struct one_log follower;
+    struct one_log *both[] = {one, &follower};
+    const char *read;
+
+    for (size_t i = 0; i < ARRAY_COUNT(both); i++) {
+        copy_open(both[i], 1, 1 << 20);
+        txn_write(both[i], history);
+        if (lost[1] > lost[0]) {
+            (void)rot(both[i], lost[1]);
+        }
+        injure(both[i], lost[0], loss);
+        abort_open_transactions(both[i]);
+    }
+    while (log_is_damaged(one->log)) {
+        accept_loss(one);
+    }
+    read = txn_read(one);
+    for (int round = 0; log_is_damaged(follower.log); round++) {
+        struct copy_repair it = copy_repair_of(&follower, 0);
+        enum err err = copy_run(&it, one);
+
+        assert_true(round < 4 && (err == ERR_NONE || err == ERR_BUSY));
+        one_settle(&follower);
+    }
+    txn_assert_reads(&follower, read);
+    copy_end(&follower);
+    txn_assert_reads(one, read);
+    return read;
+}
+
+/* One offset is lost, and several transactions may have ended there. */
+static void a_crowded_gap_turns_later_commits_into_aborts(void **state)
+{
+    static const struct {
+        const char *history;
+        int64_t lost[2];
+        const char *rest;
+    } cases[] = {
+        {"1aa 2bX 2! 1+ 2cc 2+ 2dd 2+ | 0zz", {2}, "dz"},
+        {"1aa 2bb 3cX 3! 1+ 2+ 3dd 3+ 3ee 3+ | 0zz", {3}, "ez"},
+        {"1aa 2bb 3cX 3! 0yy | 1+ | 2+ 3+ | 2ee 2+ | 0zz", {3}, "yez"},
+        {"1aa 2bb 3cX 3! 0yy | 1+ 2+ 3+ 2ee 2+ 0zz", {3}, "yez"},
+    };
+
+    for (size_t i = 0; i < 2 * ARRAY_COUNT(cases); i++) {
+        struct one_log one;
+
+        assert_string_equal(lose_outcomes(&one, cases[i / 2].history,
+                                          cases[i / 2].lost,
+                                          LOSES_INDEXES + i % 2),
+                            cases[i / 2].rest);
+        copy_end(&one);
+    }
+}
+
+static void a_crowded_gap_waits_for_an_open_transaction(void **state)
+{
+    struct one_log one;
+    struct copy_repair it;
+
+    copy_open(&one, 1, 1 << 20);
+    txn_write(&one, "1aX 2bb 1! 0yy | 0zz");
+    injure(&one, 2, LOSES_INDEXES);
+    it = copy_repair_of(&one, 0);
+    it.repair.accepts_loss = true;
+    assert_int_equal(copy_run(&it, &one), ERR_BUSY);
+    txn_write(&one, "2+");
+    it = copy_repair_of(&one, 0);
+    it.repair.accepts_loss = true;
+    assert_int_equal(copy_run(&it, &one), ERR_NONE);
+    assert_int_equal(it.repair.unknown_outcomes, 2);
+    one_settle(&one);
+    txn_assert_reads(&one, "yz");
+    copy_end(&one);
+}
+
+enum { RANDOM_CASES = 150, RANDOM_OFFSETS = 16, RANDOM_PRODUCERS = 3 };
+
+/* Aborted records have the value X. All transactions end. */
+static void make_history(char *out, unsigned *seed)
+{
+    char ends[RANDOM_PRODUCERS + 1] = {0};
+
+    for (int i = 0; i < RANDOM_OFFSETS + RANDOM_PRODUCERS; i++) {
+        bool is_last = i >= RANDOM_OFFSETS;
+        int p = 1 + (is_last ? i : rand_r(seed)) % RANDOM_PRODUCERS;
+
+        if (ends[p] != 0 && (is_last || rand_r(seed) % 2 == 0)) {
+            out += sprintf(out, "%d%c ", p, ends[p]);
+            ends[p] = 0;
+        } else if (!is_last) {
+            if (ends[p] == 0) {
+                ends[p] = "+!"[rand_r(seed) % 2];
+            }
+            out += sprintf(out, "%dk%c %s", p, ends[p] == '+' ? 'a' : 'X',
+                           rand_r(seed) % 6 == 0 ? "| " : "");
+        }
+    }
+    sprintf(out, "0yy | 0zz");
+}
+
+static void no_accepted_loss_shows_an_aborted_record(void **state)
+{
+    /* In these, the second gap needs what the first one has left. */
+    static const unsigned rare[] = {383, 3150, 3574, 9980};
+
+    for (unsigned n = 0; n < RANDOM_CASES + ARRAY_COUNT(rare); n++) {
+        unsigned i = n < RANDOM_CASES ? n : rare[n - RANDOM_CASES];
+        unsigned seed = i;
+        char history[256];
+        int64_t lost[2];
+        struct one_log one;
+        const char *read;
+
+        make_history(history, &seed);
+        lost[0] = rand_r(&seed) % RANDOM_OFFSETS;
+        lost[1] = rand_r(&seed) % RANDOM_OFFSETS;
+        fprintf(stderr, "CASE %s %d %d %d\n", history, (int)lost[0],
+                (int)lost[1], i % 2);
+        read = lose_outcomes(&one, history, lost, LOSES_INDEXES + i % 2);
+        assert_int_equal(log_stable_end(one.log), log_end_offset(one.log));
+        if (strpbrk(read, "X?") != NULL || strchr(read, 'z') == NULL) {
+            fail_msg("case %u, %s: a reader got %s", i, history, read);
+        }
+        copy_end(&one);
+    }
+}
+
 /* Each closed segment goes with all its files, and is repaired or given up. */
 static void a_lost_segment_shows_no_aborted_record(void **state)
 {
@@ -254,6 +402,9 @@ int main(void)
         cmocka_unit_test(an_accepted_loss_keeps_the_outcomes),
         cmocka_unit_test(two_accepted_losses_keep_the_outcomes),
         cmocka_unit_test(a_lost_outcome_is_an_abort),
+        cmocka_unit_test(a_crowded_gap_turns_later_commits_into_aborts),
+        cmocka_unit_test(a_crowded_gap_waits_for_an_open_transaction),
+        cmocka_unit_test(no_accepted_loss_shows_an_aborted_record),
         cmocka_unit_test(a_lost_segment_shows_no_aborted_record),
     };
 
