@@ -75,9 +75,9 @@ static void txn_link_applied(struct controller_watch *watch,
 static void txn_link_request(void *arg, struct mesh_request *request)
 {
     if (request->kind == TXN_LINK_JOIN) {
-        join_call_serve(arg, request);
+        txn_link_serve_join(arg, request);
     } else if (request->kind == TXN_LINK_ENDED) {
-        ended_call_serve(arg, request);
+        txn_link_serve_ended(arg, request);
     } else {
         mesh_refuse(request, ERR_UNSUPPORTED_VERSION);
     }
@@ -92,11 +92,11 @@ struct txn_link *txn_link_open(struct controller *controller,
     link->controller = controller;
     link->env = loop_env(controller_loop(controller));
     link->joiner = replica_manager_joiner(manager);
-    link->joiner->join = join_call_take;
+    link->joiner->join = txn_link_take_join;
     link->joiner->arg = link;
     link->make_room = make_room;
     link->make_room_arg = arg;
-    link->send.run = join_call_send_gathered;
+    link->send.run = txn_link_send_joins;
     list_init(&link->gathered);
     list_init(&link->sent);
     watch_init(&link->applied, 0);
@@ -117,7 +117,7 @@ void txn_link_stop(struct txn_link *link)
     link->joiner->join = NULL;
     mesh_handle(controller_mesh(link->controller), MESH_TXN, NULL);
     controller_unwatch(&link->watch);
-    join_call_stop(link);
+    txn_link_stop_joins(link);
     watch_wake_all(&link->applied);
 }
 

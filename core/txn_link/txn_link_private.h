@@ -48,16 +48,16 @@ const struct topic_partition *
 txn_link_find_partition(const struct txn_link *link,
                         const struct txn_partition *partition);
 
-/* join_call.c */
+/* txn_link_join.c */
 /* For struct gate_joiner; arg: the link. */
-void join_call_take(void *arg, struct gate_join *join);
+void txn_link_take_join(void *arg, struct gate_join *join);
 /* For link->send. */
-void join_call_send_gathered(struct env_task *task);
+void txn_link_send_joins(struct env_task *task);
 /* Fails the batches that wait for a Join. */
-void join_call_stop(struct txn_link *link);
-void join_call_serve(struct txn_link *link, struct mesh_request *request);
+void txn_link_stop_joins(struct txn_link *link);
+void txn_link_serve_join(struct txn_link *link, struct mesh_request *request);
 
-/* ended_call.c */
-void ended_call_serve(struct txn_link *link, struct mesh_request *request);
+/* txn_link_ended.c */
+void txn_link_serve_ended(struct txn_link *link, struct mesh_request *request);
 
 #endif

@@ -1,5 +1,5 @@
 /* txn_coordinator.h - the shell of the coordinator, as in txn.c, and the calls
- * of Ended, as in ended_call.c. */
+ * of Ended, as in txn_link_ended.c. */
 #ifndef SIM_TXN_COORDINATOR_H
 #define SIM_TXN_COORDINATOR_H
 

@@ -1,5 +1,5 @@
 /* txn_gates.h - the shell of a leader's gates, as in gate.c, gate_markers.c,
- * replica_manager_gates.c and join_call.c. */
+ * replica_manager_gates.c and txn_link_join.c. */
 #ifndef SIM_TXN_GATES_H
 #define SIM_TXN_GATES_H
 

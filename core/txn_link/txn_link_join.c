@@ -1,7 +1,7 @@
-/* join_call.c - both ends of Join.
+/* txn_link_join.c - both ends of Join.
  *
- * join_call_take() -> the end of the turn -> the coordinator, here or over the
- * mesh -> txn_link_reply() -> the wait for the index -> gate_join_end().
+ * txn_link_take_join() -> the end of the turn -> the coordinator, here or over
+ * the mesh -> txn_link_reply() -> the wait for the index -> gate_join_end().
  *
  * The batches of one Produce request share a call, which names all partitions
  * of the request. The parts of one transaction share it within a turn. No other
@@ -241,7 +241,7 @@ static void join_sender_send(struct join_sender *sender)
     }
 }
 
-void join_call_send_gathered(struct env_task *task)
+void txn_link_send_joins(struct env_task *task)
 {
     struct txn_link *link = container_of(task, struct txn_link, send);
     struct list *node;
@@ -252,7 +252,7 @@ void join_call_send_gathered(struct env_task *task)
     }
 }
 
-void join_call_take(void *arg, struct gate_join *join)
+void txn_link_take_join(void *arg, struct gate_join *join)
 {
     struct txn_link *link = arg;
     const struct join_key key = {join->request, join->producer_id, join->epoch,
@@ -273,7 +273,7 @@ void join_call_take(void *arg, struct gate_join *join)
     list_push(&sender->joins, &join->node);
 }
 
-void join_call_stop(struct txn_link *link)
+void txn_link_stop_joins(struct txn_link *link)
 {
     list_each_safe(node, &link->gathered)
     {
@@ -317,7 +317,7 @@ void txn_link_reply(struct txn_link_join *join, enum err err)
     }
 }
 
-void join_call_serve(struct txn_link *link, struct mesh_request *request)
+void txn_link_serve_join(struct txn_link *link, struct mesh_request *request)
 {
     struct arena *arena = &request->arena;
     struct txn_partition *partitions;

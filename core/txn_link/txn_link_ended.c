@@ -1,4 +1,4 @@
-/* ended_call.c - both ends of Ended.
+/* txn_link_ended.c - both ends of Ended.
  *
  * txn_link_ended() sorts the partitions by leader, and starts a leg for each.
  * The leader applies the metadata up to the call's index, so that its gates
@@ -132,7 +132,7 @@ static void ended_served_reply(struct ended_served *served)
     mesh_reply(request);
 }
 
-void ended_call_serve(struct txn_link *link, struct mesh_request *request)
+void txn_link_serve_ended(struct txn_link *link, struct mesh_request *request)
 {
     struct ended_call body;
     struct reader reader;
