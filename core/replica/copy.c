@@ -100,9 +100,14 @@ static void copy_note_load(struct copy *copy)
 
     core->has_backlog = load->has_backlog;
     for (int32_t i = 0; i < core->followers_count; i++) {
-        core->followers[i].is_overloaded =
+        struct replica_follower *follower = &core->followers[i];
+
+        follower->is_overloaded =
             load->grace_ms > 0 &&
-            feeders_see_progress(copy->copies, core->followers[i].node);
+            feeders_see_progress(copy->copies, follower->node);
+        follower->is_silent = follower->is_in_sync &&
+                              follower->goal.offset > 0 &&
+                              feeders_note_wait(copy->copies, follower->node);
     }
 }
 

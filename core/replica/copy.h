@@ -47,6 +47,7 @@ struct copies {
     struct map by_partition;
     struct list fetchers;
     struct list feeders;
+    struct list silences;     /* of followers; see feeders_note_wait() */
     struct list watched;      /* copy.watched: leaders that need the tick */
     struct list asking;       /* copy.asking: leaders that want another ISR */
     struct list cutting;      /* copy.due: followers that must cut or import */
@@ -137,6 +138,9 @@ void feeder_take_message(struct copies *copies, int32_t from, struct str body);
 /* Whether the follower has lately synced records of any partition that this
  * loop leads. */
 bool feeders_see_progress(const struct copies *copies, int32_t follower);
+/* In a tick: a partition waits for the follower. Gives whether the partitions
+ * of this loop have waited for it for the lag, without a message from it. */
+bool feeders_note_wait(struct copies *copies, int32_t follower);
 void feeders_send(struct copies *copies);
 void feeders_close(struct copies *copies);
 

@@ -14,6 +14,37 @@ enum {
     FEEDER_EXPIRY_MS = 60000, /* without a poll, the fetcher counts as gone */
 };
 
+/* It outlives the follower's feeders, which end with their links. */
+struct silence {
+    struct list node;
+    int32_t follower;
+    int64_t since_ms; /* by copies->ticked_ms */
+    int64_t until_ms; /* by the clock: it ends unless a partition waits */
+};
+
+static struct silence *silence_find(const struct copies *copies,
+                                    int32_t follower)
+{
+    list_each(node, &copies->silences)
+    {
+        struct silence *silence = container_of(node, struct silence, node);
+
+        if (silence->follower == follower) {
+            return silence;
+        }
+    }
+    return NULL;
+}
+
+static void silence_end(const struct copies *copies, int32_t follower)
+{
+    struct silence *silence = silence_find(copies, follower);
+
+    if (silence != NULL) {
+        silence->until_ms = 0;
+    }
+}
+
 static void feeder_close(struct feeder *feeder)
 {
     if (feeder->poll != NULL) {
@@ -89,6 +120,7 @@ void feeder_take_message(struct copies *copies, int32_t from, struct str body)
     struct copy_request request;
     struct arena arena = {0};
 
+    silence_end(copies, from);
     if (feeder_decode(body, &arena, &request) == ERR_NONE) {
         feeder_take_reports(feeder_find(copies, from, request.channel),
                             &request);
@@ -106,6 +138,7 @@ void feeder_take_call(struct copies *copies, struct mesh_request *request)
         mesh_refuse(request, ERR_INVALID_REQUEST);
         return;
     }
+    silence_end(copies, request->from);
     feeder = feeder_find(copies, request->from, body.channel);
     if (request->kind == COPY_HELLO) {
         if (feeder != NULL) {
@@ -168,6 +201,39 @@ bool feeders_see_progress(const struct copies *copies, int32_t follower)
     return false;
 }
 
+static bool feeders_have_poll(const struct copies *copies, int32_t follower)
+{
+    list_each(node, &copies->feeders)
+    {
+        const struct feeder *feeder = container_of(node, struct feeder, node);
+
+        if (feeder->follower == follower && feeder->poll != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A follower whose poll waits here has a reason to send nothing. */
+bool feeders_note_wait(struct copies *copies, int32_t follower)
+{
+    int64_t lag_ms = copies->replication->options.replica_lag_ms;
+    int64_t now_ms = env_now_ms(copies->env);
+    struct silence *silence = silence_find(copies, follower);
+
+    if (silence == NULL) {
+        silence = MEM_NEW(struct silence);
+        silence->follower = follower;
+        list_push(&copies->silences, &silence->node);
+    }
+    if (now_ms >= silence->until_ms) {
+        silence->since_ms = copies->ticked_ms;
+    }
+    silence->until_ms = now_ms + COPY_TICK_MS + lag_ms;
+    return copies->ticked_ms - silence->since_ms >= lag_ms &&
+           !feeders_have_poll(copies, follower);
+}
+
 void feeders_send(struct copies *copies)
 {
     list_each(node, &copies->feeders)
@@ -185,5 +251,10 @@ void feeders_close(struct copies *copies)
     list_each_safe(node, &copies->feeders)
     {
         feeder_close(container_of(node, struct feeder, node));
+    }
+    list_each_safe(node, &copies->silences)
+    {
+        list_remove(node);
+        mem_free(container_of(node, struct silence, node));
     }
 }

@@ -25,6 +25,18 @@ static bool isr_core_age(struct replica_goal *goal, int64_t elapsed_ms)
     return goal->offset > 0;
 }
 
+/* Clients write to a few partitions at a time. If each partition waited the lag
+ * for a silent follower, these waits would add up. */
+static bool isr_core_age_follower(const struct replica_core *core,
+                                  struct replica_follower *follower,
+                                  int64_t elapsed_ms)
+{
+    if (follower->is_silent && follower->goal.offset > 0) {
+        follower->goal.waited_ms = MAX(follower->goal.waited_ms, core->lag_ms);
+    }
+    return isr_core_age(&follower->goal, elapsed_ms);
+}
+
 /* Gives whether the leader waits for the follower's first session. */
 static bool isr_core_age_unmatched(const struct replica_core *core,
                                    struct replica_follower *follower,
@@ -59,7 +71,7 @@ bool isr_core_tick(struct replica_core *core, int64_t elapsed_ms)
         int64_t counted_ms = follower->is_overloaded
                                  ? elapsed_ms / ISR_OVERLOAD_LAGS
                                  : elapsed_ms;
-        bool is_behind = isr_core_age(&follower->goal, counted_ms);
+        bool is_behind = isr_core_age_follower(core, follower, counted_ms);
         bool is_awaited = isr_core_age_unmatched(core, follower, counted_ms);
 
         is_busy = is_busy || is_awaited || follower->is_proposed ||

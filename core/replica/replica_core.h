@@ -101,6 +101,9 @@ struct replica_follower {
     /* The caller sets it: the leader's broker is overloaded (load_core.h), and
      * this follower makes progress in some partition. */
     bool is_overloaded;
+    /* The caller sets it: partitions have waited for this follower for the lag,
+     * and it has sent nothing meanwhile. */
+    bool is_silent;
     bool has_session;
     bool awaits_repair;
     bool has_matched;     /* it had a session in this leader epoch */

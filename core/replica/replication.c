@@ -104,6 +104,7 @@ struct replication *replication_open(struct controller *controller,
         list_init(&copies->short_of_isr);
         list_init(&copies->fetchers);
         list_init(&copies->feeders);
+        list_init(&copies->silences);
         list_init(&copies->watched);
         list_init(&copies->asking);
         list_init(&copies->cutting);

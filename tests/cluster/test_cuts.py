@@ -1,7 +1,10 @@
 """Links between brokers are cut and delayed while real clients work."""
+import pytest
+
 import calls
 import network
 import records
+from placing import create_on
 from workload import TOPIC, Workload
 
 WRITERS = ["confluent-kafka", "confluent-plain", "kafka-python-3"]
@@ -66,3 +69,23 @@ def test_a_slow_disk_and_a_kill(new_cluster):
         load.wait_progress()
         cluster.start()
         load.check()
+
+
+@pytest.mark.slow
+def test_partitions_do_not_wait_one_after_another_for_a_cut_link(new_cluster):
+    """The second write has a time-out below the lag."""
+    cluster = new_cluster(network=network.cuttable, **{
+        "cluster.replica_lag": "12s", "limits.loops": 1}).start()
+    controller = cluster.controller()
+    leader, follower = cluster.others(controller)
+    for topic in ("first", "second", "idle"):
+        create_on(controller, topic, [leader.id, follower.id, controller.id])
+        cluster.produce(topic, [b"before"])
+    cluster.network.cut(leader, follower)
+    with leader.connect(timeout=120) as connection:
+        for topic, timeout_ms in (("first", 100000), ("second", 10000)):
+            answer = connection.call("Produce", 9, **calls.to_produce(
+                topic, records.batch([b"a"]), timeout_ms=timeout_ms))
+            part, = answer["Responses"][0]["PartitionResponses"]
+            assert part["ErrorCode"] == 0, topic
+    assert follower.id in cluster.partition("idle", 0, leader)["IsrNodes"]

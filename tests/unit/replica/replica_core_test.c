@@ -263,6 +263,16 @@ static void an_overloaded_follower_may_lag_25_times_as_long(void **state)
     assert_int_equal(proposal_after(25), 12);
 }
 
+static void a_follower_that_was_silent_for_the_lag_leaves_at_once(void **state)
+{
+    start_caught_up(3);
+    replica_core_follower(&core, 3)->is_silent = true;
+    assert_int_equal(proposal_after(10 * (int64_t)LAG_MS), 0);
+    grow(30, 30);
+    report(2, 30);
+    assert_int_equal(proposal_after(1), 12);
+}
+
 static void a_leader_reconciles_when_all_followers_have_cut(void **state)
 {
     start(1, 3);
@@ -315,6 +325,7 @@ int main(void)
         cmocka_unit_test(a_leader_with_a_bad_disk_resigns_if_others_do_better),
         cmocka_unit_test(a_leader_does_not_resign_for_its_own_queue),
         cmocka_unit_test(an_overloaded_follower_may_lag_25_times_as_long),
+        cmocka_unit_test(a_follower_that_was_silent_for_the_lag_leaves_at_once),
         cmocka_unit_test(a_leader_reconciles_when_all_followers_have_cut),
         cmocka_unit_test(a_leader_with_too_small_an_isr_does_not_reconcile),
         cmocka_unit_test(a_silent_follower_of_an_idle_log_leaves_on_demand),
