@@ -5,6 +5,7 @@
  * Source: KIP-98 (types), KIP-699 (many keys). */
 #include "api/ask_txn.h"
 #include "api/dispatch.h"
+#include "api/handover.h"
 #include "wire/find_coordinator.h"
 
 enum { COORDINATOR_GROUP = 0, COORDINATOR_TRANSACTION = 1 };
@@ -101,5 +102,10 @@ void handle_find_coordinator(struct api_request *r)
     }
     find_coordinator_response_encode(api_answer_begin(r, 128), r->version,
                                      &response);
-    api_answer_end(r);
+    if (r->version < 4 && body.key_type == COORDINATOR_TRANSACTION &&
+        response.error_code == 0) {
+        handover_answer_found(r, body.key);
+    } else {
+        api_answer_end(r);
+    }
 }

@@ -140,15 +140,90 @@ bool handover_take_rejoin(struct api_request *r)
            handover_take(&r->api->handover->moves, conn, REJOIN_MS);
 }
 
+static bool handover_may_hang(const struct api_request *r)
+{
+    return conn_mark(r->request->conn) == API_CLIENT_LIBRDKAFKA &&
+           controller_is_clustered(r->api->options.controller);
+}
+
+static bool handover_has_new_election(const struct conn *conn, void *arg)
+{
+    const struct handover *handover = arg;
+
+    return conn_stamp(conn) != handover->elections.count;
+}
+
+/* Without this connection, the producer looks for its transaction's coordinator
+ * until there is one. So one close is enough, however long the election is. */
 void handover_expect_offsets(struct api_request *r)
 {
+    struct handover *handover = r->api->handover;
     struct conn *conn = r->request->conn;
 
-    if (conn_mark(conn) == API_CLIENT_LIBRDKAFKA &&
-        controller_is_clustered(r->api->options.controller) &&
-        handover_take(&r->api->handover->elections, conn, CACHED_MS)) {
-        conn_close_later(conn, OFFSETS_MS);
+    if (handover_may_hang(r)) {
+        bool may_be_stale =
+            handover_take(&handover->elections, conn, CACHED_MS);
+
+        conn_close_later(conn, OFFSETS_MS,
+                         may_be_stale ? NULL : handover_has_new_election,
+                         handover);
     }
+}
+
+/* A FindCoordinator whose answer waits for a look at the transaction. */
+struct handover_lookup {
+    struct call call;
+    struct api_request *r;
+    struct str id;
+    bool is_unfinished;
+};
+
+/* On the control loop. A producer that hangs does not notice a timeout, which
+ * aborts its transaction with a higher epoch. */
+static void handover_lookup_run(struct call *call)
+{
+    struct handover_lookup *lookup =
+        container_of(call, struct handover_lookup, call);
+    const struct transaction *txn = transactions_find(
+        &controller_state(lookup->r->api->options.controller)->transactions,
+        lookup->id);
+
+    lookup->is_unfinished =
+        txn != NULL &&
+        (txn->head.state == TXN_ONGOING ||
+         (txn->head.state != TXN_EMPTY &&
+          !txn_producer_eq(txn->head.writer, txn->head.producer)));
+    call_return(call);
+}
+
+static void handover_lookup_done(struct call *call)
+{
+    struct handover_lookup *lookup =
+        container_of(call, struct handover_lookup, call);
+
+    if (lookup->is_unfinished) {
+        conn_close_later(lookup->r->request->conn, OFFSETS_MS, NULL, NULL);
+    }
+    api_answer_end(lookup->r);
+}
+
+/* The producer's new connection to the coordinator wakes it too, but that can
+ * come within a second of its last search for the group's coordinator. */
+void handover_answer_found(struct api_request *r, struct str transactional_id)
+{
+    struct handover_lookup *lookup;
+
+    if (!handover_may_hang(r) || !handover_take(&r->api->handover->elections,
+                                                r->request->conn, CACHED_MS)) {
+        api_answer_end(r);
+        return;
+    }
+    lookup = ARENA_NEW(r->arena, struct handover_lookup);
+    *lookup = (struct handover_lookup){
+        .call = {.run = handover_lookup_run, .done = handover_lookup_done},
+        .r = r,
+        .id = transactional_id};
+    call_start(&lookup->call, controller_loop(r->api->options.controller));
 }
 
 void handover_note_end(struct api_request *r)

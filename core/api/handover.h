@@ -9,7 +9,8 @@
  *
  * A producer of librdkafka caches the coordinator for TxnOffsetCommit. Once
  * Metadata has stopped listing that broker, the producer waits for it until any
- * of its connections opens or closes (librdkafka's issue 5511). */
+ * of its connections opens or closes (librdkafka's issue 5511). It does the
+ * same after FindCoordinator has failed three times. */
 #ifndef API_HANDOVER_H
 #define API_HANDOVER_H
 
@@ -24,9 +25,14 @@ void handover_close(struct handover *handover);
 /* Whether this Fetch must fail with NOT_LEADER_OR_FOLLOWER. True once for each
  * connection of kafkajs, within 30 s of a change of the coordinator. */
 bool handover_take_rejoin(struct api_request *r);
-/* After a successful AddOffsetsToTxn. If the producer may have cached a former
- * coordinator, closes its connection unless an EndTxn follows within 2 s. */
+/* After a successful AddOffsetsToTxn. Unless an EndTxn follows within 2 s,
+ * closes the connection if the producer may have cached a former coordinator,
+ * or as soon as an election begins. */
 void handover_expect_offsets(struct api_request *r);
+/* Replaces api_answer_end() for a FindCoordinator that has found the
+ * coordinator of this id. If an election has interrupted the id's transaction,
+ * closes the connection 2 s later. */
+void handover_answer_found(struct api_request *r, struct str transactional_id);
 /* For an EndTxn: the producer does not wait for a former coordinator. */
 void handover_note_end(struct api_request *r);
 /* For a Metadata request that names topics. If it may come from

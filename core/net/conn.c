@@ -239,16 +239,21 @@ static void conn_expire(struct env_timer *timer)
 {
     struct conn *conn = container_of(timer, struct conn, expiry);
 
-    if (list_is_empty(&conn->requests)) {
+    if (list_is_empty(&conn->requests) &&
+        (conn->is_due == NULL || conn->is_due(conn, conn->is_due_arg))) {
         conn_close(conn);
     } else {
-        conn_close_later(conn, EXPIRY_RETRY_MS);
+        env_timer_set(conn->net_loop->env, timer, EXPIRY_RETRY_MS);
     }
 }
 
-void conn_close_later(struct conn *conn, int64_t ms)
+void conn_close_later(struct conn *conn, int64_t ms,
+                      bool (*is_due)(const struct conn *conn, void *arg),
+                      void *arg)
 {
     if (!conn->closing) {
+        conn->is_due = is_due;
+        conn->is_due_arg = arg;
         conn->expiry.fire = conn_expire;
         env_timer_set(conn->net_loop->env, &conn->expiry, ms);
     }

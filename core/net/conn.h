@@ -103,8 +103,11 @@ void conn_run_alone(struct request *request);
 /* For so long, nothing more of the connection is read or started. Answers still
  * leave. */
 void conn_mute(struct conn *conn, int64_t ms);
-/* Closes the connection after ms, or later if a request is still under way. */
-void conn_close_later(struct conn *conn, int64_t ms);
+/* Closes the connection after ms, or later if a request is still under way.
+ * is_due may be NULL; otherwise it is asked again and again until it agrees. */
+void conn_close_later(struct conn *conn, int64_t ms,
+                      bool (*is_due)(const struct conn *conn, void *arg),
+                      void *arg);
 /* Cancels conn_close_later(), if it was called. */
 void conn_keep_open(struct conn *conn);
 /* True if all earlier requests of the connection are answered, or if it is

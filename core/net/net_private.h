@@ -117,6 +117,8 @@ struct conn {
     struct env_timer unmute;
     struct env_timer resume;
     struct env_timer expiry; /* see conn_close_later() */
+    bool (*is_due)(const struct conn *conn, void *arg);
+    void *is_due_arg;
     bool is_muted;
     bool is_paused; /* until resume: more of a large frame gathers */
     struct list newcomer_node;

@@ -1,7 +1,13 @@
 """The requests of transactions when their coordinator changes."""
+import contextlib
+import time
+from concurrent import futures
+
+import confluent_kafka
 import pytest
 
 import clients
+import network
 import txn
 from cluster import RETRIABLE, until
 from test_coordinator import ask
@@ -135,3 +141,71 @@ def test_librdkafka_sends_offsets_after_its_coordinator_has_gone(cluster,
                 driver.do("take", "p", seed, "g", source)
             driver.do("commit", "p")
     await_committed(cluster, topic, [b"a", b"b", b"c"])
+
+
+@pytest.mark.slow
+def test_librdkafka_sends_offsets_during_a_long_election(new_cluster):
+    """AddOffsetsToTxn needs no majority in an open transaction. So with all
+    links cut, the failure comes between it and TxnOffsetCommit."""
+    cluster = new_cluster(network=network.cuttable).start()
+    cluster.create("t", 3)
+    config = {"bootstrap.servers": cluster.bootstrap}
+    consumer = confluent_kafka.Consumer({"group.id": "g"})
+    member = consumer.consumer_group_metadata()
+    consumer.close()
+    producer = confluent_kafka.Producer({**config, "transactional.id": "id"})
+
+    def begin():
+        producer.begin_transaction()
+        for index in range(3):
+            producer.produce("t", b"a", partition=index)
+        assert producer.flush(60) == 0
+
+    def commit(offset):
+        producer.send_offsets_to_transaction(
+            [confluent_kafka.TopicPartition("t", 0, offset)], member)
+        producer.commit_transaction()
+
+    producer.init_transactions(60)
+    begin()
+    commit(1)
+    begin()
+    for node in cluster:
+        cluster.network.isolate(node)
+    done = futures.Future()
+    network.in_thread(lambda: done.set_result(commit(2)))
+    time.sleep(5)  # the client's three searches for a coordinator fail
+    cluster.network.heal()
+    done.result(90)
+    assert stable_offset(cluster) == (0, 2)
+
+
+def test_an_election_closes_only_connections_of_interrupted_librdkafka(cluster):
+    """After a kill, the real client hangs only if two of its events come within
+    a second. So the raw client checks the connections that would wake it."""
+    def connect(node, software, p):
+        connection = stack.enter_context(node.connect())
+        connection.call("ApiVersions", 3, ClientSoftwareName=software,
+                        ClientSoftwareVersion="1")
+        until("a coordinator is found", lambda: connection.call(
+            "FindCoordinator", 2, KeyType=txn.TRANSACTION,
+            Key=p.transactional_id)["NodeId"] not in (-1, controller.id))
+        return connection
+
+    cluster.create("t")
+    with contextlib.ExitStack() as stack:
+        idle, busy, aborted = (stack.enter_context(Producer(cluster))
+                               for _ in range(3))
+        for p in (idle, busy, aborted):
+            p.send_offsets("g", {("t", 0): 1})
+        idle.commit()
+        controller = cluster.controller()
+        controller.cli("transaction", "abort", aborted.transactional_id,
+                       "--yes", "--data", controller.data)
+        controller.kill()
+        node, = cluster.others(cluster.controller())
+        spared = [connect(node, "librdkafka", idle), connect(node, "raw", busy)]
+        closed = [connect(node, "librdkafka", p) for p in (busy, aborted)]
+        assert all(connection.ended(60) for connection in closed)
+        for connection in spared:
+            assert connection.call("ApiVersions", 0)["ErrorCode"] == 0
