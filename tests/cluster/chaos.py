@@ -2,6 +2,7 @@
 
 SEED chooses the cluster, the faults and the records; the timing of real
 processes does not repeat."""
+import collections
 import contextlib
 import copy
 import math
@@ -31,6 +32,8 @@ from cluster import until
 ROUND_S = 30  # of faults, before the cluster recovers and is checked
 CLUSTER_S = 600  # the longest life of a cluster
 PATIENCE_S = 180  # for a recovery, however slow the machine is
+CALM_S = 15  # after a recovery, brokers have freed each waiting producer
+BUSY_ROUNDS = 5  # in so many, each worker has committed and aborted
 GROWTH_KIB = 16 << 10  # of a broker's memory after its first whole round
 PRODUCED = [topic for topic in TOPICS.values() if topic not in TARGETS]
 
@@ -51,6 +54,9 @@ class Run:
         self.witness = Witness(cluster)
         self.faults = Faults(cluster, self.chance, self.witness)
         self.memory = []  # of broker 1, after each round that it ran through
+        self.rounds = 0
+        self.recovered_at = math.inf  # since the last fault
+        self.hangs = collections.Counter()  # of workers, by function
 
     def close(self):
         for worker in (*self.witness.fetchers, *self.producers):
@@ -73,7 +79,17 @@ class Run:
             if worker.error:
                 raise worker.error
         for worker in self.faults.workers:
-            worker.revive()
+            if function := worker.revive():
+                self.note_hang(worker, function)
+
+    def note_hang(self, worker, function):
+        """No broker can prevent the deadlock in a poll. A healthy cluster must
+        take a producer's offsets, or free it (core/api/handover.h)."""
+        self.hangs[function] += 1
+        self.say(f"the watchdog ended {worker.name} in {function}")
+        calm = time.monotonic() - self.recovered_at
+        assert function == "poll" or calm < CALM_S, (
+            f"{worker.name} still hung {calm:.0f} s after the recovery")
 
     def wait(self, what, ready, seconds=PATIENCE_S):
         def look():
@@ -206,15 +222,18 @@ class Run:
         self.faults.may_cut_all = may_cut_all
         for producer in self.producers:
             producer.is_paused = False
+        self.recovered_at = math.inf
         self.faults.run(seconds, self.watch)
         self.wait_recovered()
+        self.recovered_at = time.monotonic()
+        self.rounds += 1
         unread = self.check()
         memory = memory_kib(self.cluster[1])
         self.say(f"{self.faults.counts.total()} faults, {len(self.sent())} "
                  f"records ({unread} expired unread), "
                  f"{sum(len(p.outcomes) for p in self.pipelines)} "
-                 "transactions, broker 1 has "
-                 f"{memory / 1024:.1f} MiB")
+                 f"transactions, {self.hangs.total()} watchdog exits, "
+                 f"broker 1 has {memory / 1024:.1f} MiB")
         if self.cluster[1].process is not watched:
             self.memory.clear()
             return
@@ -253,6 +272,9 @@ class Run:
             if not topic.is_trimmed:
                 self.wait(f"the copies of {partition} are equal",
                           lambda p=partition: self.are_copies_equal(p))
+        for worker in self.faults.workers:
+            idle = chaos_sum.check_worker(worker.name, worker.pipeline.outcomes)
+            assert self.rounds < BUSY_ROUNDS or not idle, idle
         for producer in self.producers:
             producer.finish()
             producer.client.finish(PATIENCE_S)
@@ -263,6 +285,8 @@ class Run:
             self.say(f"the workers of {pipeline.group} reported " + ", ".join(
                 f"{count} x {name}" for name, count in
                 pipeline.counts.most_common()))
+        self.say(f"watchdog exits: {self.hangs['poll']} in a poll, "
+                 f"{self.hangs['send_offsets']} in sending offsets")
 
     def keep(self):
         """Saves the evidence beside the logs and data of the brokers."""

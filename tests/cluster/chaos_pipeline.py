@@ -4,8 +4,10 @@ A worker (writers/pipeline.py, writers/Pipeline.java) copies records of the
 source to its target, and commits their offsets in the same transaction. It
 appends the transaction's mark to each value, and aborts some transactions by
 itself. It prints "committed MARK KEY...", "aborted MARK" and "error NAME", and
-exits after a fatal error."""
+exits after a fatal error. The watchdog of a worker that hangs writes a
+traceback to its log, and ends it."""
 import collections
+import re
 import signal
 import subprocess
 import threading
@@ -18,6 +20,7 @@ from writer_process import HERE, java
 COMMANDS = {
     "confluent": (clients.BUILD / "new/bin/python", HERE / "pipeline.py"),
     "java": java("Pipeline.java")}
+WATCHDOG = re.compile(rb"^Timeout \(.*? in (poll|send_offsets)$", re.M | re.S)
 
 
 class PipelineWorker:
@@ -28,12 +31,14 @@ class PipelineWorker:
         self.name = f"{pipeline.target.name}-{client}"
         self.runs = self.ids = 0
         self.is_harmed = False
+        self.log = pipeline.cluster.folder / f"{self.name}.log"
         self.start()
 
     def start(self):
         pipeline, cluster = self.pipeline, self.pipeline.cluster
         self.runs += 1
-        with open(cluster.folder / f"{self.name}.log", "a") as log:
+        with open(self.log, "ab") as log:
+            self.log_start = log.tell()
             self.process = subprocess.Popen(
                 [*COMMANDS[self.client], cluster.bootstrap, pipeline.group,
                  f"{self.name}-{self.ids}", f"{self.name}.{self.runs}",
@@ -44,8 +49,15 @@ class PipelineWorker:
                          daemon=True).start()
 
     def revive(self):
-        if not self.is_harmed and self.process.poll() is not None:
-            self.start()
+        """Replaces a process that has ended. If its watchdog ended it, returns
+        the function in which it hung."""
+        if self.is_harmed or self.process.poll() is None:
+            return None
+        with open(self.log, "rb") as log:
+            log.seek(self.log_start)
+            found = WATCHDOG.search(log.read())
+        self.start()
+        return found and found[1].decode()
 
     def kill(self, takes_new_id=False):
         """With a new id, only the time-out ends its open transaction."""

@@ -59,6 +59,16 @@ def wrong_outcomes(topic, stored, outcomes):
     return problems
 
 
+def check_worker(name, outcomes):
+    """One worker can do the whole job, which would hide that the other one's
+    protocol does not work."""
+    told = {"aborted" if keys is None else "committed"
+            for mark, keys in outcomes.copy().items()
+            if mark.startswith(f"{name}.")}
+    return [f"{name} has never {verb}" for verb in ("committed", "aborted")
+            if verb not in told]
+
+
 def check_compacted(stored, compacted):
     """The compacted topic got each record too, with the last digit of its key.
     It must have the latest value of each key, and only committed values."""

@@ -5,7 +5,7 @@ import pytest
 
 import chaos_sum
 from chaos_check import DROPPED, REJECTED, Sent, Stored, check, check_kept
-from chaos_topics import ROUTED
+from chaos_topics import BOOKED, ROUTED
 
 LANE, OTHER, DLQ = ("t", 0), ("t", 1), ("t.dlq", 0)
 
@@ -103,6 +103,10 @@ def output(key, mark="w.2", offset=0):
 @pytest.mark.parametrize("copies, outcomes, problems", (
     ([output(1), output(4), output(5)], OUTCOMES, []),
     ([output(1), output(4)], {}, ["the sum is 5, not 10", "missing"]),
+    ([output(1), output(4)], OUTCOMES,
+     ["the sum is 5, not 10", "missing", "w.2 was committed"]),
+    ([output(1), output(4), output(5), output(11)._replace(partition=LANE)], {},
+     ["garbled or misplaced"]),
     ([output(1), output(1), output(4), output(5)], {},
      ["the sum is 11, not 10", "stored twice"]),
     ([output(4), output(1), output(5)], {}, ["out of order"]),
@@ -114,6 +118,26 @@ def test_the_verdict_on_a_pipeline(copies, outcomes, problems):
     lines = chaos_sum.check(ROUTED, INPUTS, copies, outcomes)
     assert len(lines) == len(problems), lines
     assert all(map(str.startswith, lines, problems)), lines
+
+
+@pytest.mark.parametrize("marks, problems", (
+    (["w.2"], []),
+    ([], ["missing", "w.2 was committed"]),  # offsets without their record
+    (["w.0", "w.2"], ["stored twice"]),  # a record without its offsets
+    (["w.1", "w.2"], ["stored twice", "w.1 was aborted"])))
+def test_the_verdict_without_plugins_needs_no_amount(marks, problems):
+    copies = [Stored(("booked", 0), offset, b"0", f"p 0 {mark}".encode())
+              for offset, mark in enumerate(marks)]
+    lines = chaos_sum.check(BOOKED, [sent(0, ("payments", 0), ("payments", 0))],
+                            copies, {"w.1": None, "w.2": [0]})
+    assert len(lines) == len(problems), lines
+    assert all(map(str.startswith, lines, problems)), lines
+
+
+def test_each_worker_must_commit_and_abort():
+    assert chaos_sum.check_worker("w", OUTCOMES) == []
+    assert chaos_sum.check_worker("v", OUTCOMES | {"v.1": None}) == [
+        "v has never committed"]
 
 
 def test_compaction_keeps_the_latest_committed_value_of_each_key():

@@ -6,13 +6,15 @@ import itertools
 import random
 import sys
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer
+from confluent_kafka import (OFFSET_BEGINNING, Consumer, KafkaException,
+                             Producer, TopicPartition)
 
 bootstrap, group, transactional_id, name, source, target, *compacted = (
     sys.argv[1:])
 COMMON = {"bootstrap.servers": bootstrap, "client.id": name,
           "reconnect.backoff.max.ms": 1000}
 DEADLOCK_S = 30
+OFFSETS_S = 60  # longer than a round of faults and the recovery after it
 
 
 def tell(*words):
@@ -34,10 +36,10 @@ def retry(call, *args):
 
 
 @contextlib.contextmanager
-def exit_if_stuck():
+def exit_if_stuck(seconds):
     """When connections fail, librdkafka 2.16 can deadlock in a consumer, or
     wait for ever for the coordinator of a transaction's offsets."""
-    faulthandler.dump_traceback_later(DEADLOCK_S, exit=True)
+    faulthandler.dump_traceback_later(seconds, exit=True)
     try:
         yield
     finally:
@@ -45,7 +47,7 @@ def exit_if_stuck():
 
 
 def poll():
-    with exit_if_stuck():
+    with exit_if_stuck(DEADLOCK_S):
         found = consumer.consume(random.choice((1, 2, 5, 20)), 0.05)
     return [record for record in found if not record.error()]
 
@@ -59,6 +61,14 @@ def rewind():
         consumer.seek(partition)
 
 
+def send_offsets(records):
+    ends = {record.partition(): record.offset() + 1 for record in records}
+    with exit_if_stuck(OFFSETS_S):
+        retry(producer.send_offsets_to_transaction,
+              [TopicPartition(source, *end) for end in ends.items()],
+              consumer.consumer_group_metadata())
+
+
 def transform(records, mark):
     """Returns whether it has committed."""
     for record in records:
@@ -67,10 +77,7 @@ def transform(records, mark):
         for topic in compacted:
             producer.produce(topic, value, record.key()[-1:],
                              record.partition())
-    with exit_if_stuck():
-        retry(producer.send_offsets_to_transaction,
-              consumer.position(consumer.assignment()),
-              consumer.consumer_group_metadata())
+    send_offsets(records)
     if random.random() < 0.15:
         producer.flush(random.choice((0, 5)))
         return False
