@@ -12,7 +12,8 @@ from cluster import until
 from placing import create_on
 from test_transactions import Producer
 from test_recover import recover
-from test_repair import MIB, overwrite, restart, segments, wait_whole
+from test_repair import (MIB, overwrite, problems, restart, segments,
+                         wait_whole)
 
 
 def read(cluster, topic):
@@ -139,6 +140,37 @@ def test_an_empty_copy_starts_inside_open_transactions(cluster):
     assert len({path.read_bytes() for node in cluster for path in (
         node.data / "log/t-0").glob("*.txnindex")}) == 1
     one.cli("cluster", "verify")
+
+
+@pytest.mark.slow
+def test_all_copies_hide_transactions_whose_outcome_is_lost(new_cluster):
+    """Two transactions are open, and only the abort of one is lost."""
+    cluster = new_cluster().start()
+    one = cluster[1]
+    create_on(one, "t", [1, 2, 3])
+    with (txn.Producer(one.bootstrap, "first") as first,
+          txn.Producer(one.bootstrap, "second") as second):
+        first.init().send("t", b"unknown")
+        second.init().send("t", b"aborted").abort().await_markers()
+        first.commit().await_markers()
+        second.send("t", b"unknown").commit().await_markers()
+        second.send("t", b"a", b"b").commit().await_markers()
+
+    def damage():
+        for node in cluster:
+            (path,) = segments(node, "t")
+            first = list(records.batches(path.read_bytes()))[:3]
+            overwrite(path, sum(b.size for b in first) - 1, 1)
+            path.with_suffix(".txnindex").unlink()
+    restart(cluster, damage)
+    until("the offset is lost", lambda: len(problems(one, "lost")) == 3)
+    one.cli("cluster", "accept-loss", "t", "--yes")
+    wait_whole(cluster, "t")
+    assert read(cluster, "t") == [b"a", b"b"]
+    for node in cluster:
+        assert markers(node, "t") == ["abort", "commit", "abort", "commit"]
+    one.cli("cluster", "verify")
+    assert "their outcome is lost too: 2" in cluster.told()
 
 
 @pytest.mark.slow
