@@ -274,7 +274,7 @@ static void a_crowded_gap_turns_later_commits_into_aborts(void **state)
     };
 
     for (size_t i = 0; i < 2 * ARRAY_COUNT(cases); i++) {
-        struct one_log one;
+        struct one_log one = {0};
 
         assert_string_equal(lose_outcomes(&one, cases[i / 2].history,
                                           cases[i / 2].lost,
@@ -340,14 +340,12 @@ static void no_accepted_loss_shows_an_aborted_record(void **state)
         unsigned seed = i;
         char history[256];
         int64_t lost[2];
-        struct one_log one;
+        struct one_log one = {0};
         const char *read;
 
         make_history(history, &seed);
         lost[0] = rand_r(&seed) % RANDOM_OFFSETS;
         lost[1] = rand_r(&seed) % RANDOM_OFFSETS;
-        fprintf(stderr, "CASE %s %d %d %d\n", history, (int)lost[0],
-                (int)lost[1], i % 2);
         read = lose_outcomes(&one, history, lost, LOSES_INDEXES + i % 2);
         assert_int_equal(log_stable_end(one.log), log_end_offset(one.log));
         if (strpbrk(read, "X?") != NULL || strchr(read, 'z') == NULL) {
