@@ -34,7 +34,9 @@ CLUSTER_S = 600  # the longest life of a cluster
 PATIENCE_S = 180  # for a recovery, however slow the machine is
 CALM_S = 15  # after a recovery, brokers have freed each waiting producer
 BUSY_ROUNDS = 5  # in so many, each worker has committed and aborted
-GROWTH_KIB = 16 << 10  # of a broker's memory after its first whole round
+# Of a broker's memory after its first whole round. Caches fill for some minutes,
+# and the heaps of its threads fragment: that alone adds about 14 MiB.
+GROWTH_KIB = 32 << 10
 PRODUCED = [topic for topic in TOPICS.values() if topic not in TARGETS]
 
 
@@ -83,12 +85,12 @@ class Run:
                 self.note_hang(worker, function)
 
     def note_hang(self, worker, function):
-        """No broker can prevent the deadlock in a poll. A healthy cluster must
-        take a producer's offsets, or free it (core/api/handover.h)."""
+        """No broker can prevent the deadlock of a consumer. A healthy cluster
+        must take a producer's offsets, or free it (core/api/handover.h)."""
         self.hangs[function] += 1
         self.say(f"the watchdog ended {worker.name} in {function}")
         calm = time.monotonic() - self.recovered_at
-        assert function == "poll" or calm < CALM_S, (
+        assert function != "send_offsets" or calm < CALM_S, (
             f"{worker.name} still hung {calm:.0f} s after the recovery")
 
     def wait(self, what, ready, seconds=PATIENCE_S):
@@ -199,8 +201,9 @@ class Run:
 
     def check_pipeline(self, pipeline):
         ends = {lane[1]: self.end_offset(lane) for lane in SOURCE.lanes()}
-        self.wait(f"{pipeline.group} commits the offsets {ends}",
-                  lambda: pipeline.offsets() == ends)
+        while (before := pipeline.offsets()) != ends:  # a backlog may be long
+            self.wait(f"{pipeline.group} goes on from {before} to {ends}",
+                      lambda old=before: pipeline.offsets() != old)
         outcomes = pipeline.outcomes.copy()
         self.wait_read(pipeline.topics)
         target, *compacted = pipeline.topics
@@ -285,8 +288,8 @@ class Run:
             self.say(f"the workers of {pipeline.group} reported " + ", ".join(
                 f"{count} x {name}" for name, count in
                 pipeline.counts.most_common()))
-        self.say(f"watchdog exits: {self.hangs['poll']} in a poll, "
-                 f"{self.hangs['send_offsets']} in sending offsets")
+        self.say(f"{self.hangs.total()} watchdog exits" + "".join(
+            f", {count} in {name}" for name, count in self.hangs.items()))
 
     def keep(self):
         """Saves the evidence beside the logs and data of the brokers."""

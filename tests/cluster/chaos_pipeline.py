@@ -20,7 +20,8 @@ from writer_process import HERE, java
 COMMANDS = {
     "confluent": (clients.BUILD / "new/bin/python", HERE / "pipeline.py"),
     "java": java("Pipeline.java")}
-WATCHDOG = re.compile(rb"^Timeout \(.*? in (poll|send_offsets)$", re.M | re.S)
+WATCHDOG = re.compile(rb"^Timeout \(.*? in (poll|rewind|send_offsets)$",
+                      re.M | re.S)
 
 
 class PipelineWorker:

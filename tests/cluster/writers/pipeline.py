@@ -47,11 +47,14 @@ def exit_if_stuck(seconds):
 
 
 def poll():
+    """The records, and the group's metadata for their offsets."""
     with exit_if_stuck(DEADLOCK_S):
         found = consumer.consume(random.choice((1, 2, 5, 20)), 0.05)
-    return [record for record in found if not record.error()]
+        return ([record for record in found if not record.error()],
+                consumer.consumer_group_metadata())
 
 
+@exit_if_stuck(OFFSETS_S)
 def rewind():
     for partition in consumer.committed(consumer.assignment(), DEADLOCK_S):
         if partition.error:
@@ -61,15 +64,14 @@ def rewind():
         consumer.seek(partition)
 
 
-def send_offsets(records):
+def send_offsets(records, member):
     ends = {record.partition(): record.offset() + 1 for record in records}
     with exit_if_stuck(OFFSETS_S):
         retry(producer.send_offsets_to_transaction,
-              [TopicPartition(source, *end) for end in ends.items()],
-              consumer.consumer_group_metadata())
+              [TopicPartition(source, *end) for end in ends.items()], member)
 
 
-def transform(records, mark):
+def transform(records, member, mark):
     """Returns whether it has committed."""
     for record in records:
         value = record.value() + b" " + mark.encode()
@@ -77,7 +79,7 @@ def transform(records, mark):
         for topic in compacted:
             producer.produce(topic, value, record.key()[-1:],
                              record.partition())
-    send_offsets(records)
+    send_offsets(records, member)
     if random.random() < 0.15:
         producer.flush(random.choice((0, 5)))
         return False
@@ -85,10 +87,10 @@ def transform(records, mark):
     return True
 
 
-def transact(records, mark):
+def transact(records, member, mark):
     producer.begin_transaction()
     try:
-        if transform(records, mark):
+        if transform(records, member, mark):
             tell("committed", mark, *(r.key().decode() for r in records))
             return
     except KafkaException as failure:
@@ -118,10 +120,10 @@ consumer = Consumer({**COMMON, "group.id": group, "enable.auto.commit": False,
                      "heartbeat.interval.ms": 1000})
 consumer.subscribe([source], on_assign=forget_polled, on_revoke=forget_polled)
 for number in itertools.count():
-    polled = poll()
+    polled, metadata = poll()
     if rebalances:
         rebalances.clear()
         if polled:
             rewind()
     elif polled:
-        transact(polled, f"{name}.{number}")
+        transact(polled, metadata, f"{name}.{number}")
