@@ -138,6 +138,7 @@ static void txn_live_follow(struct txn_core *core, struct txn_live *live)
     if (stored != NULL && txn_state_is_ending(head.state) &&
         live->ending_serial != head.serial) {
         live->ending_serial = head.serial;
+        live->next_connection = 0;
         live->pause_ms = TXN_PAUSE_MS_MIN;
         live->complain_ms = core->clock.now_ms + TXN_COMPLAIN_MS;
         txn_live_set_left(live, stored->partitions, stored->partitions_count);
@@ -192,6 +193,18 @@ static bool txn_live_admits(struct txn_live *live,
     return last == request->connection;
 }
 
+/* Whether the request aborts a transaction whose add was held in vain.
+ * librdkafka does not wait for the add's answer, and INVALID_TXN_STATE would
+ * end its producer. The add proves that the abort is not meant for the commit
+ * before it. */
+static bool txn_live_aborts_unopened(const struct txn_live *live,
+                                     const struct txn_request *request)
+{
+    return request->kind == TXN_END && !request->is_commit && !request->is_v2 &&
+           request->connection != 0 &&
+           request->connection == live->next_connection;
+}
+
 /* Proposes the step of a request, or answers the request. False: it must be
  * held. */
 static bool txn_live_store_for(struct txn_core *core, struct txn_live *live,
@@ -239,6 +252,10 @@ static bool txn_live_try(struct txn_core *core, struct txn_live *live,
     }
     switch (verdict.action) {
     case TXN_ANSWER:
+        if (verdict.err == ERR_INVALID_TXN_STATE &&
+            txn_live_aborts_unopened(live, request)) {
+            verdict.err = ERR_NONE;
+        }
         txn_live_answer(core, &live->head, request, verdict.err);
         return true;
     case TXN_STORE:
@@ -439,6 +456,10 @@ void txn_core_request(struct txn_core *core, struct txn_request *request,
     if ((request->kind == TXN_INIT || request->kind == TXN_ADD) &&
         request->connection != 0) {
         live->connection = request->connection;
+    }
+    if (request->kind == TXN_ADD && request->connection != 0 &&
+        txn_stored_head(core, live->id).state == TXN_PREPARE_COMMIT) {
+        live->next_connection = request->connection;
     }
     request->held_until_ms = clock.now_ms + TXN_HOLD_MS;
     txn_live_hold(live, request);

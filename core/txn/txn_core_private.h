@@ -31,6 +31,8 @@ struct txn_live {
     struct list held; /* requests, the oldest first */
     uint32_t held_count;
     uint64_t connection; /* of the last init, add or EndTxn; 0: unknown */
+    /* It has carried an add since the last commit; 0: none has. */
+    uint64_t next_connection;
 
     int64_t open_serial; /* the transaction that timeout_at_ms is for */
     int64_t timeout_at_ms;

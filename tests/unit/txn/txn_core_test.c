@@ -223,6 +223,25 @@ static void an_end_from_another_connection_must_be_repeated(void **state)
     SAY("commit a 0.0 c3 v2", "+commit a #2");
 }
 
+static void an_abort_may_follow_an_add_that_was_held_in_vain(void **state)
+{
+    DO("add a 0.0 T0 c1");
+    DO("store");
+    DO("commit a 0.0 c1");
+    DO("store");
+    SAY("abort a 0.0 c1", "a: INVALID_TXN_STATE?");
+    SAY("add a 0.0 T0 c1", "");
+    SAY("wait 2000", "a: CONCURRENT_TRANSACTIONS");
+    SAY("abort a 0.0 c2", "a: INVALID_TXN_STATE?");
+    SAY("abort a 0.0 c1", "a: 0.0?");
+    DO("ended a");
+    DO("add a 0.0 T0 c1");
+    DO("store");
+    SAY("commit a 0.0 c1", "+commit a #2");
+    DO("store");
+    SAY("abort a 0.0 c1", "a: INVALID_TXN_STATE?");
+}
+
 static void a_new_coordinator_goes_on_in_each_state(void **state)
 {
     open_transaction(state);
@@ -397,6 +416,7 @@ int main(void)
         WORLD_TEST(an_operator_aborts_only_an_open_transaction),
         WORLD_TEST(a_home_joins_only_the_transaction_of_its_part),
         WORLD_TEST(an_end_from_another_connection_must_be_repeated),
+        WORLD_TEST(an_abort_may_follow_an_add_that_was_held_in_vain),
         WORLD_TEST(a_new_coordinator_goes_on_in_each_state),
         WORLD_TEST(a_wrong_clock_neither_extends_nor_skips_a_timeout),
         WORLD_TEST(an_unknown_outcome_is_never_reported_as_an_abort),
