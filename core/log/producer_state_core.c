@@ -283,6 +283,18 @@ static bool producer_state_begins_parts(const struct producer_entry *entry,
            lane_id_is(batch->producer_id) && entry->txn_first_offset < 0;
 }
 
+/* The sequence that a refused producer must go on with. A gate refuses batches
+ * of abandoned connections too, so an earlier batch may follow a later one. */
+static int32_t producer_state_awaited(const struct producer_entry *entry,
+                                      const struct batch_header *batch)
+{
+    bool is_earlier = (batch->attributes & BATCH_TRANSACTIONAL) != 0 &&
+                      sequence_distance(batch->base_sequence,
+                                        entry->awaited_sequence) < 1 << 30;
+
+    return is_earlier ? batch->base_sequence : entry->awaited_sequence;
+}
+
 enum err producer_state_check(const struct producer_state *state,
                               const struct batch_header *batch, bool *duplicate,
                               int64_t *base_offset)
@@ -319,7 +331,7 @@ enum err producer_state_check(const struct producer_state *state,
         return ERR_INVALID_PRODUCER_EPOCH;
     }
     if (batch->producer_epoch == entry->epoch && entry->awaits) {
-        expected = entry->awaited_sequence;
+        expected = producer_state_awaited(entry, batch);
     } else if (batch->producer_epoch == entry->epoch && entry->count > 0) {
         expected = batch_sequence_add(
             entry->batches[entry->count - 1].last_sequence, 1);
@@ -463,9 +475,15 @@ void producer_state_refuse(struct producer_state *state,
 {
     struct producer_entry *entry;
 
-    /* Who is known has a sequence to come with already. */
-    if (batch->producer_id < 0 || (batch->attributes & BATCH_CONTROL) != 0 ||
-        producer_state_entry(state, batch->producer_id) != NULL) {
+    if (batch->producer_id < 0 || (batch->attributes & BATCH_CONTROL) != 0) {
+        return;
+    }
+    /* For a producer with stored batches, these give the next sequence. */
+    entry = producer_state_entry(state, batch->producer_id);
+    if (entry != NULL) {
+        if (entry->awaits && entry->epoch == batch->producer_epoch) {
+            entry->awaited_sequence = producer_state_awaited(entry, batch);
+        }
         return;
     }
     entry = producer_state_add(state, batch->producer_id);

@@ -446,6 +446,22 @@ static void producer_state_waits_for_the_first_that_was_refused(void **state)
     }
 }
 
+static void producer_state_waits_for_the_lowest_refused_in_a_txn(void **state)
+{
+    const struct one first = {7, 0, 0, 2, 0, BATCH_TRANSACTIONAL};
+    const struct one second = {7, 0, 2, 1, 0, BATCH_TRANSACTIONAL};
+    struct producer_state s;
+
+    producer_state_init(&s, 1000);
+    refuse(&s, second);
+    expect(&s, first, ERR_NONE, -1);
+    refuse(&s, first);
+    refuse(&s, second);
+    expect(&s, second, ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, -1);
+    expect(&s, first, ERR_NONE, -1);
+    producer_state_fini(&s);
+}
+
 static void producer_state_stores_nothing_of_who_was_refused(void **state)
 {
     struct producer_state s;
@@ -582,6 +598,7 @@ int main(void)
         cmocka_unit_test(
             producer_state_keeps_what_was_written_before_the_refusal),
         cmocka_unit_test(producer_state_waits_for_the_first_that_was_refused),
+        cmocka_unit_test(producer_state_waits_for_the_lowest_refused_in_a_txn),
         cmocka_unit_test(producer_state_stores_nothing_of_who_was_refused),
         cmocka_unit_test(
             producer_state_forgets_who_was_refused_before_who_was_not),
