@@ -247,7 +247,7 @@ static enum err produce_check_part(struct produce *p,
         return err;
     }
     if (produce_is_transactional(part)) {
-        err = produce_txn_check(part, found.topic);
+        err = produce_txn_check(part, &found);
     }
     if (err != ERR_NONE) {
         return err;
@@ -337,10 +337,21 @@ static void produce_part_done(struct produce_part *part, enum err err)
     }
 }
 
+static void produce_part_appended(struct produce_part *part, enum err err,
+                                  bool is_duplicate)
+{
+    if (is_duplicate && produce_is_transactional(part) &&
+        (err == ERR_NONE || err == ERR_DUPLICATE_SEQUENCE_NUMBER)) {
+        produce_txn_confirm(part, err, produce_part_done);
+    } else {
+        produce_part_done(part, err);
+    }
+}
+
 static void produce_append_done(struct replica_append *append)
 {
-    produce_part_done(container_of(append, struct produce_part, append),
-                      append->err);
+    produce_part_appended(container_of(append, struct produce_part, append),
+                          append->err, append->is_duplicate);
 }
 
 static void produce_lane_done(struct route_append *append)
@@ -359,7 +370,7 @@ static void produce_lane_done(struct route_append *append)
         part->checked.errors = lane->refusal.errors;
         part->checked.errors_count = lane->refusal.errors_count;
     }
-    produce_part_done(part, append->err);
+    produce_part_appended(part, append->err, append->is_duplicate);
 }
 
 static enum flow_verdict produce_append(struct flow *flow)

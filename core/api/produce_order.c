@@ -52,6 +52,17 @@ static struct produce_order *produce_order_find_or_create(struct conn *conn)
     return order;
 }
 
+/* As in struct answer_order_batch. Of the clients that reuse sequences after an
+ * abort, only librdkafka has several batches in flight. */
+static bool produce_order_may_overtake(const struct produce_part *part)
+{
+    const struct produce *p = part->produce;
+
+    return part->lane != NULL ||
+           (p->gate_request != NULL &&
+            conn_mark(p->r->request->conn) == API_CLIENT_LIBRDKAFKA);
+}
+
 /* Reads the header again, as the batch may have failed before it was checked.
  * This broker may not know the topic yet, so a hash of its name stands in for
  * the id in requests that have none. False: the batch has no header. */
@@ -70,7 +81,8 @@ static bool produce_order_describe(const struct produce_part *part,
                                        .producer_id = header.producer_id,
                                        .epoch = header.producer_epoch,
                                        .base_sequence = header.base_sequence,
-                                       .has_lane = part->lane != NULL};
+                                       .may_overtake =
+                                           produce_order_may_overtake(part)};
     if (part->produce->r->version < 13) {
         uint64_t hash = map_hash(part->topic->name);
 
@@ -185,10 +197,10 @@ static void produce_take_turn(struct request *request)
     flow_resume(&r->flow, ERR_NONE);
 }
 
-static bool produce_has_idempotent_lane(const struct produce *p)
+static bool produce_order_may_replace_success(const struct produce *p)
 {
     for (uint32_t i = 0; i < p->part_count; i++) {
-        if (p->parts[i].lane != NULL &&
+        if (produce_order_may_overtake(&p->parts[i]) &&
             p->parts[i].checked.header.producer_id >= 0) {
             return true;
         }
@@ -196,8 +208,9 @@ static bool produce_has_idempotent_lane(const struct produce *p)
     return false;
 }
 
-/* The success of a plain topic never waits. If it is ready before an earlier
- * answer, an error may stay remembered, which costs at most one retry. */
+/* A success that cannot be replaced never waits. If it is ready before an
+ * earlier answer, an error may stay remembered, which costs at most one retry.
+ */
 enum flow_verdict produce_order(struct flow *flow)
 {
     struct produce *p = api_own(flow);
@@ -206,7 +219,7 @@ enum flow_verdict produce_order(struct flow *flow)
     bool has_failed = produce_has_failed(p);
     bool has_errors = has_failed || (order != NULL &&
                                      !answer_order_is_empty(&order->answers));
-    bool may_change = has_failed || produce_has_idempotent_lane(p);
+    bool may_change = has_failed || produce_order_may_replace_success(p);
 
     if (p->body.acks == 0 || (!has_errors && !may_change)) {
         return FLOW_NEXT;

@@ -3,6 +3,7 @@
 #define API_PRODUCE_PRIVATE_H
 
 #include "api/dispatch.h"
+#include "api/lookup.h"
 #include "replica/gate.h"
 #include "route/route.h"
 #include "wire/produce.h"
@@ -28,6 +29,9 @@ struct produce_part {
     enum err err;
     bool is_late_retry;     /* a success without an offset */
     int64_t append_time_ms; /* -1: the topic keeps the producer's time */
+    /* Of a transactional batch, when it arrived. */
+    struct uuid topic_id;
+    int32_t leader_epoch;
 };
 
 struct produce {
@@ -53,7 +57,12 @@ bool produce_has_failed(const struct produce *p);
 /* Checks a valid transactional batch, and adds its partition to the request's
  * Join. Sets the part's text on an error. */
 MUST_USE enum err produce_txn_check(struct produce_part *part,
-                                    const struct topic *topic);
+                                    const struct lookup_partition *found);
+/* For a transactional batch that its partition has found to be a duplicate.
+ * Calls done, perhaps at once: with err if this broker is still the leader, and
+ * otherwise with ERR_NOT_LEADER_OR_FOLLOWER. */
+void produce_txn_confirm(struct produce_part *part, enum err err,
+                         void (*done)(struct produce_part *part, enum err err));
 /* Gives a transactional batch that its partition has refused the code and the
  * text for the client. */
 void produce_txn_explain(struct produce_part *part);

@@ -178,6 +178,7 @@ struct replica_append {
     enum err err;
     int64_t base_offset;
     int64_t log_start_offset;
+    bool is_duplicate; /* it repeats an earlier batch, and was not written */
 
     struct call call; /* private from here on */
     struct log_append log_append;

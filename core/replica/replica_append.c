@@ -164,7 +164,8 @@ static void replica_append_written(struct log_append *log_append, enum err err)
         replica_append_refused(append, err);
         return;
     }
-    if (!log_append->duplicate) {
+    append->is_duplicate = log_append->duplicate;
+    if (!append->is_duplicate) {
         uint64_t records =
             (uint64_t)(log_append->last_offset - log_append->base_offset) + 1;
 
@@ -315,9 +316,11 @@ static void replica_append_admitted(struct gate_admission *admission)
     if (admission->err == ERR_NONE) {
         replica_append_pass_gate(held->append, &held->batch, admission->serial);
     } else {
-        /* The producer's next batch must not overtake the retry. */
+        /* The producer's next batch must not overtake the retry. With KIP-890,
+         * replica_append_check_gate() sees to that. */
         if (err_is_retriable(admission->err) && replica_leads(replica) &&
-            !held->append->through_guest) {
+            !held->append->through_guest && admission->request != NULL &&
+            !admission->request->may_add) {
             producer_state_refuse(&replica->producers, &held->batch,
                                   env_wall_ms(replica->env));
         }
@@ -359,6 +362,7 @@ static void replica_append_run(struct call *call)
         container_of(call, struct replica_append, call);
 
     append->base_offset = -1;
+    append->is_duplicate = false;
     append->waits = false;
     if ((bytes_get_u16(append->batch + BATCH_ATTRIBUTES_AT) &
          BATCH_TRANSACTIONAL) != 0) {

@@ -113,7 +113,7 @@ static bool answer_order_replaces(const struct answer_order_batch *batch,
 {
     return answer_order_is_behind(batch, last) &&
            last->replaced < ANSWER_ORDER_REPLACED_MAX &&
-           (err == ERR_NONE ? batch->has_lane && !last->has_failed
+           (err == ERR_NONE ? batch->may_overtake && !last->has_failed
                             : answer_order_is_final(err));
 }
 
@@ -141,7 +141,7 @@ enum err answer_order_apply(struct answer_order *order,
         next.err = order->is_librdkafka ? ERR_NOT_LEADER_OR_FOLLOWER : ERR_NONE;
         next.has_failed = true;
     } else if (last != NULL && last->has_failed && err == ERR_NONE &&
-               batch->has_lane && answer_order_is_behind(batch, last)) {
+               batch->may_overtake && answer_order_is_behind(batch, last)) {
         next = *last; /* a sequence error may still follow */
     } else {
         next.err = err;

@@ -42,9 +42,11 @@ struct answer_order_batch {
     int64_t producer_id; /* -1: not idempotent; its errors stay as they are */
     int32_t base_sequence;
     int16_t epoch;
-    /* A lane can store a batch behind one that has failed for good, so its
-     * success proves nothing about the earlier batch and is replaced too. */
-    bool has_lane;
+    /* Its success proves nothing about the earlier batch, and is replaced too.
+     * A lane can store a batch behind one that has failed for good. And after
+     * an abort, the earlier batch may reuse the sequences of aborted records.
+     */
+    bool may_overtake;
 };
 
 /* Returns the error to send in place of err. Call it for each answer, in the

@@ -68,6 +68,7 @@ void hosted_answer(struct job *job, enum err err, bool moved, int64_t offset)
     job->is_answered = true;
     asker->err = err;
     asker->moved = moved;
+    asker->is_duplicate = job->request.is_duplicate;
     asker->base_offset = moved ? -1 : offset;
     if (err && !job->is_busy && err == job->decision.err) {
         refusal_copy(&job->refusal, asker->rules.keep, &asker->refusal);

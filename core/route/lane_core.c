@@ -287,6 +287,7 @@ void lane_arrive(struct lane *lane, struct lane_request *request,
 
     lane->now_ms = MAX(lane->now_ms, now_ms);
     lane->bytes += request->bytes;
+    request->is_duplicate = false;
     request->is_answered = false;
     request->batch = NULL;
     list_init(&request->waiting);
@@ -309,6 +310,8 @@ void lane_arrive(struct lane *lane, struct lane_request *request,
             err ? err : lane_check_sequence(lane, client, request, &batch, out);
     }
     client->seen_ms = lane->now_ms;
+    request->is_duplicate =
+        batch != NULL || err == ERR_DUPLICATE_SEQUENCE_NUMBER;
     if (err != ERR_NONE) {
         lane_answer(lane, request, err, out);
     } else if (batch != NULL) {

@@ -119,6 +119,7 @@ struct lane_request {
     bool may_retry_late; /* see lane_arrive() */
     bool follows_refusal; /* the caller may just have refused an earlier batch
                              of this client, which the lane never saw */
+    bool is_duplicate;    /* out: it repeats an earlier batch */
     bool is_answered;     /* private from here on */
     struct lane_batch *batch;
     struct list node;

@@ -123,6 +123,7 @@ void route_append(struct route_append *append)
     append->err = ERR_NONE;
     append->refusal = (struct refusal){0};
     append->moved = false;
+    append->is_duplicate = false;
     append->admission.serial = 0;
     append->call.run = route_run;
     append->call.done = route_returned;

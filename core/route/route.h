@@ -67,6 +67,7 @@ struct route_append {
     enum err err;
     struct refusal refusal; /* may be empty */
     bool moved;             /* records went elsewhere: there is no offset */
+    bool is_duplicate;      /* as in struct replica_append */
     int64_t base_offset;    /* of the batch, unless it moved */
     int64_t log_start_offset;
 

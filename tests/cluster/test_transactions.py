@@ -1,8 +1,10 @@
 """Transactions end in every partition, whichever broker fails meanwhile."""
 import contextlib
+import logging
 import uuid
 from concurrent import futures
 
+import confluent_kafka
 import pytest
 
 import calls
@@ -234,6 +236,64 @@ def test_markers_wait_for_replicas_and_block_only_their_producer(three):
         p.await_markers()
     await_committed(three, short, [b"a"])
     await_committed(three, offline, [b"b"])
+
+
+@pytest.mark.slow
+def test_no_success_hides_a_reused_sequence_from_librdkafka(three):
+    """It reuses the sequences of records that an abort has purged, and takes a
+    success as proof of the batches before it."""
+    def produce(value, sequence):
+        p.sequences[topic, 0] = sequence
+        return p.produce(topic, value)
+
+    def await_in_sync(count):
+        until(f"{count} replicas are in sync", lambda: len(
+            three.partition(topic, node=leader)["IsrNodes"]) == count)
+
+    leader, follower = three.others(three.controller())
+    topic = create(three, [leader, follower], **BOTH_COPIES)
+    with Producer(three, software="librdkafka") as p:
+        p.send(topic, b"aborted").abort().succeed(p.add_partitions, (topic, 0))
+        follower.kill()
+        await_in_sync(1)
+        p.bootstrap = leader.bootstrap
+        assert produce(b"first", 0) == txn.NOT_ENOUGH_REPLICAS
+        three.start()
+        await_in_sync(2)
+        assert produce(b"second", 1) == txn.NOT_ENOUGH_REPLICAS
+        assert p.settled(produce, b"first", 0) == (
+            txn.OUT_OF_ORDER_SEQUENCE_NUMBER)
+        p.abort().await_markers()
+
+
+@pytest.mark.slow
+def test_librdkafka_aborts_while_its_add_is_held(three, caplog):
+    leader, follower = three.others(three.controller())
+    topic = create(three, [leader, follower], **BOTH_COPIES)
+    caplog.set_level(logging.DEBUG, "producer")
+    p = confluent_kafka.Producer({
+        "bootstrap.servers": leader.bootstrap, "transactional.id": topic,
+        "debug": "eos", "logger": logging.getLogger("producer")})
+
+    def begin(value):
+        p.flush(60)
+        caplog.clear()
+        p.begin_transaction()
+        p.produce(topic, value)
+        until("the add is sent", lambda: p.poll(0) >= 0 and
+              "Registering partitions" in caplog.text)
+
+    p.init_transactions(60)
+    begin(b"before")
+    assert p.flush(60) == 0
+    follower.kill()
+    p.commit_transaction(60)
+    begin(b"aborted")
+    p.abort_transaction(60)
+    three.start()
+    begin(b"after")
+    p.commit_transaction(60)
+    await_committed(three, topic, [b"before", b"after"])
 
 
 @pytest.mark.slow

@@ -6,12 +6,14 @@ import threading
 
 import pytest
 
+import calls
 import clients
 import network
 import txn
 from cluster import RETRIABLE, until
 from sifting import write_plugins
 from test_partitioners import reassign
+from test_transactions import Producer
 from transactor import Transactor
 from txn_lanes import HOMES, PLUGINS, SETTINGS, committed, mixed, placed
 
@@ -95,6 +97,55 @@ def test_each_broker_is_killed_under_transactions(new_cluster, client):
     *wanted, dead = placed([value for n in shown for value in mixed(n)])
     assert homes == wanted
     assert sorted(letters) == sorted(dead)
+
+
+def test_a_replaced_leader_acknowledges_no_duplicate(new_cluster):
+    """After an abort, kafkajs and librdkafka can use the sequence of a batch
+    whose answer was lost for other records. A leader that is cut off still has
+    the gate of the aborted transaction, and takes them for a retry."""
+    cluster = new_cluster(3, f"topics = {{ {TOPIC} = {{ {SETTINGS} }} }}",
+                          network=network.cuttable)
+    write_plugins(cluster.plugins, **PLUGINS)
+    old = cluster.start().others(cluster.controller())[0]
+    cluster.create("plain", HOMES)
+    cluster.wait_in_sync(TOPIC, TOPIC + ".dlq", "plain", copies=3)
+    lane, plain = (next(i for i in range(HOMES) if cluster.leader(t, i) is old)
+                   for t in (TOPIC, "plain"))
+    # Topic, partition and home: the records stay, move, and meet no plugin.
+    cases = [(TOPIC, lane, lane), (TOPIC, lane, (lane + 1) % HOMES),
+             ("plain", plain, plain)]
+
+    def produce(connection, case, tag):
+        topic, index, home = case
+        p = producers[case]
+        data = p.batch(topic, b"keep %d %s" % (home, tag), partition=index)
+        return calls.produce(connection, topic, data, 9, index,
+                             TransactionalId=p.transactional_id)
+
+    def produce_at_old(case):
+        with old.connect() as connection:
+            return produce(connection, case, b"lost")["ErrorCode"]
+
+    with contextlib.ExitStack() as stack:
+        producers = {c: stack.enter_context(Producer(cluster)) for c in cases}
+        for case, p in producers.items():
+            p.succeed(p.add_partitions, case[:2])
+            for _ in "sent", "repeated":
+                cluster.at_leader(*case[:2], lambda connection, c=case: produce(
+                    connection, c, b"aborted"))
+        cluster.network.isolate(old)
+        cluster.wait_brokers()
+        for case, p in producers.items():
+            p.abort().succeed(p.add_partitions, case[:2])
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            errors = list(pool.map(produce_at_old, cases))
+        assert set(errors) <= RETRIABLE, errors
+        for case in cases:
+            with cluster.leader(*case[:2]).connect() as connection:
+                assert until("a final answer", lambda c=case, at=connection: (
+                    error := produce(at, c, b"lost")["ErrorCode"]
+                ) not in RETRIABLE and [error]) == [
+                    txn.OUT_OF_ORDER_SEQUENCE_NUMBER]
 
 
 @pytest.mark.slow

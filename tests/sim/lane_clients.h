@@ -127,7 +127,7 @@ static enum err broker_respond(struct connection *connection,
                                        .epoch = request->lane.producer_epoch,
                                        .base_sequence =
                                            request->lane.base_sequence,
-                                       .has_lane = w.bug != BUG_ORDER};
+                                       .may_overtake = w.bug != BUG_ORDER};
     enum err err = request->err;
 
     if (w.bug == BUG_ORDER && err == ERR_REQUEST_TIMED_OUT &&

@@ -66,7 +66,7 @@ static void the_success_of_a_retry_leaves_later_batches_open(void **state)
 static enum err answer_of_lane(int32_t sequence, enum err err)
 {
     struct answer_order_batch batch = {.base_sequence = sequence,
-                                       .has_lane = true};
+                                       .may_overtake = true};
 
     return answer_order_apply(&order, &batch, err);
 }
