@@ -114,14 +114,17 @@ static int check_reader(const struct copy *copy)
     return survey.stable_end;
 }
 
+static bool has_home(const struct batch *batch, int record)
+{
+    return batch->fates[record] == RECORD_ROUTED ||
+           (batch->fates[record] == RECORD_LETTER &&
+            w.roles[LETTERS].leader >= 0);
+}
+
 static void check_batch_is_whole(const struct batch *batch)
 {
     for (int k = 0; k < batch->count; k++) {
-        bool may_lack =
-            batch->fates[k] == RECORD_DROPPED ||
-            (batch->fates[k] == RECORD_LETTER && w.roles[LETTERS].leader < 0);
-
-        if (batch->copies[k] != !may_lack) {
+        if (batch->copies[k] != has_home(batch, k)) {
             wrong("a reader sees record %d of the committed %s %d times", k,
                   text_of(batch), batch->copies[k]);
         }
@@ -139,6 +142,29 @@ static void count_copies(const struct copy_log *log)
     }
 }
 
+/* The committed batches of a stream keep their order in each home. */
+static void check_order(const struct copy *copy)
+{
+    const struct copy_log *log = &copy->logs[DATA];
+    const struct batch *latest[IDS][STREAMS] = {0};
+
+    for (int i = 0; i < log->end; i++) {
+        const struct batch *batch = log->entries[i].batch;
+        const struct batch **last;
+
+        if (batch == NULL || !batch->attempt->is_committed) {
+            continue;
+        }
+        last = &latest[batch->attempt->client->id][batch->stream];
+        if (*last != NULL && (*last)->attempt == batch->attempt &&
+            (*last)->sequence > batch->sequence) {
+            wrong("%d/%d has %s behind a later batch", COPY_ARG(copy),
+                  text_of(batch));
+        }
+        *last = batch;
+    }
+}
+
 /* At the end: no transaction is open, and each committed record shows once. */
 static void check_all(void)
 {
@@ -150,6 +176,7 @@ static void check_all(void)
             wrong("a transaction hangs in %d/%d at %d", COPY_ARG(copy),
                   stable_end);
         }
+        check_order(copy);
         count_copies(&copy->logs[DATA]);
     }
     for (const struct attempt *it = w.attempts; it != NULL; it = it->earlier) {
@@ -186,7 +213,67 @@ static void check_writer(const struct copy *copy, const struct batch *batch)
     }
 }
 
+/* This also holds in a transaction that aborts later. */
+static void check_acked(const struct batch *batch)
+{
+    for (int k = 0; k < batch->count; k++) {
+        if (has_home(batch, k) && (batch->stored >> k & 1) == 0) {
+            wrong("%s is acknowledged, but its record %d is not stored",
+                  text_of(batch), k);
+        }
+    }
+}
+
+/* Whether the client's epoch has ended, or its id has expired. */
+static bool is_fenced(const struct client *client)
+{
+    const struct transaction *txn =
+        transactions_find(&w.truth.transactions, id_name(client->id));
+
+    return txn == NULL ||
+           !txn_producer_eq(txn->head.producer, client->producer);
+}
+
+/* Whether a client that is not fenced may get this final error from the current
+ * leader. */
+static bool is_fair_refusal(const struct batch *batch, enum err err)
+{
+    const struct client *client = batch->attempt->client;
+    const struct stream *stream = &client->streams[batch->stream];
+
+    if (err == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER) {
+        /* An old client's second batch may overtake its first. */
+        return stream->reuses ||
+               (client->family == FAMILY_OLD && !stream->is_known);
+    }
+    if (err == ERR_INVALID_TXN_STATE) {
+        /* A replaced controller may have verified the batch. */
+        return client->family != FAMILY_NEW &&
+               batch->attempt->term != w.controller.epoch;
+    }
+    return err == ERR_INVALID_RECORD ||
+           (err == ERR_POLICY_VIOLATION && w.limits.partitions < PARTITIONS);
+}
+
 /* ---- the coordinator ---- */
+
+/* Only a fenced client gets a final error, apart from limits. As in Kafka, an
+ * old client cannot go on with a transaction that has not opened. */
+static void check_answer(const struct ask *ask)
+{
+    const struct txn_request *request = &ask->request;
+
+    if (request->err == ERR_NONE ||
+        (request->producer.id >= 0 && is_fenced(ask->client)) ||
+        (request->err == ERR_POLICY_VIOLATION &&
+         w.limits.partitions < PARTITIONS) ||
+        (request->err == ERR_INVALID_TXN_STATE && !request->is_v2 &&
+         !ask->attempt->is_open)) {
+        return;
+    }
+    wrong("request %d of %.*s fails with %s", request->kind,
+          STR_ARG(request->id), err_name(request->err));
+}
 
 /* The metadata has accepted a step of this request. */
 static void check_step(const struct txn_effect *effect)

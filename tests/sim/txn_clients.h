@@ -49,6 +49,7 @@ static void client_take_epoch(struct client *client,
     for (int i = 0; i < STREAMS; i++) {
         client->streams[i].next_sequence = 0;
         client->streams[i].is_known = false;
+        client->streams[i].reuses = false;
     }
 }
 
@@ -86,27 +87,15 @@ static void client_give_up(struct client *client, bool needs_epoch)
     say("#%d is given up", attempt->number);
     attempt->wants_commit = false;
     client->phase = PHASE_END;
-    client->needs_epoch = needs_epoch || client->family == FAMILY_OLD;
+    client->needs_epoch =
+        needs_epoch || (client->family == FAMILY_OLD && chance(50));
     for (int i = 0; i < STREAMS; i++) {
         const struct batch *oldest = stream_oldest(attempt, i);
 
         if (oldest != NULL) {
             client->streams[i].next_sequence = oldest->sequence;
+            client->streams[i].reuses = true;
         }
-    }
-}
-
-/* A client that keeps the rules gets these errors only from a leader that has
- * missed its own replacement, or the end of the transaction. */
-static void check_refusal(const struct client *client,
-                          const struct batch *batch, enum err err)
-{
-    if (client->family != FAMILY_KAFKAJS &&
-        ((err == ERR_POLICY_VIOLATION && w.limits.partitions >= PARTITIONS) ||
-         (err == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER &&
-          (client->family == FAMILY_NEW ||
-           client->streams[batch->stream].is_known)))) {
-        wrong("%s fails with %s", text_of(batch), err_name(err));
     }
 }
 
@@ -122,7 +111,11 @@ static void produce_return(void *arg)
         stream->connection != produce->connection) {
         return;
     }
-    if (err == ERR_NONE) {
+    if (err == ERR_NONE && fault(FAULT_UNHEARD, 300)) {
+        split_off_leader(produce->append.copy);
+        client_give_up(client, false);
+    } else if (err == ERR_NONE) {
+        check_acked(batch);
         batch->is_acked = true;
         stream->is_known |= batch->sequence == 0;
         stream->deadline_ms = w.now_ms + REQUEST_MS;
@@ -130,35 +123,62 @@ static void produce_return(void *arg)
                batch != stream_oldest(batch->attempt, batch->stream)) {
         stream_reconnect(client, batch->stream);
     } else {
-        if (!produce->is_stale) {
-            check_refusal(client, batch, err);
+        if (!produce->is_stale && !is_fenced(client) &&
+            !is_fair_refusal(batch, err)) {
+            wrong("%s fails with %s", text_of(batch), err_name(err));
         }
         client_give_up(client, err == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
     }
 }
 
+/* As in produce_txn.c, a duplicate succeeds only at the current leader. */
+static bool produce_needs_confirmation(const struct produce *produce)
+{
+    return (produce->append.is_duplicate && w.bug != BUG_DUPLICATE) ||
+           (produce->request.is_duplicate && w.bug != BUG_RETRY);
+}
+
 static void produce_answer(struct append *append, enum err err)
 {
     struct produce *produce = container_of(append, struct produce, append);
+    struct client *client = append->entry.batch->attempt->client;
 
     must(!produce->is_answered);
+    produce->is_stale =
+        produce->leader_epoch != w.roles[append->copy->partition].epoch;
+    if (err == ERR_NONE && produce->is_stale &&
+        produce_needs_confirmation(produce)) {
+        err = ERR_NOT_LEADER_OR_FOLLOWER;
+    }
     say("%d/%d answers %s: %s", COPY_ARG(append->copy),
         text_of(append->entry.batch), err_name(err));
     produce->is_answered = true;
     produce->err = err;
-    produce->is_stale =
-        append->copy->role.epoch != w.roles[append->copy->partition].epoch ||
-        !has_joined(&w.truth, append->entry.batch, append->copy->partition);
-    append->entry.batch->attempt->client->produces--;
+    client->produces--;
+    client->unadmitted -= !produce->is_admitted;
     if (!fault(FAULT_NETWORK, 200)) {
         deliver_at(in_order(&append->copy->answered_ms), produce_return,
                    produce);
     }
 }
 
-static void produce_arrive(void *append)
+static void produce_admitted(struct append *append)
 {
-    gate_admit(append, 0);
+    container_of(append, struct produce, append)->is_admitted = true;
+    append->entry.batch->attempt->client->unadmitted--;
+    if (append->copy->partition < LANES) {
+        hosted_take(append);
+    } else {
+        append_admitted(append);
+    }
+}
+
+static void produce_arrive(void *arg)
+{
+    struct produce *produce = arg;
+
+    produce->leader_epoch = produce->append.copy->role.epoch;
+    gate_admit(&produce->append, 0);
 }
 
 static void produce_send(struct client *client, struct batch *batch)
@@ -167,21 +187,22 @@ static void produce_send(struct client *client, struct batch *batch)
     struct produce *produce = NEW(struct produce);
 
     produce->connection = stream->connection;
-    produce->append = (struct append){
-        .copy = copy_at(stream->broker, batch->stream),
-        .entry = entry_of(batch, (1U << batch->count) - 1, client->producer,
-                          batch->sequence),
-        .may_add = client->family == FAMILY_NEW,
-        .admitted = batch->stream < LANES ? hosted_take : append_admitted,
-        .done = produce_answer};
+    produce->append =
+        (struct append){.copy = copy_at(stream->broker, batch->stream),
+                        .entry = entry_of(batch, (1U << batch->count) - 1,
+                                          client->producer, batch->sequence),
+                        .may_add = client->family == FAMILY_NEW,
+                        .admitted = produce_admitted,
+                        .done = produce_answer};
     batch->is_sent = true;
     client->produces++;
+    client->unadmitted++;
     if (fault(FAULT_NETWORK, 200)) {
         int64_t due_ms = much_later();
 
         stream->due_ms = MAX(stream->due_ms, due_ms);
     }
-    deliver_at(in_order(&stream->due_ms), produce_arrive, &produce->append);
+    deliver_at(in_order(&stream->due_ms), produce_arrive, produce);
 }
 
 /* Gives whether all batches are acknowledged. kafkajs has one in flight. */
@@ -266,7 +287,10 @@ static void client_answered(struct ask *ask)
     if (err_is_retriable(request->err) ||
         request->err == ERR_CONCURRENT_TRANSACTIONS) {
         client_retry(client, request->err);
-    } else if (request->kind == TXN_END) {
+        return;
+    }
+    check_answer(ask);
+    if (request->kind == TXN_END) {
         client_ended(client, request);
     } else if (request->err != ERR_NONE && request->kind == TXN_INIT) {
         client_fail(client);
@@ -276,6 +300,10 @@ static void client_answered(struct ask *ask)
         client_take_epoch(client, request->given);
         client->phase = PHASE_BEGIN;
     } else {
+        /* As in Kafka, a replaced controller may accept AddOffsetsToTxn. */
+        client->attempt->is_open |= request->kind != TXN_ADD ||
+                                    request->partitions_count > 0 ||
+                                    ask->term == w.controller.epoch;
         client->phase = request->kind == TXN_ADD ? PHASE_PRODUCE : PHASE_END;
     }
 }
@@ -387,6 +415,10 @@ static void client_begin(struct client *client)
     attempt->instance = client->instance;
     attempt->producer = client->producer;
     attempt->wants_commit = chance(75);
+    attempt->term = w.controller.epoch;
+    for (int i = 0; i < BROKERS; i++) {
+        attempt->term = MIN(attempt->term, w.brokers[i].controller_term);
+    }
     w.attempts = client->attempt = attempt;
     for (int i = 0; i < STREAMS; i++) {
         attempt->counts[i] = chance(40) ? 0 : 1 + (int)below(BATCHES);
@@ -451,9 +483,10 @@ static void client_step(struct client *client)
         client_ask(client, TXN_OFFSETS);
         break;
     case PHASE_END:
-        /* Not modelled: an abandoned batch that reaches the next transaction of
-         * the same epoch. */
-        if (client->family != FAMILY_KAFKAJS || client->produces == 0) {
+        /* Not modelled: an abandoned batch that reaches the gate of the next
+         * transaction of the same epoch. */
+        if (client->family == FAMILY_NEW || client->needs_epoch ||
+            client->unadmitted == 0) {
             client_ask(client, TXN_END);
         }
         break;

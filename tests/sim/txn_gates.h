@@ -175,7 +175,8 @@ static void gate_answer(struct append *append, enum err err)
     }
     say("the gate of %d/%d refuses %s: %s", COPY_ARG(copy),
         text_of(append->entry.batch), err_name(err));
-    if (err_is_retriable(err) && copy->leads && copy->partition == PLAIN) {
+    if (err_is_retriable(err) && copy->leads && copy->partition == PLAIN &&
+        !append->may_add) {
         producer_state_refuse(&copy->producers, &append->entry.header,
                               w.now_ms);
     }

@@ -14,7 +14,9 @@ struct produce {
     struct lane_wrote wrote;
     enum err err;
     bool is_answered;
-    bool is_stale; /* its leader was behind the metadata */
+    int leader_epoch; /* of its broker, when it arrived */
+    bool is_admitted;
+    bool is_stale; /* its leader had been replaced */
     bool is_released;
     bool is_busy; /* with the plugin, or not written yet */
     bool is_cut;

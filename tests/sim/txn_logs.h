@@ -9,6 +9,7 @@
 static void gates_run(struct copy *copy);
 static void elect_copy(void *copy);
 static void depose_copy(void *copy);
+static void split_off_leader(struct copy *copy);
 
 /* ---- appends ---- */
 
@@ -105,7 +106,8 @@ static void append_write(struct append *append, bool is_in_order)
         append->done(append, err);
         return;
     }
-    if (append->slot < 0) {
+    append->is_duplicate = append->slot >= 0;
+    if (!append->is_duplicate) {
         check_writer(copy, append->entry.batch);
         append->slot = log_put(copy, DATA, append->entry);
         if (fault(FAULT_TAIL, is_in_order ? 40 : 400)) {
@@ -160,7 +162,13 @@ static void leader_advance(struct copy *leader, int which)
     if (end <= log->high_watermark) {
         return;
     }
-    log->high_watermark = end;
+    for (; log->high_watermark < end; log->high_watermark++) {
+        const struct entry *entry = &log->entries[log->high_watermark];
+
+        if (entry->batch != NULL) {
+            entry->batch->stored |= entry->records;
+        }
+    }
     if (which == DATA) {
         appends_finish(leader, end, ERR_NONE);
         gates_advance(&leader->gates, (int64_t)end * RECORDS);

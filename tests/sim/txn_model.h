@@ -48,6 +48,8 @@ enum bug {
     BUG_NUMBERS,
     BUG_TAIL,
     BUG_ABSENT,
+    BUG_DUPLICATE,
+    BUG_RETRY,
     BUG_COUNT,
 };
 
@@ -61,6 +63,8 @@ enum fault {
     FAULT_SHORT,    /* a follower stops within a write, and is then elected */
     FAULT_COORDINATOR, /* a new controller */
     FAULT_SPLIT,    /* only clients reach a broker, and others take its roles */
+    FAULT_UNHEARD,  /* the same, before a client hears that its batch is stored
+                     */
     FAULT_STEP,     /* steps fail, or their outcome is unknown */
     FAULT_FULL,     /* a write to a log or a journal fails */
     FAULT_ZOMBIE,   /* a second client takes an id over */
@@ -84,9 +88,9 @@ struct message {
 /* ---- clients ---- */
 
 enum family {
-    FAMILY_NEW,     /* KIP-890 */
-    FAMILY_OLD,     /* takes a new epoch after a failed batch */
-    FAMILY_KAFKAJS, /* reuses the sequence instead, and never repeats EndTxn */
+    FAMILY_NEW, /* KIP-890 */
+    FAMILY_OLD, /* after a failed batch: a new epoch, or the same sequence */
+    FAMILY_KAFKAJS, /* always reuses the sequence, and never repeats EndTxn */
     FAMILIES,
 };
 
@@ -101,6 +105,7 @@ struct batch {
     bool is_acked;
     char keys[RECORDS];
     enum record_fate fates[RECORDS];
+    unsigned stored;     /* a bit for each record below a high watermark */
     int copies[RECORDS]; /* that the last reader saw */
 };
 
@@ -115,7 +120,9 @@ struct attempt {
     int counts[STREAMS];
     bool has_offsets;
     bool wants_commit;
-    int ends;          /* EndTxn requests so far */
+    bool is_open; /* the coordinator has told its client so */
+    int term;     /* of the controller that all brokers knew at its start */
+    int ends;     /* EndTxn requests so far */
     bool is_committed; /* the metadata has a commit that it asked for */
     bool is_refused;   /* the client was told that it has not committed */
 };
@@ -139,6 +146,7 @@ struct stream {
     int64_t deadline_ms; /* of the oldest request */
     int64_t resume_ms;
     bool is_known; /* the first batch of this epoch is stored */
+    bool reuses;   /* it has given a batch up in this epoch */
 };
 
 struct client {
@@ -155,7 +163,8 @@ struct client {
     int coordinator;
     uint64_t connection;
     int64_t resume_ms;
-    int produces; /* that are on their way, or unanswered in a broker */
+    int produces;   /* that are on their way, or unanswered in a broker */
+    int unadmitted; /* those of them that have not passed a gate */
 };
 
 /* ---- logs ---- */
@@ -189,6 +198,7 @@ struct append {
     struct entry entry;
     struct gate_batch gate;
     bool may_add; /* Produce 12+ */
+    bool is_duplicate;
     int slot;
     struct list node;
     void (*admitted)(struct append *append);
@@ -264,6 +274,7 @@ struct node {
     int64_t stalled_ms; /* it applies nothing until then */
     int64_t skew_ms;
     int controller; /* as far as it knows */
+    int controller_term;
     struct copy copies[PARTITIONS];
 
     struct txn_core core;

@@ -13,7 +13,8 @@
  *
  * The checks:
  *
- *   1. a committed reader sees each committed record once, and no other;
+ *   1. a committed reader sees each committed record once and in order, and no
+ *      other;
  *   2. a group has the offsets of exactly the committed transactions, unless a
  *      later plain commit has replaced them;
  *   3. a fenced producer neither appends nor commits;
@@ -21,7 +22,9 @@
  *   5. a client that is told an outcome is told the true one;
  *   6. compaction keeps each key's latest record, and changes no outcome;
  *   7. after the faults, each id commits again, and then nothing is open, held
- *      or remembered by a coordinator or a gate.
+ *      or remembered by a coordinator or a gate;
+ *   8. an acknowledged batch is stored;
+ *   9. a client that is not fenced gets a final error only for a known reason.
  *
  * Not simulated:
  *
@@ -48,7 +51,9 @@
  *   apart       a client's first marker is confirmed without its others
  *   numbers     a home remembers the numbers of parts beyond the marker
  *   tail        a lane begins while a follower has a stale tail
- *   absent      compaction removes markers while a copy is not in sync */
+ *   absent      compaction removes markers while a copy is not in sync
+ *   duplicate   a replaced leader acknowledges a duplicate in its log
+ *   retry       a replaced leader acknowledges a retry in its lane */
 #include "sim/txn_clients.h"
 
 enum {
@@ -72,6 +77,8 @@ static const char *const bug_names[BUG_COUNT] = {
     [BUG_NUMBERS] = "numbers",
     [BUG_TAIL] = "tail",
     [BUG_ABSENT] = "absent",
+    [BUG_DUPLICATE] = "duplicate",
+    [BUG_RETRY] = "retry",
 };
 
 /* A run with one of these bugs has only the faults that show it, and many of
@@ -86,6 +93,8 @@ static const unsigned bug_faults[BUG_COUNT] = {
     [BUG_APART] = 1 << FAULT_SHORT,
     [BUG_TAIL] = 1 << FAULT_TAIL,
     [BUG_ABSENT] = 1 << FAULT_FOLLOWER | 1 << FAULT_EXPIRY,
+    [BUG_DUPLICATE] = 1 << FAULT_UNHEARD,
+    [BUG_RETRY] = 1 << FAULT_UNHEARD,
 };
 
 /* ---- brokers ---- */
@@ -155,6 +164,7 @@ static void broker_apply(struct node *broker)
     case FACT_TERM:
         coordinator_resign(broker);
         broker->controller = fact->role.leader;
+        broker->controller_term = fact->role.epoch;
         if (broker->controller == broker->id) {
             coordinator_begin(broker, fact->role.epoch);
         }
@@ -182,6 +192,7 @@ static void broker_install(struct node *broker)
         }
     }
     broker->controller = w.controller.leader;
+    broker->controller_term = w.controller.epoch;
     for (int i = 0; i < PARTITIONS; i++) {
         if (broker->copies[i].role.epoch != w.roles[i].epoch) {
             copy_assign(&broker->copies[i], w.roles[i]);
@@ -297,7 +308,8 @@ static void elect_controller(int candidate)
     fact_add((struct fact){.kind = FACT_TERM, .role = w.controller});
 }
 
-static void split_off(struct node *broker)
+/* Each of its partitions gets another leader with this chance. */
+static void split_off(struct node *broker, uint64_t percent)
 {
     int successor = (broker->id + 1) % BROKERS;
 
@@ -309,11 +321,16 @@ static void split_off(struct node *broker)
     for (int i = 0; i < PARTITIONS; i++) {
         broker->copies[i].logs[DATA].stalled_ms = broker->stalled_ms;
         if (w.roles[i].leader == broker->id && w.roles[i].isr == ALL_BROKERS &&
-            chance(50)) {
+            chance(percent)) {
             w.roles[i].isr &= ~(1U << broker->id);
             elect(i, successor);
         }
     }
+}
+
+static void split_off_leader(struct copy *copy)
+{
+    split_off(copy->broker, 100);
 }
 
 static void commit_line(const char *line)
@@ -380,7 +397,7 @@ static void inject_fault(void)
     } else if (fault(FAULT_COORDINATOR, 500)) {
         elect_controller(broker);
     } else if (fault(FAULT_SPLIT, 800)) {
-        split_off(&w.brokers[chance(70) ? w.controller.leader : broker]);
+        split_off(&w.brokers[chance(70) ? w.controller.leader : broker], 50);
     } else if (fault(FAULT_ZOMBIE, 600)) {
         take_over((int)below(IDS));
     } else if (fault(FAULT_OPERATOR, 600)) {
