@@ -13,7 +13,7 @@ import txn
 from cluster import RETRIABLE, until
 from sifting import write_plugins
 from test_partitioners import reassign
-from test_transactions import Producer
+from test_transactions import Producer, create
 from transactor import Transactor
 from txn_lanes import HOMES, PLUGINS, SETTINGS, committed, mixed, placed
 
@@ -106,14 +106,14 @@ def test_a_replaced_leader_acknowledges_no_duplicate(new_cluster):
     cluster = new_cluster(3, f"topics = {{ {TOPIC} = {{ {SETTINGS} }} }}",
                           network=network.cuttable)
     write_plugins(cluster.plugins, **PLUGINS)
-    old = cluster.start().others(cluster.controller())[0]
-    cluster.create("plain", HOMES)
-    cluster.wait_in_sync(TOPIC, TOPIC + ".dlq", "plain", copies=3)
-    lane, plain = (next(i for i in range(HOMES) if cluster.leader(t, i) is old)
-                   for t in (TOPIC, "plain"))
+    cluster.start().wait_in_sync(TOPIC, TOPIC + ".dlq", copies=3)
+    lane = min(range(HOMES), key=lambda index: (
+        cluster.leader(TOPIC, index) is cluster.controller()))
+    old = cluster.leader(TOPIC, lane)
+    plain = create(cluster, [old, *cluster.others(old)])
     # Topic, partition and home: the records stay, move, and meet no plugin.
     cases = [(TOPIC, lane, lane), (TOPIC, lane, (lane + 1) % HOMES),
-             ("plain", plain, plain)]
+             (plain, 0, 0)]
 
     def produce(connection, case, tag):
         topic, index, home = case
@@ -134,12 +134,14 @@ def test_a_replaced_leader_acknowledges_no_duplicate(new_cluster):
                 cluster.at_leader(*case[:2], lambda connection, c=case: produce(
                     connection, c, b"aborted"))
         cluster.network.isolate(old)
-        cluster.wait_brokers()
-        for case, p in producers.items():
-            p.abort().succeed(p.add_partitions, case[:2])
+        # It cannot tell whether the abort below has happened. Asking it first
+        # is sure to reach it before it notices the cut and stops leading.
         with concurrent.futures.ThreadPoolExecutor() as pool:
             errors = list(pool.map(produce_at_old, cases))
         assert set(errors) <= RETRIABLE, errors
+        cluster.wait_brokers()
+        for case, p in producers.items():
+            p.abort().succeed(p.add_partitions, case[:2])
         for case in cases:
             with cluster.leader(*case[:2]).connect() as connection:
                 assert until("a final answer", lambda c=case, at=connection: (
