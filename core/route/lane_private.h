@@ -232,7 +232,7 @@ static inline bool lane_batch_is_expired(const struct lane *lane,
                                          const struct lane_batch *batch)
 {
     return !lane_batch_is_in_txn(batch) &&
-           lane->now_ms - batch->append_time_ms >= lane->options.expiration_ms;
+           batch->append_time_ms <= lane->now_ms - lane->options.expiration_ms;
 }
 
 /* From its place in client->arriving, client->batches or lane->plain. */
