@@ -34,8 +34,8 @@ CLUSTER_S = 600  # the longest life of a cluster
 PATIENCE_S = 180  # for a recovery, however slow the machine is
 CALM_S = 15  # after a recovery, brokers have freed each waiting producer
 BUSY_ROUNDS = 5  # in so many, each worker has committed and aborted
-# Of a broker's memory after its first whole round. Caches fill for some minutes,
-# and the heaps of its threads fragment: that alone adds about 14 MiB.
+# Of a broker's memory after its first whole round. Caches fill for some
+# minutes, and the heaps of its threads fragment: that adds about 14 MiB.
 GROWTH_KIB = 32 << 10
 PRODUCED = [topic for topic in TOPICS.values() if topic not in TARGETS]
 
