@@ -342,7 +342,7 @@ static void produce_part_appended(struct produce_part *part, enum err err,
 {
     if (is_duplicate && produce_is_transactional(part) &&
         (err == ERR_NONE || err == ERR_DUPLICATE_SEQUENCE_NUMBER)) {
-        produce_txn_confirm(part, err, produce_part_done);
+        produce_duplicate_confirm(part, err, produce_part_done);
     } else {
         produce_part_done(part, err);
     }

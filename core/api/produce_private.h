@@ -58,14 +58,18 @@ bool produce_has_failed(const struct produce *p);
  * Join. Sets the part's text on an error. */
 MUST_USE enum err produce_txn_check(struct produce_part *part,
                                     const struct lookup_partition *found);
-/* For a transactional batch that its partition has found to be a duplicate.
- * Calls done, perhaps at once: with err if this broker is still the leader, and
- * otherwise with ERR_NOT_LEADER_OR_FOLLOWER. */
-void produce_txn_confirm(struct produce_part *part, enum err err,
-                         void (*done)(struct produce_part *part, enum err err));
 /* Gives a transactional batch that its partition has refused the code and the
  * text for the client. */
 void produce_txn_explain(struct produce_part *part);
+
+/* produce_duplicate.c */
+
+/* For a transactional batch that its partition has found to be a duplicate.
+ * Calls done, perhaps at once: with err if the batch is a retry, otherwise with
+ * ERR_NOT_LEADER_OR_FOLLOWER or ERR_OUT_OF_ORDER_SEQUENCE_NUMBER. */
+void produce_duplicate_confirm(struct produce_part *part, enum err err,
+                               void (*done)(struct produce_part *part,
+                                            enum err err));
 
 /* produce_order.c */
 /* Call it whenever a part fails. Remembers a refused first batch. */

@@ -3,12 +3,6 @@
  * They all belong to one producer, and share one Join if their gates are not
  * open yet (replica/gate.h).
  *
- * A replaced leader cannot commit a new batch, but it can find a duplicate by
- * itself. Its gate may be that of an aborted transaction, whose sequences an
- * old client uses again for other records. So a duplicate succeeds only after a
- * majority has confirmed the leader epoch. That proves the gate too: the next
- * transaction opens only when the leader has closed the gate of the last one.
- *
  * Source: KIP-98, KIP-890. */
 #include "api/produce_private.h"
 
@@ -16,14 +10,6 @@ enum {
     /* Versions of Produce. */
     PRODUCE_TXN_ABORTABLE_FROM = 11, /* knows TRANSACTION_ABORTABLE */
     PRODUCE_TXN_ADDS_FROM = 12,      /* adds its partitions */
-};
-
-/* A duplicate that waits for the majority; in the request's arena. */
-struct produce_txn_duplicate {
-    struct controller_barrier barrier;
-    struct produce_part *part;
-    enum err err;
-    void (*done)(struct produce_part *part, enum err err);
 };
 
 static enum err produce_txn_refuse(struct produce_part *part, enum err err,
@@ -76,43 +62,6 @@ enum err produce_txn_check(struct produce_part *part,
     request->partitions[request->partitions_count++] =
         (struct txn_partition){part->topic_id, part->in->index};
     return ERR_NONE;
-}
-
-static void produce_txn_confirmed(struct controller_barrier *barrier)
-{
-    const struct produce_txn_duplicate *duplicate =
-        container_of(barrier, struct produce_txn_duplicate, barrier);
-    struct produce_part *part = duplicate->part;
-    const struct lookup_topic named = {.id = part->topic_id, .by_id = true};
-    struct lookup_partition found;
-    enum err err = duplicate->err;
-
-    if (barrier->err != ERR_NONE ||
-        lookup_partition(part->produce->r, &named, part->in->index, &found) !=
-            ERR_NONE ||
-        found.partition->leader_epoch != part->leader_epoch) {
-        err = produce_txn_refuse(part, ERR_NOT_LEADER_OR_FOLLOWER,
-                                 "the controller has not confirmed that this "
-                                 "broker is still the leader");
-    }
-    duplicate->done(part, err);
-}
-
-void produce_txn_confirm(struct produce_part *part, enum err err,
-                         void (*done)(struct produce_part *part, enum err err))
-{
-    const struct api_request *r = part->produce->r;
-    struct produce_txn_duplicate *duplicate =
-        ARENA_NEW(r->arena, struct produce_txn_duplicate);
-
-    *duplicate = (struct produce_txn_duplicate){
-        .barrier = {.controller = r->api->options.controller,
-                    .is_confirmed = true,
-                    .done = produce_txn_confirmed},
-        .part = part,
-        .err = err,
-        .done = done};
-    controller_catch_up(&duplicate->barrier);
 }
 
 void produce_txn_explain(struct produce_part *part)

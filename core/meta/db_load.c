@@ -929,7 +929,7 @@ static const struct db_table db_tables[] = {
 
     /* transactions: idle ids are forgotten in the order of their loading. */
     {.writes = {{"insert or replace into transactions "
-                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 "values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
                  ROW_TXN_PUT},
                 {"delete from transactions where transactional_id = ?",
                  ROW_TXN_DELETE}},

@@ -25,7 +25,8 @@ enum err db_load_transaction(struct db_loader *loader, sqlite3_stmt *row)
                             .started_at_ms = db_optional(row, 6),
                             .updated_at_ms = sqlite3_column_int64(row, 7),
                             .previous = db_producer(row, 8),
-                            .writer = db_producer(row, 10)};
+                            .writer = db_producer(row, 10),
+                            .has_aborted = sqlite3_column_int(row, 12) != 0};
 
     if (head.state == TXN_STATES || head.producer.id < 0) {
         return db_damaged(loader, "transactions", db_text(row, 0));

@@ -91,7 +91,7 @@
     KIND(ACL_DELETE, "acls delete", 7)                                         \
     KIND(QUOTA_PUT, "quotas put", 11)                                          \
     KIND(QUOTA_DELETE, "quotas delete", 2)                                     \
-    KIND(TXN_PUT, "transactions put", 12)                                      \
+    KIND(TXN_PUT, "transactions put", 13)                                      \
     KIND(TXN_DELETE, "transactions delete", 1)                                 \
     KIND(TXN_PARTITION_PUT, "transaction_partitions put", 4)                   \
     KIND(TXN_PARTITIONS_DELETE, "transaction_partitions delete", 1)            \

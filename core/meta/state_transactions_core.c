@@ -32,6 +32,7 @@ static void state_txn_row(const struct transaction *transaction,
     state_txn_row_number(rows, head->previous.epoch);
     state_txn_row_number(rows, head->writer.id);
     state_txn_row_number(rows, head->writer.epoch);
+    rows_i64(rows, head->has_aborted);
 }
 
 static void state_txn_offset_row(const struct txn_offset *offset,

@@ -22,6 +22,7 @@ static uint64_t transaction_fingerprint(const struct transaction *transaction)
     fingerprint_int(&h, head->updated_at_ms);
     fingerprint_int(&h, head->timeout_ms);
     fingerprint_int(&h, head->state);
+    fingerprint_int(&h, head->has_aborted);
     return h;
 }
 

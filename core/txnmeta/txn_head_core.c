@@ -75,6 +75,7 @@ static void txn_head_bump(struct txn_head *head, const struct txn_step *step,
     if (step->bump != TXN_BUMP_NONE) {
         head->previous =
             step->bump == TXN_BUMP_RAISE ? head->producer : TXN_NO_PRODUCER;
+        head->has_aborted = false;
     }
     if (txn_head_needs_producer_id(head, step)) {
         head->producer = (struct txn_producer){.id = new_producer_id};
@@ -112,6 +113,7 @@ void txn_head_apply(struct txn_head *head, const struct txn_step *step,
         break;
     case TXN_STEP_DECIDE:
         txn_head_open(head, step);
+        head->has_aborted |= !step->is_commit;
         txn_head_bump(head, step, new_producer_id);
         head->state = step->is_commit ? TXN_PREPARE_COMMIT : TXN_PREPARE_ABORT;
         break;

@@ -73,6 +73,9 @@ struct txn_head {
     int64_t updated_at_ms;
     int32_t timeout_ms;
     enum txn_state state;
+    /* `producer` has aborted a transaction, so a batch that it gave up may
+     * still arrive with this epoch. */
+    bool has_aborted;
 };
 
 /* The head of an id that does not exist. */

@@ -253,7 +253,8 @@ create table transactions (
     previous_id integer,
     previous_epoch integer,
     writer_id integer,
-    writer_epoch integer
+    writer_epoch integer,
+    has_aborted integer not null
 ) without rowid;
 
 create table transaction_partitions (

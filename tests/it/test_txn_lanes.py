@@ -112,6 +112,38 @@ def test_a_home_gets_a_marker_for_each_lane(shop, topic, producer):
         0, 0, 0, 0, 1, 0]
 
 
+@pytest.mark.parametrize("settings, home", [
+    ("partitions = 1", 0), (SETTINGS, 0), (SETTINGS, 1)],
+    ids=["plain", "whole", "moved"])
+def test_an_abandoned_batch_does_not_pass_for_its_successor(shop, producer,
+                                                            settings, home):
+    """After an abort, kafkajs and librdkafka use the sequence of a batch that
+    they gave up for other records. That batch may still arrive, and first."""
+    topic = shop.declare("t" + uuid.uuid4().hex[:8], settings)
+    p = producer()
+    late, real = (p.batch(topic, b"keep %d %s" % (home, tag))
+                  for tag in (b"late", b"real"))
+    p.succeed(p.add_partitions, (topic, 0))
+    p.abort().succeed(p.add_partitions, (topic, 0))
+    p.commit().await_markers()
+    if home == 1:
+        shop.kill(p)
+    p.succeed(p.add_partitions, (topic, 0))
+    assert repeat(p, topic, late) == 0
+    assert repeat(p, topic, real) == txn.OUT_OF_ORDER_SEQUENCE_NUMBER
+    if home == 0:
+        assert repeat(p, topic, late) == 0
+
+    # In a new epoch, a retry may have other bytes, as those of kafkajs do.
+    p.abort().init().succeed(p.add_partitions, (topic, 0))
+    for timestamp in 1000, 1001:
+        assert repeat(p, topic, p.batch(topic, b"keep %d retried" % home,
+                                        timestamp=timestamp)) == 0
+    p.commit().await_markers()
+    with shop.served.connect() as raw:
+        assert txn.read(raw, topic, home) == [b"keep %d retried" % home]
+
+
 def test_a_retry_is_a_duplicate_only_in_its_transaction(shop, topic, producer):
     p = producer()
     data = p.batch(topic, *mixed("a"))
