@@ -10,9 +10,11 @@
  *    proves the gate too: the next transaction opens only when the leader has
  *    closed the gate of the last one.
  * 2. The batch that was given up has arrived late, and is stored in the next
- *    transaction. So after an abort, a retry must have the CRC of the stored
- *    batch. Otherwise the client must abort again, which hides that batch. */
+ *    transaction. So after an abort, a retry must have the same records as the
+ *    stored batch. Otherwise the client aborts again, which hides both. */
 #include "api/produce_private.h"
+
+#include "base/mem.h"
 
 /* In the request's arena. */
 struct produce_duplicate {
@@ -23,28 +25,36 @@ struct produce_duplicate {
     void (*done)(struct produce_part *part, enum err err);
 };
 
-/* False also if a plugin has moved or changed the records. */
+/* Whether the log has the batch's records at its offset. */
 static bool produce_duplicate_is_stored(const struct produce_part *part,
                                         struct replica *replica)
 {
-    uint8_t bytes[BATCH_HEADER_BYTES];
-    struct batch_header stored;
+    size_t bytes = (size_t)part->checked.header.bytes;
     struct log_range range;
-    uint32_t whole_bytes;
-    enum err err;
+    bool is_same;
+    void *stored;
 
     if (part->append.base_offset < 0 ||
         log_read(replica_log(replica), part->append.base_offset, 1, true,
                  &range) != ERR_NONE) {
         return false;
     }
-    whole_bytes = range.bytes;
-    range.bytes = MIN(range.bytes, (uint32_t)sizeof(bytes));
-    err = whole_bytes > 0 ? log_range_read(&range, bytes, NULL) : ERR_NOT_FOUND;
+    stored = mem_alloc(bytes);
+    is_same = range.bytes == bytes &&
+              log_range_read(&range, stored, NULL) == ERR_NONE &&
+              batch_records_crc(stored, bytes) ==
+                  batch_records_crc(part->checked.batch, bytes);
+    mem_free(stored);
     log_range_unpin(&range);
-    return err == ERR_NONE &&
-           batch_header_parse(bytes, whole_bytes, &stored) == ERR_NONE &&
-           stored.crc == part->checked.header.crc;
+    return is_same;
+}
+
+/* A lane knows its receipts, and the batches that it has taken itself. */
+static bool produce_duplicate_is_identical(const struct produce_part *part,
+                                           struct replica *replica)
+{
+    return (part->lane != NULL && part->lane->append.is_identical) ||
+           produce_duplicate_is_stored(part, replica);
 }
 
 /* Java takes a new epoch when it gives a batch up. */
@@ -54,8 +64,8 @@ static bool produce_duplicate_may_reuse(const struct produce *p)
            conn_mark(p->r->request->conn) != API_CLIENT_JAVA;
 }
 
-/* On the control loop. Without an abort, a retry may have other bytes: kafkajs
- * gives it new timestamps. */
+/* On the control loop. Without an abort, a retry may have other bytes: a client
+ * or a serializer may encode it anew. */
 static void produce_duplicate_check_aborts(struct call *call)
 {
     struct produce_duplicate *duplicate =
@@ -98,7 +108,7 @@ static void produce_duplicate_confirmed(struct controller_barrier *barrier)
                              "broker is still the leader";
         duplicate->done(part, ERR_NOT_LEADER_OR_FOLLOWER);
     } else if (produce_duplicate_may_reuse(part->produce) &&
-               !produce_duplicate_is_stored(part, found.replica)) {
+               !produce_duplicate_is_identical(part, found.replica)) {
         call_start(&duplicate->call, controller_loop(barrier->controller));
     } else {
         duplicate->done(part, duplicate->err);

@@ -69,6 +69,7 @@ void hosted_answer(struct job *job, enum err err, bool moved, int64_t offset)
     asker->err = err;
     asker->moved = moved;
     asker->is_duplicate = job->request.is_duplicate;
+    asker->is_identical = job->request.is_identical;
     asker->base_offset = moved ? -1 : offset;
     if (err && !job->is_busy && err == job->decision.err) {
         refusal_copy(&job->refusal, asker->rules.keep, &asker->refusal);

@@ -36,6 +36,9 @@ struct job *job_new(struct hosted *hosted, struct route_append *asker,
         .count = header->record_count,
         .bytes = (uint32_t)header->bytes,
         .crc = asker->source.payload_header.crc,
+        .records_crc = asker->admission.serial == 0
+                           ? 0
+                           : batch_records_crc(job->batch, job->batch_bytes),
         /* Newer clients know what to do after a rejection (KIP-467). */
         .may_skip = asker->rules.produce_version < REFUSAL_PRODUCE_VERSION,
         .begins_at_zero =

@@ -114,6 +114,7 @@ static void lane_begin_batch(struct lane *lane, struct lane_client *client,
     batch->epoch = request->producer_epoch;
     batch->base_sequence = request->base_sequence;
     batch->count = request->count;
+    batch->records_crc = request->records_crc;
     batch->phase = LANE_ARRIVING;
     batch->offset = -1;
     batch->append_time_ms = -1;
@@ -288,6 +289,7 @@ void lane_arrive(struct lane *lane, struct lane_request *request,
     lane->now_ms = MAX(lane->now_ms, now_ms);
     lane->bytes += request->bytes;
     request->is_duplicate = false;
+    request->is_identical = false;
     request->is_answered = false;
     request->batch = NULL;
     list_init(&request->waiting);
@@ -312,6 +314,8 @@ void lane_arrive(struct lane *lane, struct lane_request *request,
     client->seen_ms = lane->now_ms;
     request->is_duplicate =
         batch != NULL || err == ERR_DUPLICATE_SEQUENCE_NUMBER;
+    request->is_identical = batch != NULL && batch->records_crc != 0 &&
+                            batch->records_crc == request->records_crc;
     if (err != ERR_NONE) {
         lane_answer(lane, request, err, out);
     } else if (batch != NULL) {

@@ -108,10 +108,11 @@ struct lane_request {
     int64_t producer_id; /* -1: none */
     int16_t producer_epoch;
     int32_t base_sequence;
-    int64_t serial;      /* of its transaction; 0: it is not transactional */
-    int32_t count;       /* of records */
-    uint32_t bytes;      /* that the caller holds for it */
-    uint32_t crc;        /* of the batch as it was sent */
+    int64_t serial;       /* of its transaction; 0: it is not transactional */
+    int32_t count;        /* of records */
+    uint32_t bytes;       /* that the caller holds for it */
+    uint32_t crc;         /* of the batch as it was sent */
+    uint32_t records_crc; /* with a serial: batch_records_crc() */
     bool answer_written; /* acks 0 or 1: answer when all is written, not when it
                             is below the high watermarks */
     bool may_skip; /* its client may skip the numbers of a rejected batch */
@@ -120,6 +121,7 @@ struct lane_request {
     bool follows_refusal; /* the caller may just have refused an earlier batch
                              of this client, which the lane never saw */
     bool is_duplicate;    /* out: it repeats an earlier batch */
+    bool is_identical;    /* out: and is known to have the same records_crc */
     bool is_answered;     /* private from here on */
     struct lane_batch *batch;
     struct list node;

@@ -38,6 +38,7 @@ static struct receipt lane_receipt_of(const struct lane_batch *batch)
     return (struct receipt){.producer_id = batch->client->id,
                             .producer_epoch = batch->epoch,
                             .serial = batch->client->serial,
+                            .records_crc = batch->records_crc,
                             .base_sequence = batch->base_sequence,
                             .count = batch->count,
                             .generation = batch->generation,

@@ -64,6 +64,7 @@ struct lane_batch {
     int16_t epoch;
     int32_t base_sequence;
     int32_t count;
+    uint32_t records_crc; /* as in its request; 0: unknown */
     enum lane_phase phase;
     bool is_split;
     bool is_stored;     /* whole, or all of its parts */

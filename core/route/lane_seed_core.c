@@ -98,6 +98,7 @@ static void lane_seed_receipt(struct lane *lane, const struct receipt *receipt)
     batch = lane_seed_batch(client, receipt->base_sequence, receipt->count);
     batch->is_split = true;
     batch->is_inherited = true;
+    batch->records_crc = receipt->records_crc;
     batch->offset = -1;
     batch->generation = receipt->generation;
     batch->append_time_ms = receipt->append_time_ms;

@@ -124,6 +124,7 @@ void route_append(struct route_append *append)
     append->refusal = (struct refusal){0};
     append->moved = false;
     append->is_duplicate = false;
+    append->is_identical = false;
     append->admission.serial = 0;
     append->call.run = route_run;
     append->call.done = route_returned;

@@ -68,6 +68,7 @@ struct route_append {
     struct refusal refusal; /* may be empty */
     bool moved;             /* records went elsewhere: there is no offset */
     bool is_duplicate;      /* as in struct replica_append */
+    bool is_identical;      /* as in struct lane_request */
     int64_t base_offset;    /* of the batch, unless it moved */
     int64_t log_start_offset;
 

@@ -80,6 +80,12 @@ bool batch_crc_matches(const void *batch, size_t bytes)
     return batch_crc(at, bytes) == bytes_get_u32(at + BATCH_CRC_AT);
 }
 
+uint32_t batch_records_crc(const void *batch, size_t bytes)
+{
+    return crc32c(0, (const uint8_t *)batch + BATCH_HEADER_BYTES,
+                  bytes - BATCH_HEADER_BYTES);
+}
+
 enum err batch_parse(const void *batch, size_t bytes, struct batch_header *out)
 {
     enum err err = batch_header_parse(batch, bytes, out);

@@ -75,6 +75,10 @@ MUST_USE enum err batch_header_parse(const void *batch, size_t bytes,
  */
 bool batch_crc_matches(const void *batch, size_t bytes);
 
+/* A checksum of the records alone, which stays when a batch is stamped with
+ * another time. bytes: as above. */
+uint32_t batch_records_crc(const void *batch, size_t bytes);
+
 /* batch_header_parse(), and ERR_CORRUPT when the CRC does not match. */
 MUST_USE enum err batch_parse(const void *batch, size_t bytes,
                               struct batch_header *out);

@@ -121,24 +121,25 @@ def test_an_abandoned_batch_does_not_pass_for_its_successor(shop, producer,
     they gave up for other records. That batch may still arrive, and first."""
     topic = shop.declare("t" + uuid.uuid4().hex[:8], settings)
     p = producer()
-    late, real = (p.batch(topic, b"keep %d %s" % (home, tag))
-                  for tag in (b"late", b"real"))
+    late, real, restamped = (
+        p.batch(topic, b"keep %d %s" % (home, tag), timestamp=timestamp)
+        for tag, timestamp in ((b"late", 1), (b"real", 1), (b"late", 2)))
     p.succeed(p.add_partitions, (topic, 0))
     p.abort().succeed(p.add_partitions, (topic, 0))
     p.commit().await_markers()
-    if home == 1:
-        shop.kill(p)
     p.succeed(p.add_partitions, (topic, 0))
     assert repeat(p, topic, late) == 0
-    assert repeat(p, topic, real) == txn.OUT_OF_ORDER_SEQUENCE_NUMBER
-    if home == 0:
-        assert repeat(p, topic, late) == 0
+    for restarts in False, True:
+        if restarts:
+            shop.kill(p)
+        assert repeat(p, topic, real) == txn.OUT_OF_ORDER_SEQUENCE_NUMBER
+        assert repeat(p, topic, restamped) == 0
 
-    # In a new epoch, a retry may have other bytes, as those of kafkajs do.
+    # In a new epoch, a retry may be encoded differently.
     p.abort().init().succeed(p.add_partitions, (topic, 0))
-    for timestamp in 1000, 1001:
+    for gzipped in False, True:
         assert repeat(p, topic, p.batch(topic, b"keep %d retried" % home,
-                                        timestamp=timestamp)) == 0
+                                        gzipped=gzipped)) == 0
     p.commit().await_markers()
     with shop.served.connect() as raw:
         assert txn.read(raw, topic, home) == [b"keep %d retried" % home]

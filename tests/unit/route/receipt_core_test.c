@@ -216,10 +216,11 @@ static void only_a_receipt_of_a_transaction_has_version_3(void **state)
 
     (void)state;
     entry.batch.serial = 9;
+    entry.batch.records_crc = 0xfedcba98;
     assert_entry(&entry,
                  "0103" BATCH_BYTES "00000000" /* memo */
                  "0000000000000000"            /* stored sequences */
-                 "0000000000000009",
+                 "0000000000000009fedcba98",
                  "receipt: producer 7 epoch 2 sequence 10, 6 records, plugin "
                  "attached at log index 5, in transaction 9; partition 3 gets "
                  "1-2 as epoch 1 sequence 40; partition 0 of topic "
