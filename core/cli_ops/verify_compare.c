@@ -78,6 +78,7 @@ static void side_load(const struct walk *walk, struct side *side,
 static struct compare_view side_view(struct side *side, int64_t offset,
                                      int64_t *end)
 {
+    const struct verify_damage *damage = side->copy->damage;
     const struct compare_batch *batch;
 
     if (offset < side->begin || offset >= side->damaged) {
@@ -93,12 +94,14 @@ static struct compare_view side_view(struct side *side, int64_t offset,
         return (struct compare_view){.is_known = true};
     }
     *end = MIN(*end, batch->to);
-    return (struct compare_view){.is_known = true,
-                                 .is_repaired =
-                                     side->copy->damage != NULL &&
-                                     damage_find(&side->copy->damage->found,
-                                                 batch->from, batch->to, NULL),
-                                 .batch = batch};
+    return (struct compare_view){
+        .is_known = true,
+        .is_repaired =
+            damage != NULL &&
+            damage_find(&damage->found, batch->from, batch->to, NULL),
+        .follows_damage =
+            damage != NULL && damage_find(&damage->left, 0, batch->from, NULL),
+        .batch = batch};
 }
 
 static void side_mark(struct walk *walk, struct side *side)

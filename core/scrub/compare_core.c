@@ -144,6 +144,16 @@ static struct compare_verdict compare_vote(const struct compare_view *views,
     return verdict;
 }
 
+/* An accepted loss may turn a later COMMIT into an ABORT. A copy that has not
+ * taken that gap yet still has the COMMIT, which must not come back. */
+static bool compare_restores(const struct compare_view *view)
+{
+    const struct compare_batch *batch = view->batch;
+
+    return batch != NULL && !batch->is_empty &&
+           !(view->follows_damage && batch->to - batch->from == 1);
+}
+
 struct compare_verdict compare_judge(const struct compare_view *views,
                                      int32_t count, bool is_compacted)
 {
@@ -161,7 +171,7 @@ struct compare_verdict compare_judge(const struct compare_view *views,
             others[i] = (struct compare_view){.is_known = is_compacted};
             empty |= UINT64_C(1) << i;
         }
-        has_records |= batch != NULL && !batch->is_empty;
+        has_records |= compare_restores(&views[i]);
     }
     verdict = compare_vote(others, count, is_compacted);
     if (!is_compacted && has_records && empty != 0 &&

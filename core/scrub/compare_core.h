@@ -36,6 +36,7 @@ int64_t compare_add(int64_t a, int64_t b);
 struct compare_view {
     bool is_known;    /* false: it is down, behind, damaged or starts later */
     bool is_repaired; /* just now, so it repeats another copy: it has no vote */
+    bool follows_damage; /* the copy still has damage below this offset */
     const struct compare_batch *batch; /* NULL: none */
 };
 

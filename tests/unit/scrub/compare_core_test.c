@@ -31,16 +31,23 @@ static struct compare_batch describe(const char *letters, int32_t epoch)
 
 /* A letter for each copy. a, b, c: different batches; e: a in another epoch;
  * l: a, compacted; m: b, compacted; r: a, just repaired; -: none; ?: unknown;
- * g: an accepted loss. */
+ * g: an accepted loss; s: one offset; d: s, behind damage; t: a loss of s. */
 static void expect(const char *copies, bool is_compacted,
                    enum compare_kind kind, uint64_t mask)
 {
-    static const char letters[] = "abcelmrg";
+    static const char letters[] = "abcelmrsdgt";
     const struct compare_batch batches[] = {
-        describe("xyz", 1), describe("xyZ", 1),
-        describe("XYZ", 1), describe("xyz", 2),
-        describe("..z", 1), describe("..Z", 1),
-        describe("xyz", 1), {.from = 10, .to = 13, .is_empty = true}};
+        describe("xyz", 1),
+        describe("xyZ", 1),
+        describe("XYZ", 1),
+        describe("xyz", 2),
+        describe("..z", 1),
+        describe("..Z", 1),
+        describe("xyz", 1),
+        describe("x", 1),
+        describe("x", 1),
+        {.from = 10, .to = 13, .is_empty = true},
+        {.from = 10, .to = 11, .is_empty = true}};
     struct compare_view views[8];
     struct compare_verdict verdict;
     int32_t count = (int32_t)strlen(copies);
@@ -51,6 +58,7 @@ static void expect(const char *copies, bool is_compacted,
         views[i] = (struct compare_view){
             .is_known = copies[i] != '?',
             .is_repaired = copies[i] == 'r',
+            .follows_damage = copies[i] == 'd',
             .batch = letter == NULL ? NULL : &batches[letter - letters]};
     }
     verdict = compare_judge(views, count, is_compacted);
@@ -118,6 +126,15 @@ static void sums_are_never_negative(void **state)
     assert_int_equal(compare_add(INT64_MAX, 3), 2);
 }
 
+/* The leader has accepted a loss, and has replaced a later COMMIT by an ABORT.
+ * Its followers will do the same when they take the gap. */
+static void a_damaged_copy_does_not_bring_a_commit_back(void **state)
+{
+    expect("tdd", false, COMPARE_EQUAL, 0);
+    expect("ttd", false, COMPARE_EQUAL, 0);
+    expect("tts", false, COMPARE_OUTVOTED, 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -128,6 +145,7 @@ int main(void)
         cmocka_unit_test(a_copy_that_was_just_repaired_has_no_vote),
         cmocka_unit_test(compaction_may_remove_records_but_not_change_them),
         cmocka_unit_test(sums_are_never_negative),
+        cmocka_unit_test(a_damaged_copy_does_not_bring_a_commit_back),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
