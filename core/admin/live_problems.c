@@ -80,6 +80,19 @@ static void loss_audit(struct admin_call *call, int32_t partition)
     }
 }
 
+static void loss_write_hidden(struct admin_call *call,
+                              const struct log_repair_hidden *hidden)
+{
+    if (hidden->unknown_outcomes == 0) {
+        return;
+    }
+    live_number(call, "{\"unknown_outcomes\":", hidden->unknown_outcomes);
+    live_number(call, ",\"aborted_commits\":", hidden->commits);
+    live_number(call, ",\"last_aborted_commit\":", hidden->last_commit);
+    fputc('}', call->out);
+    admin_end_row(call);
+}
+
 static void loss_answered(struct repair_acceptance *acceptance)
 {
     struct admin_call *call =
@@ -89,6 +102,7 @@ static void loss_answered(struct repair_acceptance *acceptance)
         admin_fail(call, "%s", acceptance->why.text);
     } else {
         loss_audit(call, acceptance->partition);
+        loss_write_hidden(call, &acceptance->hidden);
         admin_done(call);
     }
 }

@@ -148,12 +148,53 @@ static enum err loss_explain(const struct loss *loss, bool is_forced)
         "Consumers will skip these offsets, and a file that is put back later "
         "will not restore them.\n",
         stderr);
+    if (transactions_count(&loss->job->view.state.transactions) > 0) {
+        fputs("If the outcome of a transaction is lost too, read_committed "
+              "consumers may also skip committed records outside these "
+              "offsets.\n",
+              stderr);
+    }
     if (has_journal) {
         fputs("With a gap in a journal, restart the producers of this topic: "
               "their retries may be duplicated or dropped.\n",
               stderr);
     }
     return ERR_NONE;
+}
+
+/* What an acceptance has hidden outside its offsets. */
+struct loss_hidden {
+    long long unknown_outcomes;
+    long long commits;
+    long long last_commit;
+};
+
+static void loss_take_hidden(void *arg, const struct jsontree *row,
+                             struct str line)
+{
+    struct loss_hidden *hidden = arg;
+
+    (void)line;
+    hidden->unknown_outcomes = jsontree_number(row, "unknown_outcomes");
+    hidden->commits = jsontree_number(row, "aborted_commits");
+    hidden->last_commit = jsontree_number(row, "last_aborted_commit");
+}
+
+static void loss_print_hidden(const struct loss_hidden *hidden, bool is_json)
+{
+    if (hidden->unknown_outcomes > 0) {
+        printf(is_json ? ",\"unknown_outcomes\":%lld"
+                       : "Transactions that were open there count as aborted, "
+                         "because their outcome is lost too: %lld.\n",
+               hidden->unknown_outcomes);
+    }
+    if (hidden->commits > 0) {
+        printf(is_json ? ",\"aborted_commits\":%lld,"
+                         "\"last_aborted_commit\":%lld"
+                       : "Later commits of their producers count as aborts "
+                         "too: %lld, the last one at offset %lld.\n",
+               hidden->commits, hidden->last_commit);
+    }
 }
 
 static enum err loss_send(struct cluster_job *job, const struct loss_range *r,
@@ -166,16 +207,19 @@ static enum err loss_send(struct cluster_job *job, const struct loss_range *r,
                      r->topic.ptr, r->partition, (long long)r->first_offset,
                      (long long)r->last_offset)
             .ptr;
+    struct loss_hidden hidden = {0};
     enum err err = cluster_job_change(
         job,
         arena_printf(&job->view.arena,
                      "\"verb\":\"cluster.accept_loss\",\"broker\":%d,%s,"
                      "\"force\":%s",
                      r->broker, members, is_forced ? "true" : "false"),
-        NULL, NULL);
+        loss_take_hidden, &hidden);
 
     if (!err && job->is_json) {
-        printf("{%s}\n", members);
+        printf("{%s", members);
+        loss_print_hidden(&hidden, true);
+        puts("}");
     } else if (!err && r->first_offset < 0) {
         printf("The loss of the former records of %s-%d is accepted.\n",
                r->topic.ptr, r->partition);
@@ -183,6 +227,7 @@ static enum err loss_send(struct cluster_job *job, const struct loss_range *r,
         printf("Consumers of %s-%d can read past offsets %lld to %lld.\n",
                r->topic.ptr, r->partition, (long long)r->first_offset,
                (long long)r->last_offset);
+        loss_print_hidden(&hidden, false);
     }
     return err;
 }

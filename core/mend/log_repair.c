@@ -322,7 +322,7 @@ static void log_repair_done(struct work *work)
     } else if (!job->done) {
         env_timer_set(log->env, &job->timer, REPAIR_PAUSE_MS);
     } else if (job->phase == REPAIR_COMPLETES) {
-        job->repair->unknown_outcomes = job->run->txns.unknown_count;
+        job->repair->hidden = job->run->txns.hidden;
         log_repair_note_producers(job);
         job->err = log_damage_store(log, &job->why);
         log_repair_enter(job, job->err ? REPAIR_ENDS : REPAIR_SWAPS);
@@ -400,7 +400,7 @@ enum err log_repair_begin(struct log_repair *repair)
     repair->want_to = repair->to;
     repair->repaired_offsets = 0;
     repair->repaired_bytes = 0;
-    repair->unknown_outcomes = 0;
+    repair->hidden = (struct log_repair_hidden){0};
     job = repair->job = MEM_NEW(struct log_repair_job);
     job->hooks = (struct log_repair_hooks){.stop = log_repair_cancel,
                                            .cut = log_repair_cut,

@@ -6,6 +6,15 @@
 
 struct log_repair_job;
 
+/* What an accepted loss hides from committed readers outside its offsets. */
+struct log_repair_hidden {
+    /* Transactions that were open at the gap, and count as aborted. Only the
+     * copy that accepts the loss counts them. */
+    uint32_t unknown_outcomes;
+    uint32_t commits;    /* later COMMIT markers that became aborts */
+    int64_t last_commit; /* the offset of the last such marker */
+};
+
 /* Replaces damaged offsets by the batches of ONE other copy:
  *
  * 1. log_repair_begin(); done() follows.
@@ -42,9 +51,7 @@ struct log_repair {
     int64_t want_to;
     int64_t repaired_offsets; /* of [from, to), so far */
     uint64_t repaired_bytes;
-    /* Of an accepted loss: transactions whose outcome it has taken, and which
-     * count as aborted. */
-    uint32_t unknown_outcomes;
+    struct log_repair_hidden hidden;
     struct why why;
     struct log_repair_job *job; /* private; NULL: the repair has ended */
 };

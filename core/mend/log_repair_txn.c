@@ -162,6 +162,8 @@ const void *repair_txns_overrule(struct repair_txns *txns,
         !marker_parse(batch, h, &marker) || marker.type != CONTROL_COMMIT) {
         return batch;
     }
+    txns->hidden.commits++;
+    txns->hidden.last_commit = h->base_offset;
     repair_txns_stand_in(
         &(struct open_txn){.producer_id = h->producer_id,
                            .producer_epoch = h->producer_epoch},
@@ -289,7 +291,7 @@ enum err repair_txns_plan_gap(struct repair_run *run, int64_t from, int64_t to,
     aborted_set_sort(&aborted);
     run->txns.is_crowded =
         gap_markers_place(*out, *count, from, to, err ? NULL : &aborted);
-    run->txns.unknown_count += err ? *count : 0;
+    run->txns.hidden.unknown_outcomes += err ? *count : 0;
     aborted_list_fini(&aborted);
     return !err || err == ERR_DAMAGED
                ? ERR_NONE

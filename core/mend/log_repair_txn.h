@@ -18,6 +18,7 @@
 
 #include "aborts/gap_markers_core.h"
 #include "base/map.h"
+#include "mend/log_repair.h"
 #include "wire/marker.h"
 
 struct repair_run;
@@ -29,12 +30,11 @@ struct repair_txns {
     bool needs_replay;        /* out: the producers' state is wrong */
     bool is_crowded;          /* out: of the last planned gap */
     bool needs_markers;       /* out: the run has failed for lack of a marker */
-    /* Out: the transactions that count as aborted for lack of their outcome. */
-    uint32_t unknown_count;
-    struct open_txns doomed; /* their next markers must be aborts */
-    bool is_in_doubt;        /* private from here on */
-    int64_t doubt_from;      /* if so */
-    struct map markers;      /* producer id -> the offset of its last marker */
+    struct log_repair_hidden hidden; /* out */
+    struct open_txns doomed;         /* their next markers must be aborts */
+    bool is_in_doubt;                /* private from here on */
+    int64_t doubt_from;              /* if so */
+    struct map markers; /* producer id -> the offset of its last marker */
 };
 
 /* On the run's disk thread. Errors: ERR_FULL, ERR_LIMIT, ERR_DISK. */

@@ -173,13 +173,27 @@ static void repair_log_job(const struct repair_partition *part)
               (long long)job->step.to - 1, name,
               (unsigned long long)job->repaired_bytes, job->step.source);
     }
-    if (job->unknown_outcomes > 0) {
+    if (job->hidden.unknown_outcomes > 0) {
         trace(TRACE_WARN,
               "transactions that were open at offset %lld of %s count as "
               "aborted there, because their outcome is lost too: %u",
-              (long long)job->step.from, name, job->unknown_outcomes);
+              (long long)job->step.from, name, job->hidden.unknown_outcomes);
+    }
+    if (job->hidden.commits > 0) {
+        trace(TRACE_WARN,
+              "because of an accepted loss, later commits in %s count as "
+              "aborts now: %u, the last one at offset %lld",
+              name, job->hidden.commits, (long long)job->hidden.last_commit);
     }
     arena_reset(&arena);
+}
+
+static void repair_add_hidden(struct log_repair_hidden *sum,
+                              const struct log_repair_hidden *more)
+{
+    sum->unknown_outcomes += more->unknown_outcomes;
+    sum->commits += more->commits;
+    sum->last_commit = MAX(sum->last_commit, more->last_commit);
 }
 
 static void repair_job_done(struct repair_job *job)
@@ -190,6 +204,9 @@ static void repair_job_done(struct repair_job *job)
 
     part->is_busy = false;
     repair_core_end_step(&part->core, job->err, job->is_of_source);
+    if (part->acceptance != NULL) {
+        repair_add_hidden(&part->acceptance->hidden, &job->hidden);
+    }
     if (job->step.kind != REPAIR_FETCH && !job->err) {
         repair_log_job(part);
     } else if (job->repaired_offsets > 0) {

@@ -5,6 +5,7 @@
 #ifndef REPAIR_REPAIR_H
 #define REPAIR_REPAIR_H
 
+#include "mend/log_repair.h"
 #include "repair/repair_text.h"
 #include "replica/replica_manager.h"
 
@@ -49,6 +50,7 @@ struct repair_acceptance {
     void (*done)(struct repair_acceptance *acceptance); /* perhaps at once */
     enum err err;                                       /* out */
     struct why why;                                     /* out */
+    struct log_repair_hidden hidden; /* out; begins as zero */
 };
 
 /* On the partition's leader. Asks all replicas once more, and makes a gap of

@@ -102,7 +102,7 @@ static void job_go_on(struct log_repair *log, enum err err)
     } else if (job->is_finishing) {
         job->repaired_offsets = log->repaired_offsets;
         job->repaired_bytes = log->repaired_bytes;
-        job->unknown_outcomes = log->unknown_outcomes;
+        job->hidden = log->hidden;
         job_end(job, ERR_NONE);
     } else if (log->want_from < log->want_to) {
         job_ask(job);

@@ -21,7 +21,7 @@ struct repair_job {
     bool is_of_source; /* see repair_core_end_step() */
     int64_t repaired_offsets;
     uint64_t repaired_bytes;
-    uint32_t unknown_outcomes; /* see struct log_repair */
+    struct log_repair_hidden hidden;
 
     struct loop *loop; /* private from here on */
     struct call call;

@@ -69,7 +69,8 @@ struct transactions {
 };
 
 /* A place in a walk over all ids. It stays valid over commands, but means
- * nothing to another broker. Zero is the start. */
+ * nothing to another broker, or after a snapshot has replaced the state. Zero
+ * is the start. */
 struct transactions_cursor {
     int64_t number;      /* of the last id that the walk gave */
     int64_t producer_id; /* finds that id again, unless it has changed */

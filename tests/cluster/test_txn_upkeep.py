@@ -164,11 +164,15 @@ def test_all_copies_hide_transactions_whose_outcome_is_lost(new_cluster):
             path.with_suffix(".txnindex").unlink()
     restart(cluster, damage)
     until("the offset is lost", lambda: len(problems(one, "lost")) == 3)
-    one.cli("cluster", "accept-loss", "t", "--yes")
+    done = one.cli("cluster", "accept-loss", "t", "--yes")
+    assert "may also skip committed records" in done.stderr
+    assert "outcome is lost too: 2." in done.stdout
+    assert "the last one at offset 5." in done.stdout
     wait_whole(cluster, "t")
     assert read(cluster, "t") == [b"a", b"b"]
     for node in cluster:
         assert markers(node, "t") == ["abort", "commit", "abort", "commit"]
+        node.wait_says("aborts now: 1, the last one at offset 5")
     one.cli("cluster", "verify")
     assert "their outcome is lost too: 2" in cluster.told()
 

@@ -299,7 +299,9 @@ static void a_crowded_gap_waits_for_an_open_transaction(void **state)
     it = copy_repair_of(&one, 0);
     it.repair.accepts_loss = true;
     assert_int_equal(copy_run(&it, &one), ERR_NONE);
-    assert_int_equal(it.repair.unknown_outcomes, 2);
+    assert_int_equal(it.repair.hidden.unknown_outcomes, 2);
+    assert_int_equal(it.repair.hidden.commits, 1);
+    assert_int_equal(it.repair.hidden.last_commit, 5);
     one_settle(&one);
     txn_assert_reads(&one, "yz");
     copy_end(&one);
