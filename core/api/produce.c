@@ -512,6 +512,12 @@ static void produce_answer_part(struct produce *p,
     if (client == API_CLIENT_KAFKA_PYTHON_3 && produce_is_rejection(part)) {
         produce_disguise_rejection(p->r->arena, in, out);
     }
+    /* A sequence error ends librdkafka's producer. After this error it aborts,
+     * and takes a new epoch whose sequences begin at 0. */
+    if (client == API_CLIENT_LIBRDKAFKA && produce_is_transactional(part) &&
+        part->err == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER) {
+        out->error_code = ERR_UNKNOWN_PRODUCER_ID;
+    }
 }
 
 static void produce_answer(struct produce *p)

@@ -261,8 +261,7 @@ def test_no_success_hides_a_reused_sequence_from_librdkafka(three):
         three.start()
         await_in_sync(2)
         assert produce(b"second", 1) == txn.NOT_ENOUGH_REPLICAS
-        assert p.settled(produce, b"first", 0) == (
-            txn.OUT_OF_ORDER_SEQUENCE_NUMBER)
+        assert p.settled(produce, b"first", 0) == txn.UNKNOWN_PRODUCER_ID
         p.abort().await_markers()
 
 

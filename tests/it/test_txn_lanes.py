@@ -2,6 +2,7 @@
 import sys
 import uuid
 
+import confluent_kafka
 import pytest
 
 import calls
@@ -143,6 +144,41 @@ def test_an_abandoned_batch_does_not_pass_for_its_successor(shop, producer,
     p.commit().await_markers()
     with shop.served.connect() as raw:
         assert txn.read(raw, topic, home) == [b"keep %d retried" % home]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("settings", ["partitions = 1", SETTINGS],
+                         ids=["plain", "plugins"])
+@pytest.mark.parametrize("count", [1, 2], ids=["duplicate", "overlap"])
+def test_librdkafka_goes_on_after_a_late_batch(shop, settings, count):
+    """OUT_OF_ORDER_SEQUENCE_NUMBER would end its producer."""
+    topic = shop.declare("t" + uuid.uuid4().hex[:8], settings)
+    bootstrap = shop.served.broker.bootstrap
+    p = confluent_kafka.Producer({"bootstrap.servers": bootstrap,
+                                  "transactional.id": topic})
+    p.init_transactions(60)
+    p.begin_transaction()
+    p.produce(topic, b"keep 0 aborted", partition=0)
+    assert p.flush(60) == 0
+    p.abort_transaction(60)
+    with txn.Producer(bootstrap, topic) as abandoned:
+        described = abandoned.describe()
+        abandoned.id = described["ProducerId"]
+        abandoned.epoch = described["ProducerEpoch"]
+        abandoned.sequences[topic, 0] = 1
+        abandoned.send(topic, *count * [b"keep 0 late"])
+
+    p.begin_transaction()
+    p.produce(topic, b"keep 0 refused", partition=0)
+    with pytest.raises(confluent_kafka.KafkaException) as raised:
+        p.commit_transaction(60)
+    assert raised.value.args[0].txn_requires_abort(), raised.value
+    p.abort_transaction(60)
+    p.begin_transaction()
+    p.produce(topic, b"keep 0 real", partition=0)
+    p.commit_transaction(60)
+    with shop.served.connect() as raw:
+        assert txn.read(raw, topic, until=1) == [b"keep 0 real"]
 
 
 def test_a_retry_is_a_duplicate_only_in_its_transaction(shop, topic, producer):
