@@ -20,7 +20,7 @@ static void add_offsets_done(struct txn_ask *ask)
     struct add_offsets_to_txn_response response;
 
     if (ask->request.err == ERR_NONE) {
-        handover_expect_offsets(r);
+        handover_expect_offsets(r, ask->request.producer.id);
     }
     add_offsets_to_txn_response_init(&response);
     response.error_code = ask_txn_code(r, ask->request.err, 2);

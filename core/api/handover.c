@@ -16,6 +16,8 @@ enum {
     KAFKAJS_FETCH_VERSION = 11,
     PLATFORMATIC_METADATA_VERSION = 12,
     FORMERS_MAX = HANDOVER_LISTED_MAX - 1,
+    ARRIVALS_MAX = 4096,
+    ARRIVAL_ELECTION_BITS = 20,
 };
 
 struct handover_former {
@@ -38,6 +40,9 @@ struct handover {
     /* Elections of a controller. The winner may be the former coordinator, or
      * may have just started, so not every election counts as a move. */
     struct handover_changes elections;
+    /* Producers whose offsets have reached this broker, by producer id. One may
+     * displace another, which costs that producer a needless close. */
+    _Atomic uint64_t arrivals[ARRIVALS_MAX];
     pthread_mutex_t lock;
     struct handover_former formers[FORMERS_MAX]; /* a ring, under the lock */
 };
@@ -153,16 +158,36 @@ static bool handover_has_new_election(const struct conn *conn, void *arg)
     return conn_stamp(conn) != handover->elections.count;
 }
 
+/* An entry of handover->arrivals. It is valid until the next election. */
+static uint64_t handover_arrival(const struct handover *handover,
+                                 int64_t producer_id)
+{
+    return ((uint64_t)producer_id << ARRIVAL_ELECTION_BITS) +
+           handover->elections.count;
+}
+
+void handover_note_offsets(struct api_request *r, int64_t producer_id)
+{
+    struct handover *handover = r->api->handover;
+
+    if (handover_may_hang(r)) {
+        handover->arrivals[(uint64_t)producer_id % ARRIVALS_MAX] =
+            handover_arrival(handover, producer_id);
+    }
+}
+
 /* Without this connection, the producer looks for its transaction's coordinator
  * until there is one. So one close is enough, however long the election is. */
-void handover_expect_offsets(struct api_request *r)
+void handover_expect_offsets(struct api_request *r, int64_t producer_id)
 {
     struct handover *handover = r->api->handover;
     struct conn *conn = r->request->conn;
 
     if (handover_may_hang(r)) {
         bool may_be_stale =
-            handover_take(&handover->elections, conn, CACHED_MS);
+            handover_take(&handover->elections, conn, CACHED_MS) &&
+            handover->arrivals[(uint64_t)producer_id % ARRIVALS_MAX] !=
+                handover_arrival(handover, producer_id);
 
         conn_close_later(conn, OFFSETS_MS,
                          may_be_stale ? NULL : handover_has_new_election,

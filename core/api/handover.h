@@ -28,7 +28,9 @@ bool handover_take_rejoin(struct api_request *r);
 /* After a successful AddOffsetsToTxn. Unless an EndTxn follows within 2 s,
  * closes the connection if the producer may have cached a former coordinator,
  * or as soon as an election begins. */
-void handover_expect_offsets(struct api_request *r);
+void handover_expect_offsets(struct api_request *r, int64_t producer_id);
+/* After a successful TxnOffsetCommit: the producer has cached this broker. */
+void handover_note_offsets(struct api_request *r, int64_t producer_id);
 /* Replaces api_answer_end() for a FindCoordinator that has found the
  * coordinator of this id. If an election has interrupted the id's transaction,
  * closes the connection 2 s later. */

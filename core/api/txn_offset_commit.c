@@ -8,6 +8,7 @@
 #include "api/ask.h"
 #include "api/ask_txn.h"
 #include "api/dispatch.h"
+#include "api/handover.h"
 
 struct txn_offset_commit {
     struct api_request *r;
@@ -39,6 +40,9 @@ static void txn_offset_commit_done(struct txn_ask *ask)
     enum err err = txn_offset_commit_err(r, ask->request.err);
     struct txn_offset_commit_response response;
 
+    if (err == ERR_NONE) {
+        handover_note_offsets(r, ask->request.producer.id);
+    }
     txn_offset_commit_response_init(&response);
     response.topics_count = c->commit.topics_count;
     response.topics = arena_array(r->arena, (size_t)response.topics_count,

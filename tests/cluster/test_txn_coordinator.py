@@ -209,3 +209,24 @@ def test_an_election_closes_only_connections_of_interrupted_librdkafka(cluster):
         assert all(connection.ended(60) for connection in closed)
         for connection in spared:
             assert connection.call("ApiVersions", 0)["ErrorCode"] == 0
+
+
+@pytest.mark.slow
+def test_only_the_first_long_transaction_loses_its_connection(cluster):
+    """A new connection of the same producer needs no second close."""
+    def add_offsets(connection, p):
+        connection.call("ApiVersions", 3, ClientSoftwareName="librdkafka",
+                        ClientSoftwareVersion="1")
+        assert connection.call("AddOffsetsToTxn", 3, GroupId="g",
+                               **p.identity())["ErrorCode"] == 0
+
+    cluster.create("t")
+    controller = cluster.controller()
+    with (Producer(cluster, software="librdkafka") as known,
+          Producer(cluster) as unknown, controller.connect() as spared,
+          controller.connect() as closed):
+        known.send_offsets("g", {("t", 0): 1}).commit().await_markers()
+        add_offsets(spared, known)
+        add_offsets(closed, unknown)
+        assert closed.ended(60)
+        assert spared.call("ApiVersions", 0)["ErrorCode"] == 0
