@@ -180,7 +180,13 @@ enum err log_folder_list(struct log_folder *folder, struct why *why)
         qsort(folder->found, folder->count, sizeof(folder->found[0]),
               log_folder_compare);
     }
-    return err ? err : disk_list(disk, path, log_folder_orphan, folder, why);
+    return err;
+}
+
+enum err log_folder_sweep(struct log_folder *folder, struct why *why)
+{
+    return disk_list(folder->log->env->disk, folder->log->folder,
+                     log_folder_orphan, folder, why);
 }
 
 enum err log_folder_fill(struct log_folder *folder, int64_t base,

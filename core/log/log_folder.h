@@ -39,6 +39,9 @@ MUST_USE enum err log_folder_claim(struct log_folder *folder,
                                    struct uuid topic_id, struct why *why);
 /* Lists the segments; removes what is left of removals. */
 MUST_USE enum err log_folder_list(struct log_folder *folder, struct why *why);
+/* Removes indexes without a segment. Call it when the missing segments are
+ * filled in, because their .txnindex tells how their transactions ended. */
+MUST_USE enum err log_folder_sweep(struct log_folder *folder, struct why *why);
 /* Loads the start, the flushed point, the epochs and the two lists. */
 MUST_USE enum err log_folder_load(struct log_folder *folder, struct why *why);
 /* Puts an empty file in the place of a missing segment, and adds it to found.

@@ -153,6 +153,16 @@ static bool log_recover_has_listed_indexes(struct segment *segment,
            segment_indexes_crc(segment) == entry->indexes;
 }
 
+/* Whether a listed segment was damaged, or has lost bytes since. A compaction
+ * that is newer than the list also shrinks it. */
+static bool log_recover_is_damaged(const struct log_recover *r,
+                                   const struct recover_listed *entry,
+                                   uint64_t bytes)
+{
+    return entry->bytes == RECOVER_BYTES_DAMAGED ||
+           (bytes < entry->bytes && (bytes == 0 || !r->folder.was_compacted));
+}
+
 /* Loads the segment's indexes. The plan changes to reading all of it if it had
  * damage, or differs from its entry in the list. */
 static enum err log_recover_indexes(struct log_recover *r,
@@ -180,7 +190,7 @@ static enum err log_recover_indexes(struct log_recover *r,
                    log_recover_has_listed_indexes(segment, entry);
     /* The batches of a damaged segment may no longer give its aborts. */
     segment->has_unchecked_aborts =
-        entry == NULL || entry->bytes != RECOVER_BYTES_DAMAGED ||
+        entry == NULL || !log_recover_is_damaged(r, entry, bytes) ||
         !log_recover_has_listed_indexes(segment, entry);
     /* The plan reads a trusted segment if the point's segment is missing. A
      * restart was interrupted then, and the indexes were never synced. */
@@ -623,6 +633,7 @@ enum err log_recover(struct log *log, const struct log_options *options,
     for (uint32_t i = 0; !err && i < r.folder.count; i++) {
         err = log_recover_segment(&r, i, why);
     }
+    err = err ? err : log_folder_sweep(&r.folder, why);
     if (!err) {
         log_rebuild_last_epoch(&r.b);
         err = log_recover_end(&r, options, why);

@@ -394,6 +394,33 @@ static void a_lost_segment_shows_no_aborted_record(void **state)
     copy_end(&source);
 }
 
+/* A start finds the file missing or short. "g" ends in the second of them. */
+static void the_index_of_a_lost_segment_keeps_the_outcomes(void **state)
+{
+    for (uint32_t i = 0; i < 8; i++) {
+        char path[NAMES_PATH_BYTES];
+        struct one_log one;
+
+        begin(&one);
+        copy_path(&one, 1 + i % 2, path);
+        one_close(&one);
+        if (i & 2) {
+            copy_shorten(&one, path, 10);
+        } else {
+            copy_unlink(&one, path);
+        }
+        one_open(&one, true);
+        one_show(&one);
+        if (i & 4) {
+            copy_restart(&one);
+        }
+        assert_reads_a_beginning(&one);
+        accept_loss(&one);
+        txn_assert_reads(&one, i % 2 ? "adegz" : "aikz");
+        copy_end(&one);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -406,6 +433,7 @@ int main(void)
         cmocka_unit_test(a_crowded_gap_waits_for_an_open_transaction),
         cmocka_unit_test(no_accepted_loss_shows_an_aborted_record),
         cmocka_unit_test(a_lost_segment_shows_no_aborted_record),
+        cmocka_unit_test(the_index_of_a_lost_segment_keeps_the_outcomes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
