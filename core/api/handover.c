@@ -13,6 +13,9 @@ enum {
     CACHED_MS = 900000, /* librdkafka's default metadata.max.age.ms */
     /* librdkafka asks again only if it has waited for a second. */
     OFFSETS_MS = 2000,
+    /* Closing its only other connection uses that chance up, so it comes last.
+     */
+    LOOKUP_MS = 2 * OFFSETS_MS,
     KAFKAJS_FETCH_VERSION = 11,
     PLATFORMATIC_METADATA_VERSION = 12,
     FORMERS_MAX = HANDOVER_LISTED_MAX - 1,
@@ -227,7 +230,7 @@ static void handover_lookup_done(struct call *call)
         container_of(call, struct handover_lookup, call);
 
     if (lookup->is_unfinished) {
-        conn_close_later(lookup->r->request->conn, OFFSETS_MS, NULL, NULL);
+        conn_close_later(lookup->r->request->conn, LOOKUP_MS, NULL, NULL);
     }
     api_answer_end(lookup->r);
 }

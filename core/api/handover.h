@@ -33,7 +33,7 @@ void handover_expect_offsets(struct api_request *r, int64_t producer_id);
 void handover_note_offsets(struct api_request *r, int64_t producer_id);
 /* Replaces api_answer_end() for a FindCoordinator that has found the
  * coordinator of this id. If an election has interrupted the id's transaction,
- * closes the connection 2 s later. */
+ * closes the connection 4 s later. */
 void handover_answer_found(struct api_request *r, struct str transactional_id);
 /* For an EndTxn: the producer does not wait for a former coordinator. */
 void handover_note_end(struct api_request *r);

@@ -32,7 +32,7 @@ from cluster import until
 ROUND_S = 30  # of faults, before the cluster recovers and is checked
 CLUSTER_S = 600  # the longest life of a cluster
 PATIENCE_S = 180  # for a recovery, however slow the machine is
-CALM_S = 15  # after a recovery, brokers have freed each waiting producer
+CALM_S = 15  # longer than a producer waits before it repeats a request
 BUSY_ROUNDS = 5  # in so many, each worker has committed and aborted
 # Of a broker's memory after its first whole round. Caches fill for some
 # minutes, and the heaps of its threads fragment: that adds about 14 MiB.
@@ -85,13 +85,16 @@ class Run:
                 self.note_hang(worker, function)
 
     def note_hang(self, worker, function):
-        """No broker can prevent the deadlock of a consumer. A healthy cluster
-        must take a producer's offsets, or free it (core/api/handover.h)."""
+        """No broker can always free a client that has stopped asking (see
+        core/api/handover.h). But a healthy cluster must take the offsets of a
+        producer that still sends them."""
         self.hangs[function] += 1
         self.say(f"the watchdog ended {worker.name} in {function}")
         calm = time.monotonic() - self.recovered_at
-        assert function != "send_offsets" or calm < CALM_S, (
-            f"{worker.name} still hung {calm:.0f} s after the recovery")
+        if function == "send_offsets" and calm >= CALM_S:
+            assert time.time() - worker.last_sent_offsets() > CALM_S, (
+                f"{worker.name} still repeats its offsets {calm:.0f} s after "
+                "the recovery")
 
     def wait(self, what, ready, seconds=PATIENCE_S):
         def look():

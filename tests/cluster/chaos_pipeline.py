@@ -22,6 +22,9 @@ COMMANDS = {
     "java": java("Pipeline.java")}
 WATCHDOG = re.compile(rb"^Timeout \(.*? in (poll|rewind|send_offsets)$",
                       re.M | re.S)
+OFFSETS_REQUEST = re.compile(
+    rb"^%7\|([\d.]+)\|SEND\|.* Sent (?:AddOffsetsToTxn|TxnOffsetCommit)Request",
+    re.M)
 
 
 class PipelineWorker:
@@ -59,6 +62,10 @@ class PipelineWorker:
             found = WATCHDOG.search(log.read())
         self.start()
         return found and found[1].decode()
+
+    def last_sent_offsets(self):
+        """The wall time of librdkafka's last request for offsets."""
+        return float(OFFSETS_REQUEST.findall(self.log.read_bytes())[-1])
 
     def kill(self, takes_new_id=False):
         """With a new id, only the time-out ends its open transaction."""

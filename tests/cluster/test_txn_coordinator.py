@@ -180,6 +180,42 @@ def test_librdkafka_sends_offsets_during_a_long_election(new_cluster):
     assert stable_offset(cluster) == (0, 2)
 
 
+@pytest.mark.slow
+def test_librdkafka_sends_offsets_after_it_has_lost_all_brokers(cluster):
+    """It starts again from its bootstrap address, but keeps the group's former
+    coordinator. Beside the coordinator's, it has only one connection."""
+    leader = cluster.controller()
+    topic = create(cluster, [leader])
+    consumer = confluent_kafka.Consumer({"group.id": "g"})
+    member = consumer.consumer_group_metadata()
+    consumer.close()
+    producer = confluent_kafka.Producer({
+        "bootstrap.servers": leader.bootstrap, "transactional.id": "id",
+        "transaction.timeout.ms": 600000, "reconnect.backoff.max.ms": 100})
+
+    def begin():
+        producer.begin_transaction()
+        producer.produce(topic, b"a")
+        assert producer.flush(60) == 0
+
+    def commit(offset):
+        producer.send_offsets_to_transaction(
+            [confluent_kafka.TopicPartition(topic, 0, offset)], member)
+        producer.commit_transaction()
+
+    producer.init_transactions(60)
+    begin()
+    commit(1)
+    begin()
+    for node in cluster:
+        node.kill()
+    done = futures.Future()
+    network.in_thread(lambda: done.set_result(commit(2)))
+    cluster.start()
+    done.result(60)
+    await_committed(cluster, topic, [b"a", b"a"])
+
+
 def test_an_election_closes_only_connections_of_interrupted_librdkafka(cluster):
     """After a kill, the real client hangs only if two of its events come within
     a second. So the raw client checks the connections that would wake it."""

@@ -109,7 +109,7 @@ def forget_polled(*_):
 
 rebalances = []
 producer = Producer({**COMMON, "transactional.id": transactional_id,
-                     "transaction.timeout.ms": 10000, "debug": "eos",
+                     "transaction.timeout.ms": 10000, "debug": "eos,protocol",
                      "socket.timeout.ms": 3000, "request.timeout.ms": 2000,
                      "on_delivery": report})
 retry(producer.init_transactions)
