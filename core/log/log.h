@@ -376,8 +376,12 @@ void log_export_producers(struct log_export *export);
 /* Owner loop. Whether the log is empty, starts above offset 0, and does not
  * know the producers of the batches below. */
 bool log_lacks_producers(const struct log *log);
-/* Owner loop, while the log lacks its producers. bytes: another log's export at
- * this log's end. Durable on return.
+/* Owner loop. Whether the log was damaged when it read its producers, and has
+ * not imported any since. It may not know the latest batches of some. */
+bool log_doubts_producers(const struct log *log);
+/* Owner loop. bytes: another log's export at this log's end. If the log lacks
+ * its producers, they are durable on return. Otherwise it adds what it has
+ * missed, and stores that with its next sync.
  * Errors: ERR_CORRUPT, ERR_FULL, ERR_LIMIT, ERR_DISK; it still lacks them. */
 MUST_USE enum err log_import_producers(struct log *log, struct str bytes);
 

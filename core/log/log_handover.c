@@ -1,4 +1,5 @@
-/* log_handover.c - producer state for a copy that starts empty above offset 0.
+/* log_handover.c - producer state for a copy that starts empty above offset 0,
+ * or that has lost batches.
  *
  * The leader exports its state as of that offset. It takes it from memory if
  * memory still has a batch below the offset for every producer. Otherwise a
@@ -6,7 +7,10 @@
  * it.
  *
  * The copy stores it as the state of its first segment, as a roll would have.
- * Until that file exists the log lacks its producers, also after a crash. */
+ * Until that file exists the log lacks its producers, also after a crash.
+ *
+ * A damaged copy adds the export to its own state. A repair would bring the
+ * producers of its lost batches too, but these may be deleted before that. */
 #include "log/log_private.h"
 
 #include "base/mem.h"
@@ -120,11 +124,78 @@ static enum err log_import_store(struct log *log)
     return err ? err : disk_sync_folder(log->env->disk, log->folder, NULL);
 }
 
+/* Notes the remembered batches of one producer. */
+static void log_merge_producer(struct log_producers *producers,
+                               const struct producer_entry *entry)
+{
+    for (uint8_t i = 0; i < entry->count; i++) {
+        const struct producer_batch *it = &entry->batches[i];
+        uint32_t sequence =
+            (uint32_t)it->last_sequence - (uint32_t)it->offset_delta;
+        const struct batch_header batch = {
+            .base_offset = it->last_offset - it->offset_delta,
+            .last_offset_delta = it->offset_delta,
+            .max_timestamp = it->timestamp,
+            .producer_id = entry->producer_id,
+            .producer_epoch = entry->epoch,
+            .base_sequence = (int32_t)(sequence & INT32_MAX)};
+
+        producers->note(producers, &batch, entry->seen_ms);
+    }
+}
+
+void log_merge_producers(struct log *log, const struct producer_state *more)
+{
+    const struct producer_entry *entry = NULL;
+    int64_t base = log_active(log)->base;
+
+    if (more->count == 0) {
+        return;
+    }
+    while ((entry = producer_state_next(more, entry)) != NULL) {
+        /* A later marker may have ended these batches. */
+        if (entry->txn_first_offset < 0 && entry->coordinator_epoch < 0) {
+            log_merge_producer(log->producers, entry);
+        }
+    }
+    if (base < log->end_offset && log_remembers_producers(log, base)) {
+        flush_file(&log->flush, log_state_file(log, NULL, base, true));
+    }
+    flush_file(&log->flush, log_state_file(log, NULL, log->end_offset, true));
+    flush_file(&log->flush,
+               log_state_file(log, NAMES_STATE, log->end_offset, true));
+    flush_renamed(&log->flush);
+    log_flush(log);
+}
+
+bool log_doubts_producers(const struct log *log)
+{
+    return log->doubts_state;
+}
+
+static enum err log_import_missing(struct log *log, struct str bytes)
+{
+    struct producer_state state;
+    enum err err;
+
+    producer_state_init(&state, INT64_MAX);
+    err = producer_files_decode_deep(&state, bytes);
+    if (!err) {
+        log_merge_producers(log, &state);
+        log->doubts_state = false;
+    }
+    producer_state_fini(&state);
+    return err;
+}
+
 enum err log_import_producers(struct log *log, struct str bytes)
 {
     enum err err;
 
-    must(log->state == LOG_OPEN && log_lacks_producers(log));
+    must(log->state == LOG_OPEN);
+    if (!log_lacks_producers(log)) {
+        return log_import_missing(log, bytes);
+    }
     err = log->producers->load(log->producers, STR_NULL, bytes,
                                env_wall_ms(log->env));
     if (err) {

@@ -173,6 +173,7 @@ struct log {
     bool roll_failed;      /* and that was told */
     bool state_removed;    /* by the last log_replay(): wants a sync */
     bool has_no_state;     /* it found none, and the log starts above 0 */
+    bool doubts_state;     /* see log_doubts_producers() */
     bool may_drop_markers; /* see log_allow_dropping_markers() */
     bool removing;
     bool broken;
@@ -408,6 +409,9 @@ MUST_USE enum err log_replay_segment(struct log_notes *notes,
 
 /* Whether memory has the producers' state as of offset. */
 bool log_remembers_producers(struct log *log, int64_t offset);
+/* Adds the batches that `more` remembers to the log's producers, and replaces
+ * the stored states that a start prefers. */
+void log_merge_producers(struct log *log, const struct producer_state *more);
 /* Any thread. Loads the state that was stored at a segment's base. False: there
  * is none, and state is unchanged. */
 bool log_load_producers(const struct log *log, int64_t base,

@@ -475,6 +475,7 @@ enum err log_replay(struct log *log, uint64_t *read_bytes, struct why *why)
         }
     }
     err = err ? err : log_aborts_settle(log, why);
+    log->doubts_state = log_is_damaged(log);
     *read_bytes += notes.read_bytes;
     if (!err && notes.read_bytes > 0 &&
         !(log->loaded.seal == SMALL_FILES_SEALED && log_is_tiny(log))) {

@@ -115,52 +115,13 @@ static void log_repair_enter(struct log_repair_job *job, enum repair_phase next)
     env_work(job->log->env, &job->work);
 }
 
-/* Notes the remembered batches of one producer. */
-static void log_repair_note_producer(struct log_producers *producers,
-                                     const struct producer_entry *entry)
-{
-    for (uint8_t i = 0; i < entry->count; i++) {
-        const struct producer_batch *it = &entry->batches[i];
-        uint32_t sequence =
-            (uint32_t)it->last_sequence - (uint32_t)it->offset_delta;
-        const struct batch_header batch = {
-            .base_offset = it->last_offset - it->offset_delta,
-            .last_offset_delta = it->offset_delta,
-            .max_timestamp = it->timestamp,
-            .producer_id = entry->producer_id,
-            .producer_epoch = entry->epoch,
-            .base_sequence = (int32_t)(sequence & INT32_MAX)};
-
-        producers->note(producers, &batch, entry->seen_ms);
-    }
-}
-
 /* A start could not read the damaged batches, so it may not know their
- * producers. Adds them, and replaces the stored states that a start prefers. */
+ * producers. */
 static void log_repair_note_producers(struct log_repair_job *job)
 {
-    struct log *log = job->log;
-    const struct producer_entry *entry = NULL;
-    int64_t base = log_active(log)->base;
-
-    if (log->producers == NULL || job->run->producers.count == 0 ||
-        job->run->txns.needs_replay) {
-        return;
+    if (job->log->producers != NULL && !job->run->txns.needs_replay) {
+        log_merge_producers(job->log, &job->run->producers);
     }
-    while ((entry = producer_state_next(&job->run->producers, entry)) != NULL) {
-        /* A later marker may have ended these batches. */
-        if (entry->txn_first_offset < 0 && entry->coordinator_epoch < 0) {
-            log_repair_note_producer(log->producers, entry);
-        }
-    }
-    if (base < log->end_offset && log_remembers_producers(log, base)) {
-        flush_file(&log->flush, log_state_file(log, NULL, base, true));
-    }
-    flush_file(&log->flush, log_state_file(log, NULL, log->end_offset, true));
-    flush_file(&log->flush,
-               log_state_file(log, NAMES_STATE, log->end_offset, true));
-    flush_renamed(&log->flush);
-    log_flush(log);
 }
 
 /* Publishes the new segments, and takes their ranges off the damage list. */

@@ -71,7 +71,7 @@ struct replica_ends {
     int64_t durable;
     int64_t end;
     const struct epochs *epochs;
-    bool lacks_producers; /* see log_lacks_producers() */
+    bool lacks_producers; /* or doubts them: see log_import_producers() */
     bool awaits_repair;   /* it is damaged, and will be repaired in place */
     bool has_gap;         /* for a report: see conflict_core_skips_epoch() */
 };

@@ -19,7 +19,8 @@ struct replica_ends replica_ends(const struct replica *replica)
         .end = end,
         .epochs = log_epochs(replica->log),
         .awaits_repair = replica->awaits_repair,
-        .lacks_producers = log_lacks_producers(replica->log)};
+        .lacks_producers = log_lacks_producers(replica->log) ||
+                           log_doubts_producers(replica->log)};
 }
 
 /* Other loops see the high watermark before they see that it is settled, and

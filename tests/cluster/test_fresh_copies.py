@@ -6,7 +6,9 @@ import letters
 import pytest
 import records
 from ask import new_producer
+from cluster import until
 from lanes import TOPIC
+from placing import create_on
 from sifting import write_plugins
 from test_partitioners import reassign
 
@@ -127,3 +129,28 @@ def test_retries_are_recognised_when_the_start_is_inside_a_batch(cluster):
     assert trim(cluster, TOPIC, 0, before=3) == 3
     reassign(cluster, [2])
     assert offsets() == [0, 2]
+
+
+def test_a_damaged_copy_knows_the_producers_of_deleted_damage(cluster):
+    """Its lost batch is deleted everywhere, so no repair can bring it."""
+    leader, damaged, _ = cluster
+    create_on(leader, TOPIC, [node.id for node in cluster])
+    client = Client(cluster)
+    client.send((b"0", b"kept"))
+    cluster.wait_in_sync(TOPIC, copies=3)
+    folder = damaged.data / f"log/{TOPIC}-0"
+    segment, = folder.glob("*.log")
+    older = segment.read_bytes()
+    client.send((b"0", b"lost"))
+    damaged.stop()
+    segment.write_bytes(older)
+    for pattern in "*.producers", "*.snapshot", "producer-state":
+        for state in folder.glob(pattern):
+            state.unlink()
+    assert trim(cluster, TOPIC, 0) == 2
+    cluster.start().wait_in_sync(TOPIC, copies=3)
+    until("the damaged copy has stored its start",
+          (folder / "log-start").exists)
+    reassign(cluster, [damaged.id])
+    client.send((b"0", b"next"))
+    assert values(cluster, TOPIC, 0, 2) == [b"next"]
