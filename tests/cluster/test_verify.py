@@ -300,7 +300,8 @@ def test_damaged_metadata_shows_with_a_remedy_that_works(new_cluster, name,
     harm(victim.data / name)
     problem, = until("the scan finds it", lambda: problems(victim))
     assert problem["problem"] == "metadata"
-    assert name in problem["text"]
+    # A read of an entry may find it before the scan, and names the folder.
+    assert name.removesuffix(f"/{1:020}.log") in problem["text"]
     other.cli("cluster", "status", "--data", other.data, status=1)
     assert brief(verify(other, status=1)[0]) == [
         ("metadata", [victim.id], None, None)]
