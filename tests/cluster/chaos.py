@@ -136,9 +136,19 @@ class Run:
             self.wait_recovered()
         return False
 
+    def are_all_in_sync(self):
+        """Damage can hit records before their leader has replicated them. They
+        were not acknowledged, but only an operator may give them up."""
+        if all(map(self.is_in_sync, self.cluster)):
+            return True
+        if node := self.faults.bad_disk:
+            with contextlib.suppress(FileNotFoundError):  # retention
+                for row in folders.accept_lost_tails(self.cluster, node):
+                    self.say(f"accepting that {row['text']}")
+        return False
+
     def wait_recovered(self):
-        self.wait("all copies are in sync", lambda: all(
-            map(self.is_in_sync, self.cluster)))
+        self.wait("all copies are in sync", self.are_all_in_sync)
         if node := self.faults.bad_disk:
             self.wait(f"broker {node.id} votes again", lambda: node.cli(
                 "cluster", "join", node.id, status=None).returncode == 0)

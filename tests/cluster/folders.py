@@ -58,6 +58,25 @@ def follow_status_remedy(node):
     return False
 
 
+def accept_lost_tails(cluster, node):
+    """Accepts each loss of a broker's newest offsets that no other copy has
+    reached. Returns the problems that it has accepted."""
+    def is_tail(row):
+        return all(
+            base < row["first_offset"] for other in cluster.others(node)
+            for base, *_ in other.on_disk(row["topic"], row["partition"]))
+
+    status = node.cli("cluster", "status", "--json", status=None).stdout
+    lost = [row for row in map(json.loads, status.splitlines())
+            if row.get("problem") == "lost" and row["broker"] == node.id
+            and is_tail(row)]
+    for row in lost:
+        node.cli("cluster", "accept-loss",
+                 row["topic"].removeprefix("__lanes."), "--partition",
+                 row["partition"], "--yes", status=None)
+    return lost
+
+
 def values(cluster, topic, index=0):
     return [value for _, value in cluster.read(topic, index)]
 

@@ -1,10 +1,12 @@
 """Damaged copies are repaired from other copies; offsets that no copy has are
 reported as lost until an operator accepts that."""
 import json
+import os
 import shutil
 
 import calls
 import confluent_kafka
+import folders
 import pytest
 import records
 from cluster import RETRIABLE, until
@@ -235,6 +237,24 @@ def test_the_only_replica_says_which_offsets_are_lost(new_cluster):
     node.cli("cluster", "status")
     assert consume(cluster, "gone", 250) == ALL[:100] + ALL[200:]
     assert "No offsets" in node.cli("cluster", "accept-loss", "gone").stdout
+
+
+@pytest.mark.slow
+def test_a_lost_tail_that_was_never_replicated_is_accepted(cluster):
+    leader, follower = cluster.others(cluster.controller())
+    fill(cluster, "t", [leader.id, follower.id], **{"min.insync.replicas": 2})
+    last = segments(leader, "t")[-1]
+    committed = last.stat().st_size
+    follower.kill()
+    cluster.at_leader("t", 0, lambda connection: calls.produce(
+        connection, "t", records.batch([b"tail"]), acks=1))
+    os.truncate(last, committed + 10)
+    cluster.start()
+    row, = until("the tail is lost",
+                 lambda: folders.accept_lost_tails(cluster, leader))
+    assert (row["first_offset"], row["last_offset"]) == (COUNT, COUNT)
+    wait_whole(cluster, "t", [leader, follower])
+    assert cluster.read("t") == ALL
 
 
 @pytest.mark.slow
