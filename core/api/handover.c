@@ -13,8 +13,8 @@ enum {
     CACHED_MS = 900000, /* librdkafka's default metadata.max.age.ms */
     /* librdkafka asks again only if it has waited for a second. */
     OFFSETS_MS = 2000,
-    /* Closing its only other connection uses that chance up, so it comes last.
-     */
+    /* This close comes later: without its ordinary connection, the producer has
+     * no broker to ask, and would ignore the other close. */
     LOOKUP_MS = 2 * OFFSETS_MS,
     KAFKAJS_FETCH_VERSION = 11,
     PLATFORMATIC_METADATA_VERSION = 12,

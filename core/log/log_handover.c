@@ -1,12 +1,12 @@
 /* log_handover.c - producer state for a copy that starts empty above offset 0,
  * or that has lost batches.
  *
- * The leader exports its state as of that offset. It takes it from memory if
- * memory still has a batch below the offset for every producer. Otherwise a
+ * The leader exports its state as of the copy's end. It takes it from memory if
+ * memory still has a batch below that offset for every producer. Otherwise a
  * disk thread loads the state of a segment's base and adds the batches behind
  * it.
  *
- * The copy stores it as the state of its first segment, as a roll would have.
+ * An empty copy stores it as the state of its first segment, as a roll would.
  * Until that file exists the log lacks its producers, also after a crash.
  *
  * A damaged copy adds the export to its own state. A repair would bring the

@@ -143,6 +143,16 @@ def test_librdkafka_sends_offsets_after_its_coordinator_has_gone(cluster,
     await_committed(cluster, topic, [b"a", b"b", b"c"])
 
 
+def commit_with_offset(producer, topic, offset):
+    """Commits librdkafka's transaction with an offset of the group "g"."""
+    consumer = confluent_kafka.Consumer({"group.id": "g"})
+    member = consumer.consumer_group_metadata()
+    consumer.close()
+    producer.send_offsets_to_transaction(
+        [confluent_kafka.TopicPartition(topic, 0, offset)], member)
+    producer.commit_transaction()
+
+
 @pytest.mark.slow
 def test_librdkafka_sends_offsets_during_a_long_election(new_cluster):
     """AddOffsetsToTxn needs no majority in an open transaction. So with all
@@ -150,9 +160,6 @@ def test_librdkafka_sends_offsets_during_a_long_election(new_cluster):
     cluster = new_cluster(network=network.cuttable).start()
     cluster.create("t", 3)
     config = {"bootstrap.servers": cluster.bootstrap}
-    consumer = confluent_kafka.Consumer({"group.id": "g"})
-    member = consumer.consumer_group_metadata()
-    consumer.close()
     producer = confluent_kafka.Producer({**config, "transactional.id": "id"})
 
     def begin():
@@ -161,19 +168,15 @@ def test_librdkafka_sends_offsets_during_a_long_election(new_cluster):
             producer.produce("t", b"a", partition=index)
         assert producer.flush(60) == 0
 
-    def commit(offset):
-        producer.send_offsets_to_transaction(
-            [confluent_kafka.TopicPartition("t", 0, offset)], member)
-        producer.commit_transaction()
-
     producer.init_transactions(60)
     begin()
-    commit(1)
+    commit_with_offset(producer, "t", 1)
     begin()
     for node in cluster:
         cluster.network.isolate(node)
     done = futures.Future()
-    network.in_thread(lambda: done.set_result(commit(2)))
+    network.in_thread(lambda: done.set_result(
+        commit_with_offset(producer, "t", 2)))
     time.sleep(5)  # the client's three searches for a coordinator fail
     cluster.network.heal()
     done.result(90)
@@ -186,9 +189,6 @@ def test_librdkafka_sends_offsets_after_it_has_lost_all_brokers(cluster):
     coordinator. Beside the coordinator's, it has only one connection."""
     leader = cluster.controller()
     topic = create(cluster, [leader])
-    consumer = confluent_kafka.Consumer({"group.id": "g"})
-    member = consumer.consumer_group_metadata()
-    consumer.close()
     producer = confluent_kafka.Producer({
         "bootstrap.servers": leader.bootstrap, "transactional.id": "id",
         "transaction.timeout.ms": 600000, "reconnect.backoff.max.ms": 100})
@@ -198,19 +198,15 @@ def test_librdkafka_sends_offsets_after_it_has_lost_all_brokers(cluster):
         producer.produce(topic, b"a")
         assert producer.flush(60) == 0
 
-    def commit(offset):
-        producer.send_offsets_to_transaction(
-            [confluent_kafka.TopicPartition(topic, 0, offset)], member)
-        producer.commit_transaction()
-
     producer.init_transactions(60)
     begin()
-    commit(1)
+    commit_with_offset(producer, topic, 1)
     begin()
     for node in cluster:
         node.kill()
     done = futures.Future()
-    network.in_thread(lambda: done.set_result(commit(2)))
+    network.in_thread(lambda: done.set_result(
+        commit_with_offset(producer, topic, 2)))
     cluster.start()
     done.result(60)
     await_committed(cluster, topic, [b"a", b"a"])
