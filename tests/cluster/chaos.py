@@ -137,14 +137,16 @@ class Run:
         return False
 
     def are_all_in_sync(self):
-        """Damage can hit records before their leader has replicated them. They
-        were not acknowledged, but only an operator may give them up."""
+        """Acts as the operator where no broker can know that all acknowledged
+        records are safe. The checks then prove that they are."""
         if all(map(self.is_in_sync, self.cluster)):
             return True
         if node := self.faults.bad_disk:
             with contextlib.suppress(FileNotFoundError):  # retention
                 for row in folders.accept_lost_tails(self.cluster, node):
                     self.say(f"accepting that {row['text']}")
+                for where in folders.elect_for_empty_copies(self.cluster, node):
+                    self.say(f"electing a leader of {where}")
         return False
 
     def wait_recovered(self):

@@ -77,6 +77,37 @@ def accept_lost_tails(cluster, node):
     return lost
 
 
+def elect_for_empty_copies(cluster, node):
+    """Elects the newest copy of each partition that waits for a broker's lost
+    disk while another copy has an empty log or journal. A power cut can take
+    its files, and the broker cannot prove that they were empty. Returns these
+    partitions."""
+    def has_empty_folder(other, topic, index):
+        logs = other.data / "log"
+        return any(not other.on_disk(name, index)
+                   for name in (topic, f"__lanes.{topic}")
+                   if (logs / f"{name}-{index}").exists())
+
+    def newest(other, topic, index):
+        return [(epoch, base)
+                for base, epoch, _ in other.on_disk(topic, index)[-1:]]
+
+    answer = node.cli(
+        "sql", "--json", "select topic, partition from partitions where "
+        f"awaits = 'disk' and awaited_broker = {node.id}", status=None).stdout
+    elected = []
+    for row in map(json.loads, answer.splitlines()):
+        where = topic, index = row["topic"], row["partition"]
+        copies = [cluster[i] for i in cluster.partition(*where)["ReplicaNodes"]
+                  if i != node.id]
+        if any(has_empty_folder(copy, *where) for copy in copies):
+            _, leader = max((newest(copy, *where), copy.id) for copy in copies)
+            node.cli("cluster", "elect", topic, "--partition", index,
+                     "--broker", leader, "--yes", status=None)
+            elected.append(where)
+    return elected
+
+
 def values(cluster, topic, index=0):
     return [value for _, value in cluster.read(topic, index)]
 
