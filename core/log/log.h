@@ -376,8 +376,9 @@ void log_export_producers(struct log_export *export);
 /* Owner loop. Whether the log is empty, starts above offset 0, and does not
  * know the producers of the batches below. */
 bool log_lacks_producers(const struct log *log);
-/* Owner loop. Whether the log was damaged when it read its producers, and has
- * not imported any since. It may not know the latest batches of some. */
+/* Owner loop. Whether the log may not know the latest batches of some
+ * producers: it has replayed damage since it was opened, and has imported
+ * nothing since its last replay. */
 bool log_doubts_producers(const struct log *log);
 /* Owner loop. bytes: another log's export at this log's end. If the log lacks
  * its producers, they are durable on return. Otherwise it adds what it has

@@ -10,12 +10,14 @@
  * Until that file exists the log lacks its producers, also after a crash.
  *
  * A damaged copy adds the export to its own state. A repair would bring the
- * producers of its lost batches too, but these may be deleted before that. */
+ * producers of its lost batches too, but these may be deleted before that.
+ * It takes only sequences: a repair needs its open transactions as they are. */
 #include "log/log_private.h"
 
 #include "base/mem.h"
 #include "base/must.h"
 #include "log/producer_files_core.h"
+#include "wire/lane_id.h"
 
 /* The address is the key of all exports: they take one disk thread at most. */
 static const char log_export_key;
@@ -124,6 +126,28 @@ static enum err log_import_store(struct log *log)
     return err ? err : disk_sync_folder(log->env->disk, log->folder, NULL);
 }
 
+/* Whether a later marker has made the entry's batches obsolete. It ends a lane
+ * id. A client keeps its sequence, unless the marker has a higher epoch. */
+static bool log_merge_is_obsolete(const struct log *log,
+                                  const struct producer_entry *entry)
+{
+    const struct txn_ledger *ledger = log_ledger(log);
+    const struct batch_header batch = {.producer_id = entry->producer_id,
+                                       .producer_epoch = entry->epoch};
+    bool is_duplicate;
+    int64_t offset;
+
+    if (entry->txn_first_offset < 0 && entry->coordinator_epoch < 0) {
+        return false;
+    }
+    if (lane_id_is(entry->producer_id)) {
+        return ledger == NULL ||
+               open_txns_find(&ledger->open, entry->producer_id) == NULL;
+    }
+    return log->producers->check(log->producers, &batch, &is_duplicate,
+                                 &offset) == ERR_INVALID_PRODUCER_EPOCH;
+}
+
 /* Notes the remembered batches of one producer. */
 static void log_merge_producer(struct log_producers *producers,
                                const struct producer_entry *entry)
@@ -149,12 +173,8 @@ void log_merge_producers(struct log *log, const struct producer_state *more)
     const struct producer_entry *entry = NULL;
     int64_t base = log_active(log)->base;
 
-    if (more->count == 0) {
-        return;
-    }
     while ((entry = producer_state_next(more, entry)) != NULL) {
-        /* A later marker may have ended these batches. */
-        if (entry->txn_first_offset < 0 && entry->coordinator_epoch < 0) {
+        if (!log_merge_is_obsolete(log, entry)) {
             log_merge_producer(log->producers, entry);
         }
     }
@@ -173,6 +193,25 @@ bool log_doubts_producers(const struct log *log)
     return log->doubts_state;
 }
 
+/* Parts count from 0 in each transaction. If the log has lost a lane id's
+ * marker, it would take the next transaction's parts for retries. */
+static void log_forget_ended_parts(struct log *log,
+                                   const struct producer_state *leader)
+{
+    const struct txn_ledger *ledger = log_ledger(log);
+
+    for (uint32_t i = 0; ledger != NULL && i < ledger->open.count; i++) {
+        int64_t id = ledger->open.items[i].producer_id;
+        const struct open_txn *open = open_txns_find(&leader->ledger.open, id);
+
+        if (lane_id_is(id)) {
+            log->producers->forget(log->producers, id,
+                                   open == NULL ? log->end_offset
+                                                : open->first_offset);
+        }
+    }
+}
+
 static enum err log_import_missing(struct log *log, struct str bytes)
 {
     struct producer_state state;
@@ -181,6 +220,7 @@ static enum err log_import_missing(struct log *log, struct str bytes)
     producer_state_init(&state, INT64_MAX);
     err = producer_files_decode_deep(&state, bytes);
     if (!err) {
+        log_forget_ended_parts(log, &state);
         log_merge_producers(log, &state);
         log->doubts_state = false;
     }

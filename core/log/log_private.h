@@ -173,6 +173,7 @@ struct log {
     bool roll_failed;      /* and that was told */
     bool state_removed;    /* by the last log_replay(): wants a sync */
     bool has_no_state;     /* it found none, and the log starts above 0 */
+    bool replayed_damage;  /* since it was opened: stored states may be wrong */
     bool doubts_state;     /* see log_doubts_producers() */
     bool may_drop_markers; /* see log_allow_dropping_markers() */
     bool removing;

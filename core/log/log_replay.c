@@ -475,7 +475,8 @@ enum err log_replay(struct log *log, uint64_t *read_bytes, struct why *why)
         }
     }
     err = err ? err : log_aborts_settle(log, why);
-    log->doubts_state = log_is_damaged(log);
+    log->replayed_damage = log->replayed_damage || log_is_damaged(log);
+    log->doubts_state = log->replayed_damage;
     *read_bytes += notes.read_bytes;
     if (!err && notes.read_bytes > 0 &&
         !(log->loaded.seal == SMALL_FILES_SEALED && log_is_tiny(log))) {

@@ -678,6 +678,19 @@ static void producer_state_on_note(struct log_producers *producers,
     producer_state_note(producer_state_of(producers), batch, seen_ms);
 }
 
+static void producer_state_on_forget(struct log_producers *producers,
+                                     int64_t producer_id, int64_t before_offset)
+{
+    struct producer_entry *entry =
+        producer_state_entry(producer_state_of(producers), producer_id);
+
+    while (entry != NULL && entry->count > 0 &&
+           entry->batches[0].last_offset < before_offset) {
+        producer_state_drop_oldest(entry);
+        entry->older = (struct sequence_run){0};
+    }
+}
+
 static void producer_state_on_reset(struct log_producers *producers)
 {
     producer_state_clear(producer_state_of(producers));
@@ -742,6 +755,7 @@ void producer_state_init(struct producer_state *state, int64_t expiration_ms)
                       .settle = producer_state_on_settle,
                       .give_back = producer_state_on_give_back,
                       .note = producer_state_on_note,
+                      .forget = producer_state_on_forget,
                       .reset = producer_state_on_reset,
                       .save = producer_state_on_save,
                       .remembers = producer_state_on_remembers,

@@ -40,6 +40,10 @@ struct log_producers {
      * noted before may come again: it changes nothing. */
     void (*note)(struct log_producers *producers,
                  const struct batch_header *batch, int64_t seen_ms);
+    /* Forgets the producer's batches below the offset. Its open transaction
+     * stays open. May be NULL if there is no ledger. */
+    void (*forget)(struct log_producers *producers, int64_t producer_id,
+                   int64_t before_offset);
     /* Forget everything: load() and note() follow for what the log holds. */
     void (*reset)(struct log_producers *producers);
     /* State without the batches at or above before_offset: Kafka's .snapshot

@@ -119,7 +119,8 @@ static void log_repair_enter(struct log_repair_job *job, enum repair_phase next)
  * producers. */
 static void log_repair_note_producers(struct log_repair_job *job)
 {
-    if (job->log->producers != NULL && !job->run->txns.needs_replay) {
+    if (job->log->producers != NULL && job->run->producers.count > 0 &&
+        !job->run->txns.needs_replay) {
         log_merge_producers(job->log, &job->run->producers);
     }
 }

@@ -1,10 +1,13 @@
 """A copy that starts empty after records were deleted knows their producers,
 so they go on when it leads."""
+import contextlib
+
 import calls
 import confluent_kafka
 import letters
 import pytest
 import records
+import txn
 from ask import new_producer
 from cluster import until
 from lanes import TOPIC
@@ -131,26 +134,82 @@ def test_retries_are_recognised_when_the_start_is_inside_a_batch(cluster):
     assert offsets() == [0, 2]
 
 
+@contextlib.contextmanager
+def losing(cluster, node):
+    """The node is stopped afterwards. Its partition 0 lacks the batches that
+    were written meanwhile, and has no stored producers. Gives its folder."""
+    cluster.wait_in_sync(TOPIC, copies=3)
+    folder = node.data / f"log/{TOPIC}-0"
+    segment, = folder.glob("*.log")
+    older = segment.read_bytes()
+    yield folder
+    node.stop()
+    segment.write_bytes(older)
+    for pattern in "*.producers", "*.snapshot", "producer-state":
+        for state in folder.glob(pattern):
+            state.unlink()
+
+
+def start_behind_damage(cluster, folder):
+    cluster.start().wait_in_sync(TOPIC, copies=3)
+    until("the damaged copy has stored its start",
+          (folder / "log-start").exists)
+
+
 def test_a_damaged_copy_knows_the_producers_of_deleted_damage(cluster):
     """Its lost batch is deleted everywhere, so no repair can bring it."""
     leader, damaged, _ = cluster
     create_on(leader, TOPIC, [node.id for node in cluster])
     client = Client(cluster)
     client.send((b"0", b"kept"))
-    cluster.wait_in_sync(TOPIC, copies=3)
-    folder = damaged.data / f"log/{TOPIC}-0"
-    segment, = folder.glob("*.log")
-    older = segment.read_bytes()
-    client.send((b"0", b"lost"))
-    damaged.stop()
-    segment.write_bytes(older)
-    for pattern in "*.producers", "*.snapshot", "producer-state":
-        for state in folder.glob(pattern):
-            state.unlink()
+    with losing(cluster, damaged) as folder:
+        client.send((b"0", b"lost"))
     assert trim(cluster, TOPIC, 0) == 2
-    cluster.start().wait_in_sync(TOPIC, copies=3)
-    until("the damaged copy has stored its start",
-          (folder / "log-start").exists)
+    start_behind_damage(cluster, folder)
     reassign(cluster, [damaged.id])
     client.send((b"0", b"next"))
     assert values(cluster, TOPIC, 0, 2) == [b"next"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_a_damaged_copy_knows_a_transactional_producer(cluster, is_deleted):
+    leader, damaged, _ = cluster
+    create_on(leader, TOPIC, [node.id for node in cluster])
+    with txn.Producer(leader.bootstrap, "writer").init() as producer:
+        producer.send(TOPIC, b"kept").commit().await_markers()
+        with losing(cluster, damaged) as folder:
+            producer.send(TOPIC, b"lost").commit().await_markers()
+        if is_deleted:
+            assert trim(cluster, TOPIC, 0) == 4
+            start_behind_damage(cluster, folder)
+        else:
+            cluster.start().wait_in_sync(TOPIC, copies=3)
+        reassign(cluster, [damaged.id])
+        producer.close()
+        producer.send(TOPIC, b"next").commit().await_markers()
+        assert txn.read(producer.leader(TOPIC), TOPIC, offset=4) == [b"next"]
+
+
+@pytest.mark.slow
+def test_a_home_that_has_lost_a_marker_stores_the_next_part(new_cluster):
+    """Parts count from 0 in each transaction, so it looks like a retry."""
+    cluster = start_by_key(new_cluster)
+    leader, damaged, _ = sorted(cluster, key=lambda node: (
+        node.id != cluster.partition(TOPIC, 0)["LeaderId"]))
+    with txn.Producer(leader.bootstrap, "writer").init() as producer:
+        def move(value):
+            producer.send(TOPIC, value, partition=1, key=b"0")
+
+        move(b"old")
+        with losing(cluster, damaged) as folder:
+            producer.commit().await_markers()
+        assert trim(cluster, TOPIC, 0) == 2
+        start_behind_damage(cluster, folder)
+        producer.close()
+        producer.succeed(producer.add_partitions, (TOPIC, 0))
+        reassign(cluster, [damaged.id])
+        producer.close()
+        move(b"next")
+        producer.commit().await_markers()
+        assert txn.read(producer.leader(TOPIC), TOPIC, offset=2) == [b"next"]

@@ -383,6 +383,46 @@ static void a_crash_leaves_the_producers_or_the_need_for_them(void **state)
     finish(&leader);
 }
 
+/* The copy has lost SILENT's second batch, which is deleted before a repair. A
+ * truncation then replays the segment without it. */
+static void a_copy_asks_again_for_the_producers_of_deleted_damage(void **state)
+{
+    for (int has_imported = 0; has_imported < 2; has_imported++) {
+        struct one_log logs[2];
+        struct one_log *copy = &logs[1];
+        struct str bytes;
+
+        for (size_t i = 0; i < ARRAY_COUNT(logs); i++) {
+            copy_open(&logs[i], 1, 1 << 20);
+            (void)one_put(&logs[i], batch_of(SILENT, 0));
+            (void)one_put(&logs[i], batch_of(SILENT, 1));
+            for (int32_t index = 0; index < 3; index++) {
+                (void)one_put(&logs[i], batch_of(BUSY, index));
+            }
+            one_show(&logs[i]);
+        }
+        copy_rot(copy, 0, one_make(copy, batch_of(SILENT, 0)).len + 16);
+        copy_scan(copy);
+        assert_int_equal(log_truncate(copy->log, 4 * COUNT, NULL), ERR_NONE);
+        if (has_imported) {
+            bytes = export_from(&logs[0], 4 * COUNT, 0);
+            assert_int_equal(log_import_producers(copy->log, bytes), ERR_NONE);
+            assert_false(log_doubts_producers(copy->log));
+        }
+        (void)one_put(copy, batch_of(BUSY, 2));
+        assert_int_equal(one_raise_start(copy, 2 * COUNT), ERR_NONE);
+        assert_false(log_is_damaged(copy->log));
+        assert_int_equal(log_truncate(copy->log, 3 * COUNT, NULL), ERR_NONE);
+        if (log_doubts_producers(copy->log)) {
+            bytes = export_from(&logs[0], 3 * COUNT, 0);
+            assert_int_equal(log_import_producers(copy->log, bytes), ERR_NONE);
+        }
+        assert_int_equal(remembered(copy, SILENT, 1), COUNT);
+        finish(copy);
+        finish(&logs[0]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -397,6 +437,7 @@ int main(void)
         cmocka_unit_test(a_limit_leaves_out_the_longest_silent_producer),
         cmocka_unit_test(a_restart_forgets_the_producers_of_the_old_log),
         cmocka_unit_test(a_crash_leaves_the_producers_or_the_need_for_them),
+        cmocka_unit_test(a_copy_asks_again_for_the_producers_of_deleted_damage),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
