@@ -380,6 +380,9 @@ bool log_lacks_producers(const struct log *log);
  * producers: it has replayed damage since it was opened, and has imported
  * nothing since its last replay. */
 bool log_doubts_producers(const struct log *log);
+/* Owner loop. Whether a marker behind this offset may be missing from the
+ * producers' state: it would lie in damage, or in deleted damage. */
+bool log_may_lack_marker(struct log *log, int64_t offset);
 /* Owner loop. bytes: another log's export at this log's end. If the log lacks
  * its producers, they are durable on return. Otherwise it adds what it has
  * missed, and stores that with its next sync.

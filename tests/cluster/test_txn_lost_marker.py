@@ -1,0 +1,42 @@
+"""A home whose only copy has lost the marker of a lane. Parts count from 0 in
+each transaction, so the next one's first part looks like a retry."""
+import pytest
+
+import txn
+from lanes import TOPIC
+from test_fresh_copies import BY_KEY, BY_NUMBER, trim
+
+POLICY_VIOLATION = 44
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_the_next_part_is_refused_until_an_abort(new_cluster, is_deleted):
+    cluster = new_cluster(1, BY_KEY)
+    (cluster.plugins / "by-number.lua").write_text(BY_NUMBER)
+    node, = cluster.start()
+    folder = node.data / f"log/{TOPIC}-0"
+    with txn.Producer(node.bootstrap, "writer").init() as producer:
+        producer.send(TOPIC, b"old", partition=1, key=b"0")
+        producer.commit().await_markers()
+        segment, = folder.glob("*.log")
+        marker_end = segment.stat().st_size
+        cluster.produce(TOPIC, [b"plain"], key=b"0")
+        producer.succeed(producer.add_partitions, (TOPIC, 0), (TOPIC, 1))
+        node.stop()
+        stored = bytearray(segment.read_bytes())
+        stored[marker_end - 1] ^= 0xFF
+        segment.write_bytes(stored)
+        for pattern in "*.producers", "*.snapshot", "producer-state":
+            for state in folder.glob(pattern):
+                state.unlink()
+        cluster.start()
+        if is_deleted:
+            assert trim(cluster, TOPIC, 0) == 3
+        producer.close()
+        assert producer.produce(
+            TOPIC, b"next", partition=1, key=b"0") == POLICY_VIOLATION
+        producer.abort().await_markers()
+        producer.init().send(TOPIC, b"next", partition=1, key=b"0")
+        producer.commit().await_markers()
+        assert txn.read(producer.leader(TOPIC), TOPIC, offset=3) == [b"next"]
