@@ -1,6 +1,7 @@
 """Ways to damage a file or folder of a broker."""
 import os
 import shutil
+import tempfile
 
 
 def flip(path, chance, _older=None):
@@ -28,10 +29,15 @@ def delete(path, _chance=None, _older=None):
 def replace(path, _chance, older):
     """By `older`, its place in an older copy of the data folder. If it did not
     exist then, it is deleted."""
+    if older.is_dir():  # at once: a running broker creates missing folders
+        with tempfile.TemporaryDirectory() as aside:
+            shutil.copytree(older, f"{aside}/older",
+                            ignore=shutil.ignore_patterns("*.sock"))
+            path.rename(f"{aside}/newer")
+            os.rename(f"{aside}/older", path)
+        return
     delete(path)
-    if older.is_dir():
-        shutil.copytree(older, path, ignore=shutil.ignore_patterns("*.sock"))
-    elif older.exists():
+    if older.exists():
         shutil.copy(older, path)
 
 
