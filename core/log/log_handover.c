@@ -193,15 +193,6 @@ bool log_doubts_producers(const struct log *log)
     return log->doubts_state;
 }
 
-/* Nothing records deleted damage. But retention spares an open transaction, so
- * the answer is rarely yes without it. */
-bool log_may_lack_marker(struct log *log, int64_t offset)
-{
-    return offset < log_start_offset(log) ||
-           (log->replayed_damage &&
-            log_damage_in(log, offset, log->end_offset, NULL));
-}
-
 /* Parts count from 0 in each transaction. If the log has lost a lane id's
  * marker, it would take the next transaction's parts for retries. */
 static void log_forget_ended_parts(struct log *log,

@@ -209,3 +209,12 @@ enum err log_find_aborted(struct log *log, int64_t from, int64_t to,
     view_list_unref(list);
     return err;
 }
+
+/* A log does not remember damage that was deleted, so any deleted offset
+ * counts. That is rare in an open transaction, which retention spares. */
+bool log_may_lack_marker(struct log *log, int64_t offset)
+{
+    return offset < log_start_offset(log) ||
+           (log->replayed_damage &&
+            log_damage_in(log, offset, log->end_offset, NULL));
+}
