@@ -76,13 +76,14 @@ static bool produce_order_describe(const struct produce_part *part,
                            &header) != ERR_NONE) {
         return false;
     }
-    *out = (struct answer_order_batch){.topic = part->topic->topic_id,
-                                       .partition = part->in->index,
-                                       .producer_id = header.producer_id,
-                                       .epoch = header.producer_epoch,
-                                       .base_sequence = header.base_sequence,
-                                       .may_overtake =
-                                           produce_order_may_overtake(part)};
+    *out = (struct answer_order_batch){
+        .topic = part->topic->topic_id,
+        .partition = part->in->index,
+        .producer_id = header.producer_id,
+        .epoch = header.producer_epoch,
+        .base_sequence = header.base_sequence,
+        .is_transactional = (header.attributes & BATCH_TRANSACTIONAL) != 0,
+        .may_overtake = produce_order_may_overtake(part)};
     if (part->produce->r->version < 13) {
         uint64_t hash = map_hash(part->topic->name);
 

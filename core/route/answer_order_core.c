@@ -117,6 +117,20 @@ static bool answer_order_replaces(const struct answer_order_batch *batch,
                             : answer_order_is_final(err));
 }
 
+/* librdkafka can send a batch to a new leader before it repeats the earlier
+ * one, which the old leader has refused. After a retriable error it sorts them.
+ * A sequence error would start a new epoch, which doubles the unconfirmed
+ * batches of all its partitions; a transaction would only abort. A connection
+ * that forgets entries could not recognise the retry, and defers nothing. */
+static bool answer_order_defers(const struct answer_order *order,
+                                const struct answer_order_batch *batch,
+                                const struct answer_order_entry *last)
+{
+    return order->is_librdkafka && !batch->is_transactional &&
+           (last == NULL || last->epoch != batch->epoch) &&
+           map_count(&order->older) == 0;
+}
+
 enum err answer_order_apply(struct answer_order *order,
                             const struct answer_order_batch *batch,
                             enum err err)
@@ -136,6 +150,9 @@ enum err answer_order_apply(struct answer_order *order,
     if (last != NULL && answer_order_replaces(batch, last, err)) {
         err = last->err;
         next.replaced = last->replaced + 1;
+    } else if (err == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER &&
+               answer_order_defers(order, batch, last)) {
+        err = ERR_NOT_LEADER_OR_FOLLOWER;
     }
     if (answer_order_is_final(err)) {
         next.err = order->is_librdkafka ? ERR_NOT_LEADER_OR_FOLLOWER : ERR_NONE;

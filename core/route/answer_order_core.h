@@ -29,7 +29,8 @@ struct answer_order {
     /* Set by the caller. librdkafka counts a batch with an unknown outcome as
      * acknowledged. If its retry is then rejected, OUT_OF_ORDER_SEQUENCE_NUMBER
      * for the next batch is fatal. With this flag, that batch gets
-     * NOT_LEADER_OR_FOLLOWER, and the client repeats it in its new epoch. */
+     * NOT_LEADER_OR_FOLLOWER, and the client repeats it in its new epoch.
+     * The flag also defers a sequence error that follows no other error. */
     bool is_librdkafka;
 
     struct map recent; /* private from here on */
@@ -42,6 +43,7 @@ struct answer_order_batch {
     int64_t producer_id; /* -1: not idempotent; its errors stay as they are */
     int32_t base_sequence;
     int16_t epoch;
+    bool is_transactional;
     /* Its success proves nothing about the earlier batch, and is replaced too.
      * A lane can store a batch behind one that has failed for good. And after
      * an abort, the earlier batch may reuse the sequences of aborted records.

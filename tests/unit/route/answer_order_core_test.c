@@ -151,6 +151,36 @@ static void librdkafka_retries_the_batches_behind_a_rejection(void **state)
     assert_int_equal(answer(3, OUT_OF_ORDER), OUT_OF_ORDER);
 }
 
+static void librdkafka_retries_a_batch_that_has_passed_another(void **state)
+{
+    const struct answer_order_batch in_txn = {.partition = 1,
+                                              .is_transactional = true};
+
+    (void)state;
+    order.is_librdkafka = true;
+    assert_int_equal(answer(3, OUT_OF_ORDER), NOT_LEADER);
+    assert_int_equal(answer(0, ERR_NONE), ERR_NONE);
+    assert_int_equal(answer(3, ERR_NONE), ERR_NONE);
+    assert_true(answer_order_is_empty(&order));
+
+    assert_int_equal(answer(9, OUT_OF_ORDER), NOT_LEADER);
+    assert_int_equal(answer(9, OUT_OF_ORDER), OUT_OF_ORDER);
+    assert_int_equal(answer_order_apply(&order, &in_txn, OUT_OF_ORDER),
+                     OUT_OF_ORDER);
+}
+
+static void librdkafka_hears_of_gaps_in_many_partitions(void **state)
+{
+    int32_t heard = 0;
+
+    (void)state;
+    order.is_librdkafka = true;
+    for (int32_t i = 0; i < 3 * ANSWER_ORDER_ENTRIES; i++) {
+        heard += answer_at(i, 3, OUT_OF_ORDER) == OUT_OF_ORDER;
+    }
+    assert_true(heard > 0);
+}
+
 static void only_the_oldest_errors_are_forgotten(void **state)
 {
     (void)state;
@@ -176,6 +206,8 @@ int main(void)
         TEST(other_producers_and_partitions_keep_their_errors),
         TEST(sequences_wrap_around),
         TEST(librdkafka_retries_the_batches_behind_a_rejection),
+        TEST(librdkafka_retries_a_batch_that_has_passed_another),
+        TEST(librdkafka_hears_of_gaps_in_many_partitions),
         TEST(only_the_oldest_errors_are_forgotten),
     };
 
