@@ -336,19 +336,13 @@ static void lane_end_plain(struct lane *lane, struct lane_batch *batch,
 }
 
 /* Gives up the parts that are not known to be stored. New batches of this epoch
- * are then out of order, instead of waiting for ever behind a gap. But the
- * retry may be a late copy of a batch that an earlier leader has acknowledged,
- * so inherited parts are probed first. */
+ * are then out of order, instead of waiting for ever behind a gap. */
 static void lane_fail_retry(struct lane *lane, struct lane_batch *batch,
                             struct lane_effects *out)
 {
     for (int32_t i = 0; i < batch->parts_count; i++) {
-        struct lane_part *part = &batch->states[i];
-
-        if (part->state == LANE_PART_IDLE && batch->is_inherited) {
-            lane_part_presume(lane, part, LANE_PRESUMED_NOT);
-        } else if (part->state == LANE_PART_IDLE) {
-            lane_part_miss(lane, part);
+        if (batch->states[i].state == LANE_PART_IDLE) {
+            lane_part_give_up(lane, &batch->states[i]);
         }
     }
     batch->has_failed = true;

@@ -157,6 +157,15 @@ void lane_part_miss(struct lane *lane, struct lane_part *part)
     lane_parts_count_holes(part->batch);
 }
 
+void lane_part_give_up(struct lane *lane, struct lane_part *part)
+{
+    if (part->batch->is_inherited) {
+        lane_part_presume(lane, part, LANE_PRESUMED_NOT);
+    } else {
+        lane_part_miss(lane, part);
+    }
+}
+
 void lane_parts_count_holes(struct lane_batch *batch)
 {
     struct lane_client *client = batch->client;
@@ -228,7 +237,7 @@ void lane_parts_leave(struct lane *lane, struct lane_batch *batch)
     for (int32_t i = 0; i < batch->parts_count && !lane_batch_is_wanted(batch);
          i++) {
         if (batch->states[i].state == LANE_PART_QUEUED) {
-            lane_part_miss(lane, &batch->states[i]);
+            lane_part_give_up(lane, &batch->states[i]);
         }
     }
 }
@@ -265,7 +274,7 @@ static void lane_part_go(struct lane *lane, struct lane_part *part,
         lane_part_move(lane, part, LANE_PART_QUEUED);
         heap_put(&home->queue, &part->node, part->order);
     } else {
-        lane_part_miss(lane, part);
+        lane_part_give_up(lane, part);
     }
 }
 

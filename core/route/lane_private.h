@@ -334,6 +334,9 @@ void lane_parts_count_holes(struct lane_batch *batch);
 void lane_part_finish(struct lane *lane, struct lane_part *part);
 /* The home does not have the part, and nobody sends it. */
 void lane_part_miss(struct lane *lane, struct lane_part *part);
+/* Nobody sends the part. The retry of an inherited batch may be a late copy of
+ * one that an earlier leader has acknowledged, so its part is probed first. */
+void lane_part_give_up(struct lane *lane, struct lane_part *part);
 /* Sets what is presumed of an IDLE part. With LANE_PRESUMED_NOT it is unknown
  * whether the home has it. */
 void lane_part_presume(struct lane *lane, struct lane_part *part,

@@ -259,9 +259,11 @@ a_part_at_an_old_broker_counts_as_stored_until_it_is_repeated(void **state)
                                        "sent d 0 busy\n"
                                        "leave d\n"
                                        "    release d\n"
+                                       "ready 1\n"
+                                       "    probe 1 for 7\n"
+                                       "probed 1 id=7 unsupported\n"
                                        "    e: REQUEST_TIMED_OUT\n"
                                        "    release e\n"
-                                       "ready 1\n"
                                        "arrive f id=7 seq=1\n"
                                        "    probe 1 for 7\n"
                                        "probed 1 id=7 unsupported\n"
@@ -346,6 +348,28 @@ static void a_stored_batch_succeeds_behind_one_that_has_failed(void **state)
                                    "    write e\n");
 }
 
+/* c is a late copy of a batch that the old leader has acknowledged. */
+static void a_late_retry_at_a_busy_home_fails_no_new_batch(void **state)
+{
+    replay(A_MOVES_AND_B_IS_STORED "restart\n"
+                                   "log id=7 seq=1 at=10\n"
+                                   "seeded\n"
+                                   "arrive c id=7\n"
+                                   "    cut c: 1 gets 1\n"
+                                   "split c\n"
+                                   "    send part 0 of c to 1@0.0\n"
+                                   "sent c 0 busy\n"
+                                   "arrive e id=7 seq=2\n"
+                                   "    ask about e\n"
+                                   "leave c\n"
+                                   "    release c\n"
+                                   "stays e\n"
+                                   "ready 1\n"
+                                   "    probe 1 for 7\n"
+                                   "probed 1 id=7 last=0\n"
+                                   "    write e\n");
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -369,6 +393,7 @@ int main(void)
             a_part_that_the_home_may_have_forgotten_counts_as_stored),
         cmocka_unit_test(a_part_of_a_deleted_home_counts_as_stored),
         cmocka_unit_test(a_late_probe_changes_nothing_in_a_new_epoch),
+        cmocka_unit_test(a_late_retry_at_a_busy_home_fails_no_new_batch),
         cmocka_unit_test(expired_parts_need_no_probe),
         cmocka_unit_test(a_stored_batch_succeeds_behind_one_that_has_failed),
     };
