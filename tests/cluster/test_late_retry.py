@@ -124,8 +124,10 @@ class Sender:
         def ask(connection):
             connection.call("ApiVersions", 3, ClientSoftwareName=software,
                             ClientSoftwareVersion="1")
-            part = calls.produce(connection, self.topic, data)
-            code = part["ErrorCode"]
+            code = calls.produce(connection, self.topic, data)["ErrorCode"]
+            if software == "librdkafka":  # it hears of a gap at its retry
+                assert code != OUT_OF_ORDER
+                code = calls.produce(connection, self.topic, data)["ErrorCode"]
             is_final = code in (OUT_OF_ORDER, DUPLICATE)
             return {"ErrorCode": 0 if is_final else code, "code": code}
         return self.cluster.at_leader(self.topic, 0, ask)["code"]
