@@ -312,6 +312,7 @@ void lane_arrive(struct lane *lane, struct lane_request *request,
             err ? err : lane_check_sequence(lane, client, request, &batch, out);
     }
     client->seen_ms = lane->now_ms;
+    client->is_wary = request->follows_refusal;
     request->is_duplicate =
         batch != NULL || err == ERR_DUPLICATE_SEQUENCE_NUMBER;
     request->is_identical = batch != NULL && batch->records_crc != 0 &&

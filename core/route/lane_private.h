@@ -130,6 +130,7 @@ struct lane_client {
     /* The client was unknown and did not begin with sequence 0. No batch of it
      * is accepted yet; next_sequence is the lowest that it has tried. */
     bool is_resuming;
+    bool is_wary;       /* its last request had follows_refusal */
     int32_t last_tried; /* the sequence of its last request, while it resumes */
     int16_t part_epoch; /* the highest in use */
     bool has_parts;     /* homes may remember its id */

@@ -208,27 +208,37 @@ static enum lane_presumed lane_probe_presume(const struct lane_part *part,
                : LANE_PRESUMED_NOT;
 }
 
-static void lane_probe_resolve(struct lane *lane, struct lane_part *part,
+/* Just after a refusal, the client may be about to repeat the batch. So a part
+ * that its home does not confirm counts as stored only later. Returns whether
+ * that is why it is missing. */
+static bool lane_probe_resolve(struct lane *lane, struct lane_part *part,
                                const struct lane_probe *probe, bool is_outdated)
 {
     const struct receipt_part *numbers = &part->batch->parts[part->index];
     enum lane_presumed presumed = lane_probe_presume(part, probe);
+    bool is_too_early =
+        probe->result == LANE_PROBE_ANSWERED && part->batch->client->is_wary;
 
     if (probe->result == LANE_PROBE_ANSWERED &&
         probe->epoch == numbers->epoch &&
         !lane_is_before(probe->last_sequence, numbers->sequence)) {
         lane_part_finish(lane, part);
-    } else if (presumed != LANE_PRESUMED_NOT) {
+    } else if (presumed != LANE_PRESUMED_NOT && !is_too_early) {
         lane_part_presume(lane, part, presumed);
     } else if (!is_outdated) {
         lane_part_miss(lane, part);
+        return presumed != LANE_PRESUMED_NOT;
     }
+    return false;
 }
 
 static void lane_probe_apply(struct lane *lane, struct lane_client *client,
                              struct receipt_home home,
-                             const struct lane_probe *probe, bool is_outdated)
+                             const struct lane_probe *probe, bool is_outdated,
+                             struct lane_effects *out)
 {
+    bool must_retry = false;
+
     list_each(node, &client->batches)
     {
         struct lane_batch *batch = lane_batch_of(node);
@@ -237,9 +247,14 @@ static void lane_probe_apply(struct lane *lane, struct lane_client *client,
              lane_batch_is_in_doubt(batch) && i < batch->parts_count; i++) {
             if (lane_part_is_unknown(&batch->states[i]) &&
                 receipt_home_eq(batch->parts[i].home, home)) {
-                lane_probe_resolve(lane, &batch->states[i], probe, is_outdated);
+                must_retry |= lane_probe_resolve(lane, &batch->states[i], probe,
+                                                 is_outdated);
             }
         }
+    }
+    if (must_retry && !list_is_empty(&client->arriving)) {
+        lane_client_take_back(lane, lane_batch_of(client->arriving.next),
+                              ERR_NOT_LEADER_OR_FOLLOWER, out);
     }
 }
 
@@ -260,7 +275,7 @@ void lane_probed(struct lane *lane, int64_t producer_id,
     }
     if (probe->result != LANE_PROBE_BUSY) {
         lane_probe_apply(lane, client, home, probe,
-                         stream->probe == LANE_PROBE_OUTDATED);
+                         stream->probe == LANE_PROBE_OUTDATED, out);
     }
     stream->probe = LANE_PROBE_NONE;
     lane_client_follow(lane, client, out);

@@ -348,6 +348,27 @@ static void a_stored_batch_succeeds_behind_one_that_has_failed(void **state)
                                    "    write e\n");
 }
 
+/* The client may still repeat a, and would take c's success for a's too. */
+static void no_part_counts_as_stored_just_after_a_refusal(void **state)
+{
+    replay(A_MOVES_AND_B_IS_STORED "restart\n"
+                                   "log id=7 seq=1 at=10\n"
+                                   "seeded\n"
+                                   "arrive c id=7 seq=2 wary\n"
+                                   "    ask about c\n"
+                                   "    probe 1 for 7\n"
+                                   "stays c\n"
+                                   "probed 1 id=7 unknown since=1000\n"
+                                   "    c: NOT_LEADER_OR_FOLLOWER\n"
+                                   "    release c\n"
+                                   "arrive d id=7 seq=2\n"
+                                   "    ask about d\n"
+                                   "    probe 1 for 7\n"
+                                   "stays d\n"
+                                   "probed 1 id=7 unknown since=1000\n"
+                                   "    write d\n");
+}
+
 /* c is a late copy of a batch that the old leader has acknowledged. */
 static void a_late_retry_at_a_busy_home_fails_no_new_batch(void **state)
 {
@@ -394,6 +415,7 @@ int main(void)
         cmocka_unit_test(a_part_of_a_deleted_home_counts_as_stored),
         cmocka_unit_test(a_late_probe_changes_nothing_in_a_new_epoch),
         cmocka_unit_test(a_late_retry_at_a_busy_home_fails_no_new_batch),
+        cmocka_unit_test(no_part_counts_as_stored_just_after_a_refusal),
         cmocka_unit_test(expired_parts_need_no_probe),
         cmocka_unit_test(a_stored_batch_succeeds_behind_one_that_has_failed),
     };
