@@ -25,7 +25,6 @@
 #include "base/trace.h"
 #include "log/names.h"
 #include "log/retain_core.h"
-#include "wire/lane_id.h"
 
 enum {
     LOG_PARTS_MAX = 256,
@@ -161,17 +160,6 @@ static enum err log_append_fits(struct log *log, struct log_append *append,
     return err;
 }
 
-/* Parts count from 0 in each transaction. So a part that looks like a retry of
- * the one at this offset is new if a lost marker lies between them. */
-static bool log_append_doubts_retry(struct log *log,
-                                    const struct batch_header *batch,
-                                    int64_t base_offset)
-{
-    return (batch->attributes & BATCH_TRANSACTIONAL) != 0 &&
-           lane_id_is(batch->producer_id) &&
-           log_may_lack_marker(log, base_offset + batch->last_offset_delta);
-}
-
 /* What refuses a batch before it has an offset. */
 static enum err log_append_check(struct log *log, struct log_append *append,
                                  const struct batch_header *batch)
@@ -186,12 +174,6 @@ static enum err log_append_check(struct log *log, struct log_append *append,
         enum err err = log->producers->check(
             log->producers, batch, &append->duplicate, &append->base_offset);
 
-        if (!err && append->duplicate &&
-            log_append_doubts_retry(log, batch, append->base_offset)) {
-            append->duplicate = false;
-            append->base_offset = -1;
-            return ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
-        }
         if (err || append->duplicate) {
             append->last_offset =
                 append->base_offset + batch->last_offset_delta;

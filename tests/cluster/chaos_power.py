@@ -68,6 +68,9 @@ class PoweredBroker(Broker):
     def spawn(self, before=(), **how):
         if self.check_model() != []:
             self.model = Disk(self.disk)
+        # check_model() ignores these, so a kill may have hidden their creation.
+        for path in self.disk.glob(f"*/*{power.MAPPED}"):
+            self.model.load(path)
         os.mkfifo(self.journal)
         reading = os.open(self.journal, os.O_RDONLY | os.O_NONBLOCK)
         self.pipe = os.open(self.journal, os.O_WRONLY)

@@ -41,6 +41,18 @@ def test_a_write_stays_at_risk_across_a_restart(cluster):
     assert not path.exists()
 
 
+def test_a_kill_may_hide_the_creation_of_a_mapped_file(cluster):
+    node = write(cluster)
+    node.stop()
+    node.close_journal()
+    mapped = node.data / "meta.db-shm"
+    mapped.touch()
+    node.model.by_inode.pop(mapped.stat().st_ino, None)
+    cluster.start()
+    node.kill()
+    assert node.check_model() is not None
+
+
 def test_a_change_past_the_shim_is_noticed(cluster):
     node = write(cluster)
     node.stop()
