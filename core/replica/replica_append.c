@@ -273,6 +273,17 @@ struct replica_append_held {
     struct batch_header batch;
 };
 
+bool replica_doubts_parts(struct replica *replica, int64_t lane_id,
+                          int16_t epoch)
+{
+    const struct producer_entry *entry =
+        producer_state_find(&replica->producers, lane_id);
+
+    return entry != NULL && entry->epoch == epoch && entry->count > 0 &&
+           entry->txn_first_offset >= 0 &&
+           log_may_lack_marker(replica->log, entry->batches[0].last_offset);
+}
+
 /* With KIP-890 each transaction has its own epoch, so a producer that the log
  * does not know must begin with sequence 0. */
 static enum err replica_append_check_gate(const struct replica_append *append,
@@ -284,6 +295,11 @@ static enum err replica_append_check_gate(const struct replica_append *append,
 
     if (err == ERR_NONE) {
         err = gate_check(replica, batch, serial);
+    }
+    if (err == ERR_NONE && lane_id_is(batch->producer_id) &&
+        replica_doubts_parts(replica, batch->producer_id,
+                             batch->producer_epoch)) {
+        err = ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
     }
     if (err == ERR_NONE && !append->through_guest &&
         append->gate_request != NULL && append->gate_request->may_add &&

@@ -137,6 +137,11 @@ void replica_advance(struct replica *replica);
 enum err replica_refusal(const struct replica *replica);
 
 /* replica_append.c */
+/* Whether the parts that the log remembers for a lane id and epoch may be of an
+ * ended transaction, whose marker is lost. Parts count from 0 in each
+ * transaction, so new ones would pass for retries. */
+bool replica_doubts_parts(struct replica *replica, int64_t lane_id,
+                          int16_t epoch);
 void replica_appends_tick(struct env_timer *timer);
 /* The log has taken or refused the markers of a gate. */
 void replica_markers_written(struct replica *replica, enum err err);

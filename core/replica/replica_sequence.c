@@ -15,14 +15,11 @@ enum err replica_last_sequence(struct replica *replica, int64_t producer_id,
     if (!replica_leads(replica)) {
         return ERR_NOT_LEADER_OR_FOLLOWER;
     }
-    if (entry == NULL || entry->count == 0) {
+    if (entry == NULL || entry->count == 0 ||
+        replica_doubts_parts(replica, producer_id, entry->epoch)) {
         return ERR_NONE;
     }
     last = &entry->batches[entry->count - 1];
-    if (entry->txn_first_offset >= 0 &&
-        log_may_lack_marker(replica->log, last->last_offset)) {
-        return ERR_NONE; /* these parts may be of an earlier transaction */
-    }
     if (last->last_offset >= log_flushed_end(replica->log)) {
         log_flush(replica->log); /* with flush = "async" nobody else does */
         return ERR_OFFSET_NOT_AVAILABLE;
