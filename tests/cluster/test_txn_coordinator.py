@@ -262,3 +262,29 @@ def test_only_the_first_long_transaction_loses_its_connection(cluster):
         add_offsets(closed, unknown)
         assert closed.ended(60)
         assert spared.call("ApiVersions", 0)["ErrorCode"] == 0
+
+
+@pytest.mark.slow
+def test_librdkafka_gets_its_start_offsets_from_the_next_coordinator(
+        new_cluster):
+    """It asks until no offset is pending, but gives up at NOT_COORDINATOR."""
+    cluster = new_cluster(network=network.cuttable).start()
+    cluster.create("t")
+    cluster.produce("t", [b"done", b"next"])
+    controller = cluster.controller()
+    assigned = []
+    with contextlib.closing(confluent_kafka.Consumer({
+            "bootstrap.servers": cluster.bootstrap, "group.id": "g",
+            "heartbeat.interval.ms": 20000})) as consumer, \
+            txn.Producer(cluster.others(controller)[0].bootstrap,
+                         "id").init() as producer:
+        producer.send_offsets("g", {("t", 0): 1})
+        consumer.subscribe(["t"], on_assign=lambda *_: assigned.append(True))
+        until("the assignment", lambda: consumer.poll(0.1) or assigned)
+        cluster.network.isolate(controller)
+        until("it has resigned", lambda: controller.call(
+            "OffsetFetch", 7, GroupId="g", Topics=[])["ErrorCode"])
+        assert consumer.poll(2) is None  # it asks once a second
+        cluster.network.heal()
+        producer.commit()
+        assert until("a record", lambda: consumer.poll(0.1)).value() == b"next"
