@@ -270,7 +270,10 @@ static void a_trace_on_a_terminal_has_no_time(void **state)
     dup2(shown, STDERR_FILENO);
     trace(TRACE_WARN, "seen");
     dup2(saved, STDERR_FILENO);
-    assert_true(read(terminal, line, sizeof(line) - 1) > 0);
+    /* A terminal may pass on the text and its line end apart. */
+    for (size_t len = 0; strchr(line, '\n') == NULL; len = strlen(line)) {
+        assert_true(read(terminal, line + len, sizeof(line) - 1 - len) > 0);
+    }
     assert_string_equal(line, "warn  seen\r\n");
     close(saved);
     close(shown);
