@@ -3,6 +3,7 @@
 #include "api/handover.h"
 
 #include "base/mem.h"
+#include "coord/committed.h"
 
 #include <pthread.h>
 
@@ -257,6 +258,18 @@ void handover_answer_found(struct api_request *r, struct str transactional_id)
 void handover_note_end(struct api_request *r)
 {
     conn_keep_open(r->request->conn);
+}
+
+/* The admin client can handle the errors. By default it asks for unstable
+ * offsets, which tells it from the consumer. */
+bool handover_hides_refusal(const struct api_request *r,
+                            const struct committed_fetch *fetch)
+{
+    return conn_mark(r->request->conn) == API_CLIENT_LIBRDKAFKA &&
+           fetch->require_stable && fetch->groups_count == 1 &&
+           !fetch->groups[0].all &&
+           (fetch->groups[0].err == ERR_NOT_COORDINATOR ||
+            fetch->groups[0].err == ERR_COORDINATOR_NOT_AVAILABLE);
 }
 
 /* Gives the new number of brokers in out. broker: may be NULL. */

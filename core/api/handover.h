@@ -10,13 +10,19 @@
  * A producer of librdkafka caches the coordinator for TxnOffsetCommit. Once
  * Metadata has stopped listing that broker, the producer waits for it until any
  * of its connections opens or closes (librdkafka's issue 5511). It does the
- * same after FindCoordinator has failed three times. */
+ * same after FindCoordinator has failed three times.
+ *
+ * A consumer of librdkafka never reads its new partitions if OffsetFetch tells
+ * it to look for the coordinator (its issue 5586). After a lost connection it
+ * asks again. */
 #ifndef API_HANDOVER_H
 #define API_HANDOVER_H
 
 #include "api/directory.h"
 
 enum { HANDOVER_LISTED_MAX = 5 };
+
+struct committed_fetch;
 
 /* Control loop. */
 struct handover *handover_open(struct controller *controller);
@@ -37,6 +43,9 @@ void handover_note_offsets(struct api_request *r, int64_t producer_id);
 void handover_answer_found(struct api_request *r, struct str transactional_id);
 /* For an EndTxn: the producer does not wait for a former coordinator. */
 void handover_note_end(struct api_request *r);
+/* Whether this OffsetFetch must close its connection instead of answering. */
+bool handover_hides_refusal(const struct api_request *r,
+                            const struct committed_fetch *fetch);
 /* For a Metadata request that names topics. If it may come from
  * @platformatic/kafka 2, gives the coordinators of the last 60 s that the
  * directory lacks. Gives their number. */

@@ -8,6 +8,7 @@
  * KIP-848. */
 #include "api/ask.h"
 #include "api/dispatch.h"
+#include "api/handover.h"
 #include "coord/committed.h"
 #include "wire/offset_fetch.h"
 
@@ -94,26 +95,13 @@ static void offset_fetch_filter(const struct api_request *r,
     group->topics_count = kept;
 }
 
-/* A consumer of librdkafka that hears NOT_COORDINATOR never starts to read its
- * new partitions (its issue 5586). After a lost connection it asks again. Its
- * admin client, which can handle the error, asks for unstable offsets by
- * default. */
-static bool offset_fetch_must_close(const struct offset_fetch *f)
-{
-    return conn_mark(f->r->request->conn) == API_CLIENT_LIBRDKAFKA &&
-           f->fetch.require_stable && f->fetch.groups_count == 1 &&
-           !f->fetch.groups[0].all &&
-           (f->fetch.groups[0].err == ERR_NOT_COORDINATOR ||
-            f->fetch.groups[0].err == ERR_COORDINATOR_NOT_AVAILABLE);
-}
-
 static void offset_fetch_done(struct coordinator_ask *ask)
 {
     struct offset_fetch *f = container_of(ask, struct offset_fetch, fetch.ask);
     struct api_request *r = f->r;
     struct offset_fetch_response response;
 
-    if (offset_fetch_must_close(f)) {
+    if (handover_hides_refusal(r, &f->fetch)) {
         api_close(r);
         return;
     }

@@ -202,9 +202,11 @@ static void log_forget_ended_parts(struct log *log,
 
     for (uint32_t i = 0; ledger != NULL && i < ledger->open.count; i++) {
         int64_t id = ledger->open.items[i].producer_id;
-        const struct open_txn *open = open_txns_find(&leader->ledger.open, id);
 
         if (lane_id_is(id)) {
+            const struct open_txn *open =
+                open_txns_find(&leader->ledger.open, id);
+
             log->producers->forget(log->producers, id,
                                    open == NULL ? log->end_offset
                                                 : open->first_offset);
