@@ -27,6 +27,12 @@ def put_back(node, copy):
     shutil.copytree(copy, node.data)
 
 
+def delete_producer_states(folder):
+    for pattern in "*.producers", "*.snapshot", "producer-state":
+        for state in folder.glob(pattern):
+            state.unlink()
+
+
 def said(node):
     return node.log.read_text(errors="replace")
 

@@ -20,6 +20,13 @@ def write(cluster):
     return node
 
 
+def write_and_stop(cluster):
+    node = write(cluster)
+    node.stop()
+    node.close_journal()
+    return node
+
+
 def test_synced_records_survive(cluster):
     node = write(cluster)
     node.kill()
@@ -29,9 +36,7 @@ def test_synced_records_survive(cluster):
 
 def test_a_write_stays_at_risk_across_a_restart(cluster):
     """The test plays the part of a first process that forgets a sync."""
-    node = write(cluster)
-    node.stop()
-    node.close_journal()
+    node = write_and_stop(cluster)
     path = node.disk / "unsynced"
     path.touch()
     node.model.play_file(path.stat().st_ino, str(path.resolve()))
@@ -42,9 +47,7 @@ def test_a_write_stays_at_risk_across_a_restart(cluster):
 
 
 def test_a_kill_may_hide_the_creation_of_a_mapped_file(cluster):
-    node = write(cluster)
-    node.stop()
-    node.close_journal()
+    node = write_and_stop(cluster)
     mapped = node.data / "meta.db-shm"
     mapped.touch()
     node.model.by_inode.pop(mapped.stat().st_ino, None)

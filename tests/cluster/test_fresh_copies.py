@@ -10,6 +10,7 @@ import records
 import txn
 from ask import new_producer
 from cluster import until
+from folders import delete_producer_states
 from lanes import TOPIC
 from placing import create_on
 from sifting import write_plugins
@@ -145,9 +146,7 @@ def losing(cluster, node):
     yield folder
     node.stop()
     segment.write_bytes(older)
-    for pattern in "*.producers", "*.snapshot", "producer-state":
-        for state in folder.glob(pattern):
-            state.unlink()
+    delete_producer_states(folder)
 
 
 def start_behind_damage(cluster, folder):

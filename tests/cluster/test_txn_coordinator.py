@@ -288,3 +288,24 @@ def test_librdkafka_gets_its_start_offsets_from_the_next_coordinator(
         cluster.network.heal()
         producer.commit()
         assert until("a record", lambda: consumer.poll(0.1)).value() == b"next"
+
+
+@pytest.mark.slow
+def test_librdkafka_asks_the_next_coordinator_what_is_committed(new_cluster):
+    cluster = new_cluster(network=network.cuttable).start()
+    cluster.create("t")
+    controller = cluster.controller()
+    asked = [confluent_kafka.TopicPartition("t", 0)]
+    with contextlib.closing(confluent_kafka.Consumer({
+            "bootstrap.servers": cluster.bootstrap,
+            "group.id": "g"})) as consumer:
+        consumer.commit(offsets=[confluent_kafka.TopicPartition("t", 0, 7)],
+                        asynchronous=False)
+        cluster.network.isolate(controller)
+        until("it has resigned", lambda: controller.call(
+            "OffsetFetch", 7, GroupId="g", Topics=[])["ErrorCode"])
+        with futures.ThreadPoolExecutor() as pool:
+            answer = pool.submit(consumer.committed, asked, timeout=60)
+            futures.wait([answer], timeout=2)
+            cluster.network.heal()
+            assert [part.offset for part in answer.result()] == [7]

@@ -5,6 +5,7 @@ import pytest
 import ask
 import calls
 import txn
+from folders import delete_producer_states
 from lanes import TOPIC
 from test_fresh_copies import BY_KEY, BY_NUMBER, trim
 
@@ -45,9 +46,7 @@ def test_the_next_part_is_refused_until_an_abort(new_cluster, is_deleted):
         stored = bytearray(segment.read_bytes())
         stored[marker_end - 1] ^= 0xFF
         segment.write_bytes(stored)
-        for pattern in "*.producers", "*.snapshot", "producer-state":
-            for state in folder.glob(pattern):
-                state.unlink()
+        delete_producer_states(folder)
         cluster.start()
         if is_deleted:
             assert trim(cluster, TOPIC, 0) == 4
