@@ -142,6 +142,9 @@ class Run:
         if all(map(self.is_in_sync, self.cluster)):
             return True
         if node := self.faults.bad_disk:
+            # Raises until it serves. Earlier, `cluster status` would open
+            # meta.db itself, and create files that the power model lacks.
+            node.metadata()
             with contextlib.suppress(FileNotFoundError):  # retention
                 for row in folders.accept_lost_tails(self.cluster, node):
                     self.say(f"accepting that {row['text']}")

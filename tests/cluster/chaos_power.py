@@ -114,9 +114,11 @@ class PoweredBroker(Broker):
         if not self.model or not self.model.is_valid:
             return None
         if self.error:
+            unknown = [path.name for path in self.disk.rglob("*")
+                       if path.lstat().st_ino in self.error.args]
             raise AssertionError(
-                f"the journal of broker {self.id} does not fit its folder"
-            ) from self.error
+                f"the journal of broker {self.id} does not fit its folder; "
+                f"unknown files: {unknown}") from self.error
         names = list(differences(self.model.left("all"),
                                  power.Disk(self.disk).left("all")))
         allowed = UNRECORDED_MAX if self.process.returncode < 0 else 0

@@ -56,6 +56,18 @@ def test_a_kill_may_hide_the_creation_of_a_mapped_file(cluster):
     assert node.check_model() is not None
 
 
+@pytest.mark.slow
+def test_a_file_that_a_reader_created_is_named(cluster):
+    node = write_and_stop(cluster)
+    node.cli("cluster", "status", "--data", node.data, status=None)
+    node.check_model = list  # as if the reader came after the start's check
+    cluster.start()
+    del node.check_model
+    node.kill()
+    with pytest.raises(AssertionError, match="unknown files: .*meta.db-wal"):
+        node.check_model()
+
+
 def test_a_change_past_the_shim_is_noticed(cluster):
     node = write(cluster)
     node.stop()
