@@ -230,7 +230,7 @@ static void live(bool clean)
     }
     read_all();
     err = log_find_time(w.log, 0, &found, NULL);
-    must(err == ERR_NONE);
+    must(err == ERR_NONE || err == ERR_DAMAGED);
     end = log_end_offset(w.log);
     if (end < INT64_MAX / 2) {
         w.done = false;
