@@ -122,7 +122,7 @@ def test_one_broker_grows_to_three_and_shrinks_back(new_cluster):
 
 def commit_until_the_log_is_cut(cluster, topic):
     """The offsets also take more than one chunk of a snapshot."""
-    def is_cut():
+    def has_checkpoints():
         with cluster.controller().connect() as connection:
             for group in range(16):
                 connection.call(
@@ -133,7 +133,9 @@ def commit_until_the_log_is_cut(cluster, topic):
                             for i in range(12)]}])
         return all((n.data / "quorum/checkpoint").exists()
                    for n in cluster.running())
-    until("a checkpoint", is_cut, 120)
+    until("a checkpoint", has_checkpoints, 120)
+    # The cut comes a few syncs after the file, and these commits need more.
+    until("further commits", has_checkpoints)
 
 
 def test_a_broker_returns_after_a_long_absence(new_cluster):
