@@ -11,7 +11,8 @@
 #include "wire/list_transactions.h"
 #include "api/ask_txn.h"
 #include "api/dispatch.h"
-#include "base/regex.h"
+#include "regex/regex.h"
+#include "script/watchdog.h"
 
 enum {
     LIST_SLICE_IDS = 4096,
@@ -108,27 +109,33 @@ static enum err list_transactions_encode_slice(struct list_transactions *l)
 {
     struct list_transactions_piece *piece =
         ARENA_NEW(l->r->arena, struct list_transactions_piece);
+    struct regex_search search = {.regex = l->pattern,
+                                  .cpu_ns = watchdog_cpu_ns};
     struct writer w;
 
     writer_init(&w, &l->scratch, 64 * l->slice_count + 64);
     for (size_t i = 0; i < l->slice_count; i++) {
         struct str id = l->slice[i].transactional_id;
+        enum regex_result result = REGEX_NO_MATCH;
 
-        if (authorize_lists(l->r, ACL_TRANSACTIONAL_ID, id) &&
-            (l->pattern == NULL || regex_matches(l->pattern, id))) {
+        if (authorize_lists(l->r, ACL_TRANSACTIONAL_ID, id)) {
+            result =
+                l->pattern == NULL ? REGEX_MATCH : regex_match(&search, id);
+        }
+        if (result == REGEX_MATCH) {
             writer_str(&w, true, false, id);
             writer_i64(&w, l->slice[i].producer_id);
             writer_str(&w, true, false, l->slice[i].transaction_state);
             writer_uvarint(&w, 0);
             l->count++;
+        } else if (result != REGEX_NO_MATCH) {
+            return ERR_INVALID_REGULAR_EXPRESSION;
         }
     }
     piece->bytes = arena_str(l->r->arena, writer_output(&w));
     list_push(&l->pieces, &piece->node);
     l->bytes += piece->bytes.len;
-    return l->pattern != NULL && regex_is_spent(l->pattern)
-               ? ERR_INVALID_REGULAR_EXPRESSION
-               : ERR_NONE;
+    return ERR_NONE;
 }
 
 /* The pieces and the answer together may take half of limits.memory. */
@@ -274,12 +281,11 @@ void handle_list_transactions(struct api_request *r)
     list_init(&l->pieces);
     list_transactions_response_init(&l->response);
     list_transactions_take_states(l);
-    if (body->transactional_id_pattern.len > 0) {
-        l->pattern = regex_compile(body->transactional_id_pattern, r->arena);
-        if (l->pattern == NULL) {
-            list_transactions_answer(l, ERR_INVALID_REGULAR_EXPRESSION);
-            return;
-        }
+    if (body->transactional_id_pattern.len > 0 &&
+        regex_compile(body->transactional_id_pattern, r->arena, &l->pattern,
+                      NULL)) {
+        list_transactions_answer(l, ERR_INVALID_REGULAR_EXPRESSION);
+        return;
     }
     if (!ask_txn_is_available(r)) {
         list_transactions_answer(l, ERR_NONE);

@@ -1,24 +1,32 @@
-/* regex.c - fuzzes the pattern of ListTransactions: the first line is the
- * pattern, and the rest is a text to match. */
-#include "base/regex.h"
+/* regex.c - fuzzes the regular expressions of clients: the first line is the
+ * expression, and the rest is a name to match. */
+#include "regex/regex.h"
 
-#include <string.h>
+#include "base/must.h"
+#include "regex/re2_core.h"
+#include "script/watchdog.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     const uint8_t *end = bytes == 0 ? NULL : memchr(data, '\n', bytes);
+    struct regex_search search = {.cpu_ns = watchdog_cpu_ns};
     struct arena arena = {0};
-    struct regex *re;
+    struct str expression;
+    struct str translated;
+    struct why why;
 
     if (end == NULL) {
         return 0;
     }
-    re = regex_compile(str_sub(data, (size_t)(end - data)), &arena);
-    if (re != NULL) {
-        (void)regex_matches(re,
-                            str_sub(end + 1, bytes - (size_t)(end + 1 - data)));
+    expression = str_sub(data, (size_t)(end - data));
+    /* The sanitizer does not see a write beyond a piece of an arena. */
+    must(re2_translate(expression, &arena, &translated, &why) ||
+         translated.len <= arena_used_bytes(&arena));
+    if (!regex_compile(expression, &arena, &search.regex, &why)) {
+        (void)regex_match(&search,
+                          str_sub(end + 1, bytes - expression.len - 1));
     }
     arena_reset(&arena);
     return 0;

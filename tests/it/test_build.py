@@ -163,7 +163,7 @@ def test_without_apt_pkg_config_names_the_missing_libraries(tree):
             write(tree.root / f"{name}.pc", pc_file(name, version))
 
     install("5.4.6", "lua", "libuv", "sqlite3", "libssl", "zlib", "liblz4",
-            "jansson", "cjose", "libedit")
+            "jansson", "cjose", "libpcre2-8", "libedit")
     install("0.15.0", "raft")
     said = tree.run("scripts/deps", code=1)
     assert re.findall(r"the (?:library|program) (\w+)", said) == [
