@@ -4,8 +4,6 @@
  * JSONSCAN_DEPTH_MAX deep at most. */
 #include "base/jsonscan.h"
 
-enum { JSONSCAN_CHARACTER_BYTES = 4 }; /* of UTF-8 */
-
 static inline void jsonscan_space(struct jsonscan *s)
 {
     while (
@@ -275,6 +273,36 @@ bool jsonscan_next(struct jsonscan *s, struct jsonscan_value *key,
     return (key == NULL || jsonscan_name(s, key)) && jsonscan_read(s, out);
 }
 
+bool jsonscan_enter(struct jsonscan *s, struct jsonscan_level *out)
+{
+    jsonscan_space(s);
+    if (s->at == s->end || (*s->at != '{' && *s->at != '[') ||
+        s->depth >= JSONSCAN_DEPTH_MAX) {
+        return false;
+    }
+    *out = (struct jsonscan_level){.is_object = *s->at++ == '{'};
+    s->depth++;
+    return true;
+}
+
+bool jsonscan_member(struct jsonscan *s, struct jsonscan_level *level,
+                     struct jsonscan_value *name)
+{
+    jsonscan_space(s);
+    if (s->failed || s->at == s->end) {
+        return jsonscan_fail(s);
+    }
+    if (*s->at == (level->is_object ? '}' : ']')) {
+        s->at++;
+        s->depth--;
+        return false;
+    }
+    if (level->count++ > 0 && *s->at++ != ',') {
+        return jsonscan_fail(s);
+    }
+    return !level->is_object || jsonscan_name(s, name);
+}
+
 /* Like jsonscan_text() for a checked text, but faster if it has no escape. */
 static bool jsonscan_checked_text(struct jsonscan *s,
                                   struct jsonscan_value *out)
@@ -481,16 +509,22 @@ static size_t jsonscan_take(const char **at, const char *end, char *into)
     return 1;
 }
 
+size_t jsonscan_unescape_start(struct str *rest, char *into, size_t room)
+{
+    const char *at = rest->ptr;
+    const char *end = rest->ptr + rest->len;
+    size_t bytes = 0;
+
+    while (at < end && room - bytes >= JSONSCAN_CHARACTER_BYTES) {
+        bytes += jsonscan_take(&at, end, into + bytes);
+    }
+    *rest = str_sub(at, (size_t)(end - at));
+    return bytes;
+}
+
 size_t jsonscan_unescape(struct str text, char *into)
 {
-    const char *at = text.ptr;
-    const char *end = text.ptr + text.len;
-    char *out = into;
-
-    while (at < end) {
-        out += jsonscan_take(&at, end, out);
-    }
-    return (size_t)(out - into);
+    return jsonscan_unescape_start(&text, into, SIZE_MAX);
 }
 
 bool jsonscan_has_half_pair(struct str text)

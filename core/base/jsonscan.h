@@ -8,7 +8,11 @@
 
 #include "base/str.h"
 
-enum { JSONSCAN_DEPTH_MAX = 128, JSONSCAN_SIZES_MAX = 256 };
+enum {
+    JSONSCAN_DEPTH_MAX = 128,
+    JSONSCAN_SIZES_MAX = 256,
+    JSONSCAN_CHARACTER_BYTES = 4, /* of UTF-8, at most */
+};
 
 enum jsonscan_kind {
     JSONSCAN_NULL,
@@ -44,6 +48,12 @@ struct jsonscan {
     struct jsonscan_sizes *sizes; /* optional; jsonscan_read() adds to it */
 };
 
+/* An object or array that a scan has entered. */
+struct jsonscan_level {
+    bool is_object;
+    size_t count; /* of the members so far, with the current one */
+};
+
 /* Reads a value, whole, and moves behind it. False: it is not JSON. */
 bool jsonscan_read(struct jsonscan *scan, struct jsonscan_value *out);
 /* Whether nothing but blanks is left. */
@@ -53,6 +63,14 @@ bool jsonscan_ends(struct jsonscan *scan);
  */
 bool jsonscan_next(struct jsonscan *scan, struct jsonscan_value *key,
                    struct jsonscan_value *out);
+/* Moves behind the opening bracket of the next value. False: it is not an
+ * object or array, or is too deep; use jsonscan_read(). */
+bool jsonscan_enter(struct jsonscan *scan, struct jsonscan_level *out);
+/* Moves to the value of the next member, which the caller must read or enter.
+ * So a walk reads each byte once, at any depth. name: set only in an object.
+ * False behind the closing bracket, and when scan->failed. */
+bool jsonscan_member(struct jsonscan *scan, struct jsonscan_level *level,
+                     struct jsonscan_value *name);
 /* Reads the next name or value of a text that jsonscan_read() has accepted. Of
  * an OBJECT or ARRAY, it reads only the opening bracket. Returns false for a
  * closing bracket, and at the end. */
@@ -65,6 +83,9 @@ bool jsonscan_find(struct str text, struct str path, struct jsonscan_value *out,
 /* The characters of a TEXT; gives how many bytes. into: text.len bytes. Half a
  * surrogate pair becomes U+FFFD. */
 size_t jsonscan_unescape(struct str text, char *into);
+/* The same for the start of *rest, which it removes. It stops when fewer than
+ * JSONSCAN_CHARACTER_BYTES of the room are left. */
+size_t jsonscan_unescape_start(struct str *rest, char *into, size_t room);
 /* Whether a TEXT has an escape that is half a surrogate pair. */
 bool jsonscan_has_half_pair(struct str text);
 

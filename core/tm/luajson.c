@@ -1,10 +1,10 @@
 /* luajson.c - JSON as Lua values. The way back is in luajson_encode.c. */
 #include "tm/luajson.h"
 
+#include "base/decimal.h"
 #include "base/jsonscan.h"
 #include "script/vm.h"
 #include "tm/json_path.h"
-#include "tm/decimal.h"
 #include <lauxlib.h>
 
 struct luajson_decoder {

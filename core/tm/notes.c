@@ -5,8 +5,8 @@
 #include "tm/notes.h"
 
 #include "base/checksum.h"
+#include "base/decimal.h"
 #include "base/mem.h"
-#include "tm/decimal.h"
 
 enum {
     NOTES_MAX = 1 << 19, /* twice the floats that 1 MiB of JSON can have */

@@ -6,8 +6,8 @@
 #include "tm/spelling.h"
 
 #include "base/checksum.h"
+#include "base/decimal.h"
 #include "base/text.h"
-#include "tm/decimal.h"
 #include "tm/tm.h"
 #include <lauxlib.h>
 

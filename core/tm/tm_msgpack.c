@@ -6,9 +6,9 @@
 #include "tm/tm_msgpack.h"
 
 #include "base/bytes.h"
+#include "base/decimal.h"
 #include "base/must.h"
 #include "script/vm.h"
-#include "tm/decimal.h"
 #include "tm/luajson.h"
 #include <errno.h>
 #include <inttypes.h>

@@ -1,15 +1,26 @@
-/* decimal.h - compares numbers as JSON writes them with 64-bit floats.
+/* decimal.h - compares JSON numbers with each other and with 64-bit floats.
  *
  * Any thread. */
-#ifndef TM_DECIMAL_H
-#define TM_DECIMAL_H
+#ifndef BASE_DECIMAL_H
+#define BASE_DECIMAL_H
 
 #include "base/str.h"
 
 enum { DECIMAL_BYTES_MAX = 200 }; /* of a number's text, with its NUL */
 
+/* Orders two JSON numbers of any length by their exact values, as strcmp()
+ * does. 1e2 equals 100, and -0 equals 0. Exponents above 10^17 count as that.
+ */
+int decimal_compare(struct str a, struct str b);
+
 /* Whether two JSON numbers have exactly the same value. */
-bool decimal_equal(struct str a, struct str b);
+static inline bool decimal_equal(struct str a, struct str b)
+{
+    return decimal_compare(a, b) == 0;
+}
+
+/* Prints a finite float with the fewest digits that give the same float. */
+void decimal_print_shortest(double number, char out[static DECIMAL_BYTES_MAX]);
 /* Whether the float that `text` was read as holds all of its digits: the text
  * has at most 17 significant digits, and the float rounds to them. */
 bool decimal_fits(struct str text, double number);

@@ -1,5 +1,5 @@
-/* decimal.c - compares numbers as JSON writes them with 64-bit floats. */
-#include "tm/decimal.h"
+/* decimal.c - compares JSON numbers with each other and with 64-bit floats. */
+#include "base/decimal.h"
 
 #include "base/must.h"
 #include <math.h>
@@ -12,41 +12,52 @@ enum {
     DECIMAL_ROUND_DIGITS = 10,
 };
 
+#define DECIMAL_EXPONENT_MAX INT64_C(100000000000000000)
+
 /* The value 0.DIGITS * 10^exponent, without leading or trailing zeros. */
 struct decimal {
-    char digits[DECIMAL_BYTES_MAX];
-    int count;
-    long long exponent;
-    bool is_negative;
+    const char *digits; /* in the text; a dot may stand between them */
+    int64_t count;      /* without that dot */
+    int64_t exponent;
+    int sign; /* -1, 0 or 1 */
 };
+
+/* at: behind the "e". */
+static int64_t decimal_parse_exponent(const char *at, const char *end)
+{
+    bool is_negative = at < end && *at == '-';
+    int64_t exponent = 0;
+
+    for (at += at < end && (*at == '-' || *at == '+'); at < end; at++) {
+        exponent = MIN(exponent * 10 + (*at - '0'), DECIMAL_EXPONENT_MAX);
+    }
+    return is_negative ? -exponent : exponent;
+}
 
 static struct decimal decimal_parse(struct str text)
 {
+    const char *end = text.ptr + text.len;
+    bool is_negative = text.len > 0 && text.ptr[0] == '-';
+    const char *at = text.ptr + is_negative;
     struct decimal out = {0};
-    char copy[DECIMAL_BYTES_MAX];
-    const char *at = copy;
     bool is_fraction = false;
+    int64_t taken = 0;
 
-    must(str_copy(text, copy, sizeof(copy)));
-    out.is_negative = *at == '-';
-    for (at += out.is_negative; *at != '\0' && (*at | 0x20) != 'e'; at++) {
+    for (; at < end && (*at | 0x20) != 'e'; at++) {
         if (*at == '.') {
             is_fraction = true;
-        } else if (*at == '0' && out.count == 0) {
+        } else if (*at == '0' && taken == 0) {
             out.exponent -= is_fraction;
         } else {
-            out.digits[out.count++] = *at;
+            out.digits = taken++ == 0 ? at : out.digits;
+            out.count = *at == '0' ? out.count : taken;
             out.exponent += !is_fraction;
         }
     }
-    if (*at != '\0') {
-        long long given = strtoll(at + 1, NULL, 10);
-
-        out.exponent += MAX(MIN(given, INT64_MAX / 2), INT64_MIN / 2);
+    if (at < end) {
+        out.exponent += decimal_parse_exponent(at + 1, end);
     }
-    while (out.count > 0 && out.digits[out.count - 1] == '0') {
-        out.count--;
-    }
+    out.sign = out.count == 0 ? 0 : is_negative ? -1 : 1;
     return out;
 }
 
@@ -76,16 +87,32 @@ bool decimal_read_short(struct str text, double *out)
     return true;
 }
 
-bool decimal_equal(struct str a, struct str b)
+static int decimal_compare_sizes(struct decimal a, struct decimal b)
+{
+    if (a.exponent != b.exponent) {
+        return a.exponent < b.exponent ? -1 : 1;
+    }
+    for (int64_t i = 0; i < MIN(a.count, b.count); i++) {
+        a.digits += *a.digits == '.';
+        b.digits += *b.digits == '.';
+        if (*a.digits != *b.digits) {
+            return *a.digits - *b.digits;
+        }
+        a.digits++;
+        b.digits++;
+    }
+    return (a.count > b.count) - (a.count < b.count);
+}
+
+int decimal_compare(struct str a, struct str b)
 {
     struct decimal left = decimal_parse(a);
     struct decimal right = decimal_parse(b);
 
-    return left.count == right.count &&
-           (left.count == 0 ||
-            (left.is_negative == right.is_negative &&
-             left.exponent == right.exponent &&
-             memcmp(left.digits, right.digits, (size_t)left.count) == 0));
+    if (left.sign != right.sign || left.sign == 0) {
+        return left.sign - right.sign;
+    }
+    return left.sign * decimal_compare_sizes(left, right);
 }
 
 static void decimal_print(double number, int digits,
@@ -98,13 +125,13 @@ static void decimal_print(double number, int digits,
 
 bool decimal_fits(struct str text, double number)
 {
-    int digits = decimal_parse(text).count;
+    int64_t digits = decimal_parse(text).count;
     char printed[DECIMAL_BYTES_MAX];
 
     if (!isfinite(number) || digits > DECIMAL_FLOAT_DIGITS) {
         return false;
     }
-    decimal_print(number, digits, printed);
+    decimal_print(number, (int)digits, printed);
     return decimal_equal(text, str_of(printed));
 }
 
@@ -119,10 +146,20 @@ static bool decimal_survives(double number, int digits)
 
 bool decimal_is_shortest(struct str text, double number)
 {
-    int digits = decimal_parse(text).count;
+    int64_t digits = decimal_parse(text).count;
 
     return decimal_fits(text, number) &&
-           (digits <= 1 || !decimal_survives(number, digits - 1));
+           (digits <= 1 || !decimal_survives(number, (int)digits - 1));
+}
+
+void decimal_print_shortest(double number, char out[static DECIMAL_BYTES_MAX])
+{
+    int digits = 1;
+
+    while (digits < DECIMAL_FLOAT_DIGITS && !decimal_survives(number, digits)) {
+        digits++;
+    }
+    decimal_print(number, digits, out);
 }
 
 bool decimal_is_round(double number)
