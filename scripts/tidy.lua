@@ -46,6 +46,10 @@ local FOR_TESTS = {
     ["the slow way, beside the fast one"] = "crc32c_tables group_check",
     ["lanes: a step of the simulator"] = "lane_check",
     ["transactions: compared with Kafka's bytes"] = "batch_control",
+    ["views: the broker and the command line do not call these yet"] =
+        "view_take_all view_read topic_view_shows select_apply where_text_parse " ..
+        "condition_reader_of skip_marker_write skipped_init skipped_fini " ..
+        "skipped_note skipped_position",
 }
 local UNUSED = {}
 for why, names in pairs(FOR_TESTS) do

@@ -1,0 +1,66 @@
+/* condition_core.h - the tests of one field of a record.
+ *
+ * Pure; any thread; nothing is allocated. README.md has the rules. */
+#ifndef VIEW_CONDITION_CORE_H
+#define VIEW_CONDITION_CORE_H
+
+#include "base/jsonscan.h"
+
+enum { CONDITION_TEXT_BYTES_MAX = 1024 }; /* of a text in a test */
+
+enum condition_place {
+    CONDITION_KEY,
+    CONDITION_HEADER,
+    CONDITION_VALUE, /* all of it, as bytes */
+    CONDITION_JSON,  /* a field of the value */
+};
+
+/* A value that a field is compared with. */
+struct condition_value {
+    enum jsonscan_kind kind; /* TEXT, NUMBER, TRUE or FALSE */
+    struct str text;         /* a TEXT without escapes; others as in JSON */
+};
+
+/* All tests that are given must pass. A test with a null text is not given. */
+struct condition {
+    struct str field; /* "header.owner" */
+    enum condition_place place;
+    struct str name; /* of the header, or the JSON path */
+    /* The field equals one of these; sorted by condition_order(). */
+    const struct condition_value *values;
+    size_t values_count;
+    struct condition_value min;
+    struct condition_value max;
+    struct str prefix;
+    struct str contains;
+    bool must_exist;
+    bool must_be_missing; /* then there is no other test */
+    bool must_be_user;
+    bool must_be_role;
+};
+
+/* The client that reads. Zero has no name and no roles. Texts are borrowed. */
+struct condition_reader {
+    struct str user; /* without "User:"; null: it has not logged in */
+    const struct str *roles;
+    int32_t roles_count;
+};
+
+/* principal: "User:ann". roles: without "Role:". A reserved name such as
+ * ANONYMOUS gives a reader without a name. */
+struct condition_reader condition_reader_of(struct str principal,
+                                            const struct str *roles,
+                                            int32_t roles_count);
+
+/* Orders two struct condition_value, for qsort(): by kind, then by value. */
+int condition_order(const void *a, const void *b);
+
+/* Tests a key, header or value that is there. bytes: null only for a header. */
+bool condition_passes_bytes(const struct condition *condition, struct str bytes,
+                            const struct condition_reader *reader);
+/* Tests a field that is there and is not null. value: checked JSON. */
+bool condition_passes_json(const struct condition *condition,
+                           const struct jsonscan_value *value,
+                           const struct condition_reader *reader);
+
+#endif

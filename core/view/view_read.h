@@ -1,0 +1,14 @@
+/* view_read.h - reads the canonical form of a view (view_write.h). Any thread.
+ */
+#ifndef VIEW_VIEW_READ_H
+#define VIEW_VIEW_READ_H
+
+#include "view/topic_view_core.h"
+
+/* It checks the text as it would check a config. So it refuses a key or test of
+ * a later version, without which the view would show too much. out: in the
+ * arena. Errors: ERR_INVALID. */
+MUST_USE enum err view_read(struct str text, struct arena *arena,
+                            struct topic_view *out, struct why *why);
+
+#endif
