@@ -20,8 +20,9 @@ enum regex_result {
     REGEX_TOO_SLOW,    /* the search has used up its time; stop it */
 };
 
-/* Matches one expression against many names, on one thread. Set the first two
- * fields, and leave the rest zero. */
+/* Matches one expression against many names. Set the first two fields, and
+ * leave the rest zero. All work of the thread counts as the search's time, so
+ * start a new search in each turn of a loop. */
 struct regex_search {
     struct regex *regex;
     int64_t (*cpu_ns)(void); /* the processor time of the thread */
