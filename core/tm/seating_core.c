@@ -37,20 +37,42 @@ void seating_sort_topics(struct seating_member *member)
     member->topics_count = kept;
 }
 
-enum err seating_lay_out(struct seating *seating, struct arena *arena,
-                         struct why *why)
+struct str seating_trim_host(struct str host)
+{
+    return host.len > 0 && host.ptr[0] == '/'
+               ? str_sub(host.ptr + 1, host.len - 1)
+               : host;
+}
+
+static int64_t seating_count_partitions(const struct seating *seating)
 {
     int64_t total = 0;
 
     for (int32_t t = 0; t < seating->topics_count; t++) {
         total += seating->topics[t].count;
     }
+    return total;
+}
+
+enum err seating_lay_out(struct seating *seating, struct arena *arena,
+                         struct why *why)
+{
+    int64_t total = seating_count_partitions(seating);
+
     if (total > SEATING_ITEMS_MAX) {
         return why_set(why, ERR_TOO_LARGE,
                        "the group reads %" PRId64
                        " partitions; assignors handle at most %d",
                        total, SEATING_ITEMS_MAX);
     }
+    seating_lay_out_any(seating, arena);
+    return ERR_NONE;
+}
+
+void seating_lay_out_any(struct seating *seating, struct arena *arena)
+{
+    int64_t total = seating_count_partitions(seating);
+
     seating->partitions =
         arena_array(arena, (size_t)total, sizeof(*seating->partitions));
     for (int32_t t = 0; t < seating->topics_count; t++) {
@@ -68,7 +90,6 @@ enum err seating_lay_out(struct seating *seating, struct arena *arena,
                                            .rate = -1};
         }
     }
-    return ERR_NONE;
 }
 
 int32_t seating_find_member(const struct seating *seating, struct str id)

@@ -70,6 +70,10 @@ void seating_sort_topics(struct seating_member *member);
  * Errors: ERR_TOO_LARGE. */
 MUST_USE enum err seating_lay_out(struct seating *seating, struct arena *arena,
                                   struct why *why);
+/* The same without the limit, which only scripts need. */
+void seating_lay_out_any(struct seating *seating, struct arena *arena);
+/* An address without the "/" that Kafka writes before it. */
+struct str seating_trim_host(struct str host);
 
 /* These give an index, or SEATING_NONE. topic: may be SEATING_NONE. */
 int32_t seating_find_member(const struct seating *seating, struct str id);

@@ -11,6 +11,9 @@
 
 /* Weights are scaled to 1 .. this, so the keys of the heaps fit in 63 bits. */
 enum { SHARE_WEIGHT_MAX = 1000000000 };
+/* Equal subscriptions need one pass of share_level(). Long chains of
+ * overlapping ones could need very many, and stay a little uneven instead. */
+enum { SHARE_PASSES_MAX = 16 };
 
 struct share_pool {
     int32_t *members;
@@ -37,8 +40,9 @@ struct share {
     int64_t *loads; /* by member */
 };
 
-/* The subscribers of each topic. */
+/* The subscribers of each topic. order: of the members; NULL: by id. */
 static struct share_pool *share_find_pools(const struct seating *seating,
+                                           const struct seating_member **order,
                                            struct arena *arena)
 {
     struct share_pool *pools =
@@ -54,7 +58,10 @@ static struct share_pool *share_find_pools(const struct seating *seating,
             arena_array(arena, (size_t)pools[t].count, sizeof(int32_t));
         pools[t].count = 0;
     }
-    for (int32_t m = 0; m < seating->members_count; m++) {
+    for (int32_t at = 0; at < seating->members_count; at++) {
+        int32_t m =
+            order == NULL ? at : (int32_t)(order[at] - seating->members);
+
         for (int32_t i = 0; i < seating->members[m].topics_count; i++) {
             struct share_pool *pool = &pools[seating->members[m].topics[i]];
 
@@ -114,7 +121,7 @@ static void share_init(struct share *share, struct seating *seating)
     double heaviest = 0;
 
     *share = (struct share){.seating = seating};
-    share->pools = share_find_pools(seating, &share->arena);
+    share->pools = share_find_pools(seating, NULL, &share->arena);
     share->loads = share_new_loads(share);
     share->items = arena_array(&share->arena, (size_t)seating->partitions_count,
                                sizeof(*share->items));
@@ -176,6 +183,15 @@ static void share_give(struct share *share, const struct share_item *item,
     }
 }
 
+/* Makes share_find_least() start from the loads as they are. */
+static void share_forget_heaps(struct share *share)
+{
+    for (int32_t t = 0; t < share->seating->topics_count; t++) {
+        heap_fini(&share->pools[t].heap);
+        share->pools[t].nodes = NULL;
+    }
+}
+
 /* Places the items that the plan lacks; returns their number. */
 static int32_t share_fill(struct share *share)
 {
@@ -193,10 +209,7 @@ static int32_t share_fill(struct share *share)
             added++;
         }
     }
-    for (int32_t t = 0; t < share->seating->topics_count; t++) {
-        heap_fini(&share->pools[t].heap);
-        share->pools[t].nodes = NULL;
-    }
+    share_forget_heaps(share);
     return added;
 }
 
@@ -278,10 +291,92 @@ void share_sticky(struct seating *seating, double slack)
     arena_reset(&share.arena);
 }
 
-void share_ranges(struct seating *seating)
+/* The items that each member can still offer in a pass, as linked lists. */
+struct share_offers {
+    int32_t *first;          /* by member */
+    int32_t *next;           /* by item */
+    struct heap_node *nodes; /* by member */
+    struct heap donors;      /* the most loaded first */
+};
+
+/* A member first offers the items that it does not own yet, then its last. */
+static void share_list_offers(const struct share *share,
+                              struct share_offers *offers)
+{
+    for (int32_t m = 0; m < share->seating->members_count; m++) {
+        offers->first[m] = SEATING_NONE;
+        heap_put(&offers->donors, &offers->nodes[m], -share_key(share, m));
+    }
+    for (int is_new = 0; is_new <= 1; is_new++) {
+        for (int32_t i = 0; i < share->count; i++) {
+            int32_t m = share->items[i].partition->planned;
+
+            if ((share->items[i].owner != m) == is_new) {
+                offers->next[i] = offers->first[m];
+                offers->first[m] = i;
+            }
+        }
+    }
+}
+
+/* Offers each item once to the least loaded member of its pool, which takes it
+ * if that narrows the gap between the two. Returns whether an item moved. */
+static bool share_level(struct share *share, struct share_offers *offers)
+{
+    struct heap_node *top;
+    bool has_moved = false;
+
+    share_list_offers(share, offers);
+    while ((top = heap_first(&offers->donors)) != NULL) {
+        int32_t donor = (int32_t)(top - offers->nodes);
+        int32_t i = offers->first[donor];
+        int32_t least;
+
+        if (i == SEATING_NONE) {
+            heap_remove(&offers->donors, top);
+            continue;
+        }
+        offers->first[donor] = offers->next[i];
+        least = share_find_least(share, share->items[i].pool);
+        if (share->loads[least] + share->items[i].weight <
+            share->loads[donor]) {
+            share->loads[donor] -= share->items[i].weight;
+            share_give(share, &share->items[i], least);
+            heap_put(&offers->donors, top, -share_key(share, donor));
+            has_moved = true;
+        }
+    }
+    share_forget_heaps(share);
+    return has_moved;
+}
+
+void share_evenly(struct seating *seating)
+{
+    size_t members = (size_t)seating->members_count;
+    struct share_offers offers = {0};
+    struct share share;
+    int passes = 0;
+
+    share_init(&share, seating);
+    for (int32_t i = 0; i < share.count; i++) {
+        share_give(&share, &share.items[i], share.items[i].owner);
+    }
+    share_fill(&share);
+    offers.first = arena_array(&share.arena, members, sizeof(int32_t));
+    offers.next =
+        arena_array(&share.arena, (size_t)share.count, sizeof(int32_t));
+    offers.nodes = arena_array(&share.arena, members, sizeof(*offers.nodes));
+    while (share_level(&share, &offers) && ++passes < SHARE_PASSES_MAX) {
+    }
+    heap_fini(&offers.donors);
+    arena_reset(&share.arena);
+}
+
+static void share_cut_ranges(struct seating *seating,
+                             const struct seating_member **order)
 {
     struct arena arena = {0};
-    const struct share_pool *pools = share_find_pools(seating, &arena);
+    const struct share_pool *pools = share_find_pools(seating, order, &arena);
 
     for (int32_t t = 0; t < seating->topics_count; t++) {
         const struct share_pool *pool = &pools[t];
@@ -296,5 +391,38 @@ void share_ranges(struct seating *seating)
             }
         }
     }
+    arena_reset(&arena);
+}
+
+void share_ranges(struct seating *seating)
+{
+    share_cut_ranges(seating, NULL);
+}
+
+static int share_compare_instances(const void *a, const void *b)
+{
+    const struct seating_member *x = *(const struct seating_member *const *)a;
+    const struct seating_member *y = *(const struct seating_member *const *)b;
+
+    if (str_is_null(x->instance_id) != str_is_null(y->instance_id)) {
+        return str_is_null(x->instance_id) ? 1 : -1;
+    }
+    return str_is_null(x->instance_id)
+               ? str_cmp(x->id, y->id)
+               : str_cmp(x->instance_id, y->instance_id);
+}
+
+void share_ranges_by_instance(struct seating *seating)
+{
+    struct arena arena = {0};
+    size_t count = (size_t)seating->members_count;
+    const struct seating_member **order =
+        arena_array(&arena, count, sizeof(*order));
+
+    for (size_t m = 0; m < count; m++) {
+        order[m] = &seating->members[m];
+    }
+    qsort(order, count, sizeof(*order), share_compare_instances);
+    share_cut_ranges(seating, order);
     arena_reset(&arena);
 }

@@ -16,7 +16,13 @@ int32_t share_rest(struct seating *seating);
  * share by the fraction slack, unless another member would stay idle. The plan
  * must be empty. */
 void share_sticky(struct seating *seating, double slack);
+/* Balances partitions without weights. A partition leaves its owner only for a
+ * member that has at least two fewer. The plan must be empty. */
+void share_evenly(struct seating *seating);
 /* Cuts each topic into one consecutive range for each subscriber. */
 void share_ranges(struct seating *seating);
+/* The same, but static members come first, in the order of their instance ids.
+ * So a restart, which changes the member id, moves nothing. */
+void share_ranges_by_instance(struct seating *seating);
 
 #endif

@@ -51,7 +51,7 @@ static int tm_assign_sticky(lua_State *lua)
 {
     struct seating seating = tm_assign_read(lua, 1, 0);
 
-    share_sticky(&seating, 0);
+    share_evenly(&seating);
     seating_push_plan(lua, &seating);
     return 1;
 }
