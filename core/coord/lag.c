@@ -8,7 +8,7 @@
 #include "coord/lag.h"
 
 #include "base/mem.h"
-#include "coord/assigned.h"
+#include "consumer/embedded_core.h"
 #include <stdlib.h>
 
 struct lag_place {
@@ -114,8 +114,8 @@ static void lag_add_assigned(struct lag_walk *walk,
     for (int32_t m = 0; m < stored->members_count; m++) {
         struct consumer_protocol_assignment read;
         struct arena arena = {0};
-        bool is_good =
-            assigned_read(stored->members[m].assignment, &arena, &read);
+        bool is_good = embedded_read_assignment(stored->members[m].assignment,
+                                                &arena, &read);
 
         for (int32_t t = 0; is_good && t < read.assigned_partitions_count;
              t++) {

@@ -2,13 +2,9 @@
  * its plan back to such bytes. */
 #include "coord/round_core.h"
 
-#include "wire/consumer_protocol.h"
+#include "consumer/embedded_core.h"
 
-enum {
-    ROUND_SEVERAL = -2, /* in claims */
-    ROUND_VERSION_MAX = 3,
-    ROUND_DECODED_BYTES_MAX = 64 << 20,
-};
+enum { ROUND_SEVERAL = -2 }; /* in claims */
 
 /* Parallel to the members of the seating. */
 struct round_member {
@@ -18,29 +14,9 @@ struct round_member {
     int32_t generation; /* in which it got the partitions that it claims */
 };
 
-static const char round_cooperative[] = "cooperative-sticky";
-
 enum err round_check_protocol(const struct group *group, struct why *why)
 {
-    static const char *const known[] = {
-        "range",           "roundrobin",         "sticky",
-        round_cooperative, "RoundRobinAssigner", /* kafkajs */
-    };
-
-    if (!str_eq(group->protocol_type, STR_LIT("consumer"))) {
-        return why_set(why, ERR_INVALID,
-                       "the group's type is \"%.*s\", not \"consumer\"",
-                       STR_ARG(group->protocol_type));
-    }
-    for (size_t i = 0; i < ARRAY_COUNT(known); i++) {
-        if (str_eq(group->protocol, str_of(known[i]))) {
-            return ERR_NONE;
-        }
-    }
-    return why_set(why, ERR_INVALID,
-                   "the members use the strategy \"%.*s\"; assignors replace "
-                   "only range, roundrobin, sticky and cooperative-sticky",
-                   STR_ARG(group->protocol));
+    return embedded_check_protocol(group->protocol_type, group->protocol, why);
 }
 
 enum err round_check_rights(const struct group *group, struct why *why)
@@ -82,14 +58,6 @@ static const char *round_name_reason(enum group_reason reason)
     }
 }
 
-/* Kafka writes an address as "/127.0.0.1". */
-static struct str round_trim_host(struct str host)
-{
-    return host.len > 0 && host.ptr[0] == '/'
-               ? str_sub(host.ptr + 1, host.len - 1)
-               : host;
-}
-
 static void round_copy_member(struct round *round, int32_t m,
                               const struct group *group,
                               const struct round *before)
@@ -109,7 +77,7 @@ static void round_copy_member(struct round *round, int32_t m,
     to->instance_id = arena_str(arena, from->instance_id);
     to->client_id = arena_str(
         arena, str_is_null(from->client_id) ? STR_LIT("") : from->client_id);
-    to->host = arena_str(arena, round_trim_host(from->client_host));
+    to->host = arena_str(arena, seating_trim_host(from->client_host));
     to->joined_at_ms = from->joined_at_ms;
     round->members[m].metadata =
         arena_str(arena, group_member_metadata(group, from));
@@ -122,7 +90,7 @@ void round_begin(struct round *round, const struct group *group,
     struct arena *arena = &round->arena;
     struct seating *seating = &round->seating;
 
-    round->is_cooperative = str_eq(group->protocol, str_of(round_cooperative));
+    round->is_cooperative = embedded_is_cooperative(group->protocol);
     round->members =
         arena_array(arena, group->members_count, sizeof(*round->members));
     seating->group_id = arena_str(arena, group->id);
@@ -161,7 +129,7 @@ void round_begin_described(
             .id = group->members[i].member_id,
             .instance_id = group->members[i].group_instance_id,
             .client_id = group->members[i].client_id,
-            .host = round_trim_host(group->members[i].client_host),
+            .host = seating_trim_host(group->members[i].client_host),
             .joined_at_ms = -1};
     }
     seating_sort(seating->members, seating->members_count,
@@ -187,29 +155,6 @@ void round_inherit(struct round *round, const struct round *before)
 
 /* --- subscriptions --- */
 
-/* Newer versions only append fields, so they are read as version_max. */
-static bool round_decode(struct round *round, struct round_member *member,
-                         int16_t version_max)
-{
-    struct reader r;
-    int16_t version;
-
-    if (member->metadata.len == 0) {
-        return false;
-    }
-    reader_init(&r, member->metadata.ptr, member->metadata.len);
-    r.arena_bytes_max = ROUND_DECODED_BYTES_MAX;
-    version = reader_i16(&r);
-    if (version < 0) {
-        return false;
-    }
-    consumer_protocol_subscription_init(&member->subscription);
-    consumer_protocol_subscription_decode(&r, &round->arena,
-                                          (int16_t)MIN(version, version_max),
-                                          &member->subscription);
-    return !r.failed;
-}
-
 /* Decodes all subscriptions, and collects the names of their topics. */
 static enum err round_collect(struct round *round, struct map *names,
                               struct why *why)
@@ -219,9 +164,8 @@ static enum err round_collect(struct round *round, struct map *names,
     for (int32_t m = 0; m < round->seating.members_count; m++) {
         struct round_member *member = &round->members[m];
 
-        /* Some Node clients say version 1 and send the fields of version 0. */
-        if (!round_decode(round, member, ROUND_VERSION_MAX) &&
-            (round->is_cooperative || !round_decode(round, member, 0))) {
+        if (!embedded_read_subscription(member->metadata, round->is_cooperative,
+                                        &round->arena, &member->subscription)) {
             return why_set(why, ERR_MALFORMED,
                            "cannot read the subscription of member %.*s",
                            STR_ARG(round->seating.members[m].id));

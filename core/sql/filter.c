@@ -2,7 +2,7 @@
 #include "sql/filter.h"
 
 #include "base/mem.h"
-#include "coord/assigned.h"
+#include "consumer/embedded_core.h"
 #include "sql/table_rules.h"
 
 #include <sqlite3.h>
@@ -147,7 +147,7 @@ static struct str filter_stored_assignment(const struct filter *filter,
     int32_t count = 0;
     struct writer w;
 
-    if (!assigned_read(bytes, arena, &assignment)) {
+    if (!embedded_read_assignment(bytes, arena, &assignment)) {
         return STR_LIT("");
     }
     for (int32_t i = 0; i < assignment.assigned_partitions_count; i++) {
