@@ -28,6 +28,7 @@ import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.CooperativeStickyAssignor;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.SubscriptionPattern;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
@@ -47,7 +48,9 @@ public final class Driver {
         "linger_ms", "linger.ms",
         "session_ms", "session.timeout.ms",
         "heartbeat_ms", "heartbeat.interval.ms",
-        "instance", "group.instance.id");
+        "instance", "group.instance.id",
+        "protocol", "group.protocol",
+        "remote", "group.remote.assignor");
 
     private final List<String> args = new ArrayList<>();
     private final Map<String, String> options = new HashMap<>();
@@ -230,7 +233,12 @@ public final class Driver {
             }
         }));
         try (KafkaConsumer<byte[], byte[]> consumer = consumer(settings)) {
-            consumer.subscribe(List.of(args.get(2)), new Assigned());
+            if (options.containsKey("pattern")) {
+                consumer.subscribe(
+                    new SubscriptionPattern(args.get(2)), new Assigned());
+            } else {
+                consumer.subscribe(List.of(args.get(2)), new Assigned());
+            }
             while (!ended.get() && left > 0) {
                 ConsumerRecords<byte[], byte[]> polled =
                     consumer.poll(Duration.ofMillis(100));

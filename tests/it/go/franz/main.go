@@ -104,15 +104,17 @@ type partitions struct {
 	ours map[int32]bool
 }
 
-func (p *partitions) change(topic string, has bool) func(context.Context, *kgo.Client, map[string][]int32) {
+func (p *partitions) change(has bool) func(context.Context, *kgo.Client, map[string][]int32) {
 	return func(_ context.Context, _ *kgo.Client, changed map[string][]int32) {
 		p.lock.Lock()
 		defer p.lock.Unlock()
-		for _, partition := range changed[topic] {
-			if has {
-				p.ours[partition] = true
-			} else {
-				delete(p.ours, partition)
+		for _, ofTopic := range changed {
+			for _, partition := range ofTopic {
+				if has {
+					p.ours[partition] = true
+				} else {
+					delete(p.ours, partition)
+				}
 			}
 		}
 		lines.Assigned(slices.Collect(maps.Keys(p.ours)))
@@ -124,9 +126,9 @@ func group(bootstrap, topic, group string, options lines.Options) error {
 	settings := []kgo.Opt{
 		kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(),
-		kgo.OnPartitionsAssigned(state.change(topic, true)),
-		kgo.OnPartitionsRevoked(state.change(topic, false)),
-		kgo.OnPartitionsLost(state.change(topic, false)),
+		kgo.OnPartitionsAssigned(state.change(true)),
+		kgo.OnPartitionsRevoked(state.change(false)),
+		kgo.OnPartitionsLost(state.change(false)),
 	}
 	if ms := options.Number("session_ms", 0); ms > 0 {
 		settings = append(settings, kgo.SessionTimeout(time.Duration(ms)*time.Millisecond))
@@ -136,6 +138,15 @@ func group(bootstrap, topic, group string, options lines.Options) error {
 	}
 	if instance, found := options["instance"]; found {
 		settings = append(settings, kgo.InstanceID(instance))
+	}
+	if options["protocol"] == "consumer" {
+		settings = append(settings, kgo.ServerSideBalancer())
+	}
+	if options["remote"] == "range" {
+		settings = append(settings, kgo.Balancers(kgo.RangeBalancer()))
+	}
+	if options["pattern"] == "1" {
+		settings = append(settings, kgo.ConsumeRegex())
 	}
 	client, err := connect(bootstrap, settings...)
 	if err != nil {
@@ -160,7 +171,8 @@ func group(bootstrap, topic, group string, options lines.Options) error {
 			if err == nil {
 				lines.Say("committed")
 			} else if !errors.Is(err, kerr.RebalanceInProgress) &&
-				!errors.Is(err, kerr.IllegalGeneration) {
+				!errors.Is(err, kerr.IllegalGeneration) &&
+				!errors.Is(err, kerr.StaleMemberEpoch) {
 				return err
 			}
 		}
