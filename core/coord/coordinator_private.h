@@ -6,6 +6,7 @@
 #include "base/heap.h"
 #include "base/roster.h"
 #include "base/trace.h"
+#include "consumer/consumer_group_core.h"
 #include "coord/assigning.h"
 #include "coord/committed.h"
 #include "coord/coordinator.h"
@@ -59,7 +60,9 @@ struct coordinator {
 /* A group in memory, and what the shell has to know of it. */
 struct hosted {
     struct coordinator *coordinator;
-    struct group *group;
+    /* Exactly one of these two is set. */
+    struct group *group;             /* of the classic protocol */
+    struct consumer_group *consumer; /* of KIP-848 */
     struct heap_node deadline;
     uint64_t bytes;     /* as counted in coordinator->bytes */
     uint32_t saves;     /* commands under way */
@@ -80,6 +83,12 @@ struct coordinator_waiter {
 static inline bool coordinator_is_active(const struct coordinator *coordinator)
 {
     return coordinator->term != 0 && !coordinator->stopping;
+}
+
+/* The id of a group of either type. */
+static inline struct str hosted_id(const struct hosted *hosted)
+{
+    return hosted->group != NULL ? hosted->group->id : hosted->consumer->id;
 }
 
 /* coordinator.c */

@@ -40,7 +40,7 @@ void hosted_close(struct hosted *hosted)
     struct coordinator *coordinator = hosted->coordinator;
 
     must(hosted->saves == 0);
-    must(map_remove(&coordinator->groups, hosted->group->id) == hosted);
+    must(map_remove(&coordinator->groups, hosted_id(hosted)) == hosted);
     roster_remove(&coordinator->roster, hosted->number);
     heap_remove(&coordinator->deadlines, &hosted->deadline);
     coordinator->bytes -= hosted->bytes;
