@@ -47,6 +47,7 @@ local FOR_TESTS = {
     ["lanes: a step of the simulator"] = "lane_check",
     ["consumer groups: a step of the simulator"] = "consumer_group_check",
     ["consumer groups: no shell calls them yet"] = [[
+        consumer_command_from_delta consumer_command_to_delta
         consumer_classic_convert consumer_classic_heartbeat
         consumer_classic_join consumer_classic_leave consumer_classic_sync
         consumer_describe consumer_describe_reason consumer_effects_fini

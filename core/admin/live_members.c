@@ -67,8 +67,7 @@ static bool live_rebalances_row(struct admin_call *call)
     live_number(call, "{\"at\":", rebalance->at_ms);
     live_text(call, ",\"group_id\":", rebalance->group_id);
     live_number(call, ",\"generation\":", rebalance->generation);
-    live_text(call,
-              ",\"reason\":", str_of(group_reason_text(rebalance->reason)));
+    live_text(call, ",\"reason\":", str_of(rebalance->reason));
     live_number(call, ",\"members\":", rebalance->members);
     live_number(call, ",\"duration_ms\":", rebalance->duration_ms);
     fputc('}', call->out);

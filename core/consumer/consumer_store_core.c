@@ -68,6 +68,9 @@ struct consumer_delta consumer_store_begin(struct consumer_group *group,
                                    .is_whole = storing->is_whole};
 
     must(storing->is_requested && none.count == 0);
+    if (group->members_count > 0) {
+        delta.assignor = arena_str(arena, consumer_planning_name(group));
+    }
     if (storing->is_whole) {
         consumer_store_add_all(group, arena, &delta);
     } else {

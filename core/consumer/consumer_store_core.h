@@ -12,6 +12,7 @@
 /* Apply it in this order: is_whole, left, members. */
 struct consumer_delta {
     int32_t epoch;
+    struct str assignor;    /* its name, for SQL; null without members */
     uint64_t topics_digest; /* both tell the next coordinator of changes */
     uint64_t assignor_digest;
     bool is_whole;    /* delete all stored members, also classic ones */

@@ -240,7 +240,8 @@ static void hosted_finish_rebalance(struct hosted *hosted)
 {
     if (hosted->rebalance != 0) {
         rebalances_finish(&hosted->coordinator->rebalances, hosted->rebalance,
-                          hosted->group, hosted_now_ms(hosted));
+                          hosted->group->generation,
+                          hosted->group->members_count, hosted_now_ms(hosted));
         hosted->rebalance = 0;
     }
 }
@@ -261,9 +262,10 @@ static void hosted_note_rebalance(struct hosted *hosted, bool has_begun)
 
     if (has_begun) {
         hosted_finish_rebalance(hosted);
-        hosted->rebalance = rebalances_begin(&coordinator->rebalances, group,
-                                             hosted_now_ms(hosted),
-                                             env_wall_ms(coordinator->env));
+        hosted->rebalance = rebalances_begin(
+            &coordinator->rebalances, group->id,
+            group_reason_text(group->reason), group->members_count,
+            hosted_now_ms(hosted), env_wall_ms(coordinator->env));
     }
     if (group->state == GROUP_STABLE || group->state == GROUP_EMPTY) {
         hosted_finish_rebalance(hosted);

@@ -18,8 +18,8 @@ static void rebalances_drop_oldest(struct rebalances *rebalances)
     *oldest = (struct rebalance){0};
 }
 
-uint64_t rebalances_begin(struct rebalances *rebalances,
-                          const struct group *group, int64_t now_ms,
+uint64_t rebalances_begin(struct rebalances *rebalances, struct str group_id,
+                          const char *reason, uint32_t members, int64_t now_ms,
                           int64_t wall_ms)
 {
     if (rebalances->end == 0) {
@@ -27,29 +27,29 @@ uint64_t rebalances_begin(struct rebalances *rebalances,
     }
     while (rebalances->first < rebalances->end &&
            (rebalances->end - rebalances->first == REBALANCES_MAX ||
-            rebalances->bytes + group->id.len > REBALANCES_BYTES_MAX)) {
+            rebalances->bytes + group_id.len > REBALANCES_BYTES_MAX)) {
         rebalances_drop_oldest(rebalances);
     }
-    *rebalances_at(rebalances, rebalances->end) = (struct rebalance){
-        .at_ms = wall_ms,
-        .group_id = str_sub(str_dup(group->id), group->id.len),
-        .reason = group->reason,
-        .generation = -1,
-        .members = group->members_count,
-        .duration_ms = -1,
-        .begun_ms = now_ms};
-    rebalances->bytes += group->id.len;
+    *rebalances_at(rebalances, rebalances->end) =
+        (struct rebalance){.at_ms = wall_ms,
+                           .group_id = str_sub(str_dup(group_id), group_id.len),
+                           .reason = reason,
+                           .generation = -1,
+                           .members = members,
+                           .duration_ms = -1,
+                           .begun_ms = now_ms};
+    rebalances->bytes += group_id.len;
     return rebalances->end++;
 }
 
 void rebalances_finish(struct rebalances *rebalances, uint64_t number,
-                       const struct group *group, int64_t now_ms)
+                       int32_t generation, uint32_t members, int64_t now_ms)
 {
     struct rebalance *rebalance = rebalances_at(rebalances, number);
 
     if (number >= rebalances->first) { /* else others have taken its place */
-        rebalance->generation = group->generation;
-        rebalance->members = group->members_count;
+        rebalance->generation = generation;
+        rebalance->members = members;
         rebalance->duration_ms = now_ms - rebalance->begun_ms;
     }
 }

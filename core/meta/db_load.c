@@ -400,52 +400,48 @@ static enum err db_load_coordinator(struct db_loader *loader, sqlite3_stmt *row)
     return ERR_NONE;
 }
 
-static enum err db_load_members(struct db_loader *loader, int32_t count,
-                                struct command_save_group *group)
+/* Adds a row of group_members to the group that is being loaded. */
+static enum err db_load_member(struct db_loader *loader, sqlite3_stmt *row)
 {
-    sqlite3_stmt *statement = loader->children;
-    struct arena *arena = &loader->arena;
-    int rc;
+    struct stored_member member = {.member_id = db_text(row, 1),
+                                   .instance_id = db_text(row, 2),
+                                   .client_id = db_text(row, 3),
+                                   .client_host = db_text(row, 4),
+                                   .session_timeout_ms = db_i32(row, 5),
+                                   .rebalance_timeout_ms = db_i32(row, 6),
+                                   .subscription = db_blob(row, 7),
+                                   .assignment = db_blob(row, 8)};
 
-    group->members = arena_array(arena, (size_t)count, sizeof(*group->members));
-    sqlite3_reset(statement);
-    sqlite3_bind_text64(statement, 1, group->group_id.ptr, group->group_id.len,
-                        SQLITE_STATIC, SQLITE_UTF8);
-    while ((rc = sqlite3_step(statement)) == SQLITE_ROW &&
-           group->members_count < count) {
-        group->members[group->members_count++] =
-            (struct command_save_group_member){
-                .member_id = arena_str(arena, db_text(statement, 0)),
-                .instance_id = arena_str(arena, db_text(statement, 1)),
-                .client_id = arena_str(arena, db_text(statement, 2)),
-                .client_host = arena_str(arena, db_text(statement, 3)),
-                .session_timeout_ms = db_i32(statement, 4),
-                .rebalance_timeout_ms = db_i32(statement, 5),
-                .subscription = arena_str(arena, db_blob(statement, 6)),
-                .assignment = arena_str(arena, db_blob(statement, 7)),
-            };
+    if (loader->group->type == GROUP_TYPE_CONSUMER) {
+        member.epoch = db_i32(row, 10);
+        member.record = db_blob(row, 11);
     }
-    return rc == SQLITE_DONE
-               ? ERR_NONE
-               : db_error(loader->db, rc, "could not read", loader->why);
+    stored_group_add(loader->group, &member);
+    return ERR_NONE;
 }
 
 static enum err db_load_group(struct db_loader *loader, sqlite3_stmt *row)
 {
-    struct command_save_group group = {
-        .group_id = db_text(row, 0),
-        .generation = db_i32(row, 1),
-        .protocol_type = db_text(row, 2),
-        .protocol = db_text(row, 3),
-        .leader = db_text(row, 4),
-        .at_ms = sqlite3_column_int64(row, 5),
-    };
-    enum err err = db_load_members(loader, db_i32(row, 6), &group);
+    struct stored_group head = {.group_id = db_text(row, 0),
+                                .generation = db_i32(row, 1),
+                                .protocol_type = db_text(row, 2),
+                                .protocol = db_text(row, 3),
+                                .leader = db_text(row, 4),
+                                .saved_at_ms = sqlite3_column_int64(row, 5)};
+    enum err err;
 
-    if (err == ERR_NONE) {
-        groups_save(&loader->state->groups, &group, NULL);
+    if (loader->state->schema_version >= STATE_SCHEMA_OF_FEATURES &&
+        str_eq(db_text(row, 6), str_of(group_type_name(GROUP_TYPE_CONSUMER)))) {
+        head.type = GROUP_TYPE_CONSUMER;
+        head.topics_digest = sqlite3_column_int64(row, 7);
+        head.assignor_digest = sqlite3_column_int64(row, 8);
     }
-    arena_reset(&loader->arena);
+    loader->group = stored_group_new(&head);
+    sqlite3_reset(loader->children);
+    sqlite3_bind_text64(loader->children, 1, head.group_id.ptr,
+                        head.group_id.len, SQLITE_STATIC, SQLITE_UTF8);
+    err = db_rows_of(loader, loader->children, db_load_member);
+    groups_put(&loader->state->groups, loader->group, NULL);
     return err;
 }
 
@@ -691,22 +687,30 @@ static const struct db_table db_tables[] = {
      .each = db_load_coordinator},
 
     /* groups */
-    {.writes = {{"insert or replace into groups values (?, ?, ?, ?, ?, ?)",
+    {.writes = {{"insert or replace into groups (group_id, generation, "
+                 "protocol_type, protocol, leader, saved_at) "
+                 "values (?, ?, ?, ?, ?, ?)",
                  ROW_GROUP_PUT},
+                {"insert or replace into groups "
+                 "values (?, ?, ?, ?, ?, ?, 'consumer', ?, ?)",
+                 ROW_GROUP_CHANGE},
                 {"delete from groups where group_id = ?", ROW_GROUP_DELETE}},
-     .read = "select group_id, generation, protocol_type, protocol, leader, "
-             "saved_at, (select count(*) from group_members m "
-             "where m.group_id = g.group_id) from groups g",
-     .children = "select member_id, instance_id, client_id, client_host, "
-                 "session_timeout_ms, rebalance_timeout_ms, subscription, "
-                 "assignment from group_members where group_id = ? "
-                 "order by place",
+     .read = "select * from groups",
+     .children =
+         "select * from group_members where group_id = ? order by place",
      .each = db_load_group},
 
     /* group_members */
-    {.writes = {{"insert or replace into group_members values "
-                 "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+    {.writes = {{"insert or replace into group_members (group_id, "
+                 "member_id, instance_id, client_id, client_host, "
+                 "session_timeout_ms, rebalance_timeout_ms, subscription, "
+                 "assignment, place) values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
                  ROW_MEMBER_PUT},
+                {"insert or replace into group_members values "
+                 "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                 ROW_MEMBER_CHANGE},
+                {"delete from group_members where group_id = ? and place = ?",
+                 ROW_MEMBER_REMOVE},
                 {"delete from group_members where group_id = ?",
                  ROW_MEMBERS_DELETE}}},
 

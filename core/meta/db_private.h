@@ -81,6 +81,7 @@ struct db_loader {
     struct arena arena; /* of the row or the topic that is being read */
     sqlite3_stmt *children;
     sqlite3_stmt *more_children;
+    struct stored_group *group; /* whose members are being read */
     struct why *why;
 };
 

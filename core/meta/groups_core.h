@@ -1,16 +1,20 @@
-/* groups_core.h - groups as they were when their last rebalance completed: a
- * part of the state.
+/* groups_core.h - the stored groups: a part of the state.
  *
  * A coordinator that starts takes its groups from here, so a stable member's
- * heartbeat goes on with its generation. Heartbeats and half-done rebalances
- * are never stored. A stored group does not change: it is replaced whole.
- * Pure; belongs to the control loop. */
+ * heartbeat goes on with its generation. A classic group is replaced whole when
+ * a rebalance is complete. A consumer group of KIP-848 changes member by
+ * member. Pure; belongs to the control loop. */
 #ifndef META_GROUPS_CORE_H
 #define META_GROUPS_CORE_H
 
 #include "base/map.h"
 #include "meta/command_core.h"
 #include "meta/rows_core.h"
+
+enum group_type {
+    GROUP_TYPE_CLASSIC,
+    GROUP_TYPE_CONSUMER,
+};
 
 struct stored_member {
     struct str member_id;
@@ -19,20 +23,40 @@ struct stored_member {
     struct str client_host;
     int32_t session_timeout_ms;
     int32_t rebalance_timeout_ms;
-    struct str subscription; /* bytes of the chosen protocol */
-    struct str assignment;   /* bytes */
+    /* Bytes of the chosen protocol. In a consumer group they are derived from
+     * the record, and the assignment includes partitions being revoked. */
+    struct str subscription;
+    struct str assignment;
+    int32_t epoch;     /* only in a consumer group */
+    struct str record; /* the same; see stored_record_read() */
+    void *texts;       /* private: their memory */
 };
 
 struct stored_group {
     struct str group_id;
-    int32_t generation;
+    enum group_type type;
+    int32_t generation; /* or the epoch of a consumer group */
     struct str protocol_type;
-    struct str protocol; /* null: empty group */
+    struct str protocol; /* or its assignor; null: empty group */
     struct str leader;   /* null: none */
     int64_t saved_at_ms;
-    struct stored_member *members; /* in the order of the command */
+    int64_t topics_digest; /* both only of a consumer group */
+    int64_t assignor_digest;
+    struct stored_member *members; /* by their place */
     int32_t members_count;
-    struct arena arena; /* private: holds the texts and members */
+    int32_t members_capacity; /* private from here on */
+    struct map places;        /* of a consumer group: member id -> place + 1 */
+    void *texts;
+};
+
+/* A step of a consumer group. It is applied in the order of these fields. */
+struct stored_change {
+    struct stored_group head; /* its members are ignored */
+    bool is_whole;            /* removes all members */
+    const struct str *left;   /* removes the members with these ids */
+    int32_t left_count;
+    struct stored_member *members; /* adds or replaces these */
+    int32_t members_count;
 };
 
 /* Zero is a valid empty one. */
@@ -40,6 +64,23 @@ struct groups {
     uint64_t digest;  /* the sum of their fingerprints */
     struct map by_id; /* private */
 };
+
+/* "classic" or "consumer". */
+const char *group_type_name(enum group_type type);
+
+/* A group without members, for groups_put(). head: copied. */
+struct stored_group *stored_group_new(const struct stored_group *head);
+/* Adds a copy of the member, before groups_put(). */
+void stored_group_add(struct stored_group *group,
+                      const struct stored_member *member);
+
+/* The bytes of a member of a consumer group, in the arena. Each text must fit
+ * into a string of a command. */
+struct str stored_record_write(const struct command_member_record *record,
+                               struct arena *arena);
+/* out: in the arena and in bytes. False: the bytes are not a record. */
+MUST_USE bool stored_record_read(struct str bytes, struct arena *arena,
+                                 struct command_member_record *out);
 
 /* Frees all groups. */
 void groups_fini(struct groups *groups);
@@ -51,9 +92,13 @@ const struct stored_group *groups_find(const struct groups *groups,
 MUST_USE bool groups_next(const struct groups *groups, size_t *at,
                           const struct stored_group **out);
 
-/* Applies, and at start puts back what the tables hold (rows NULL). */
-void groups_save(struct groups *groups,
-                 const struct command_save_group *command, struct rows *rows);
+/* Takes the group over, in place of any with its id. rows: NULL at start. */
+void groups_put(struct groups *groups, struct stored_group *group,
+                struct rows *rows);
+/* Creates the group, or replaces a classic one, if needed. Otherwise it visits
+ * only the members that the change names. */
+void groups_change(struct groups *groups, const struct stored_change *change,
+                   struct rows *rows);
 /* Applies; false when there is no such group. */
 bool groups_delete(struct groups *groups, struct str group_id,
                    struct rows *rows);

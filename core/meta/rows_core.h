@@ -33,6 +33,9 @@
     KIND(GROUP_DELETE, "groups delete", 1)                                     \
     KIND(MEMBER_PUT, "group_members put", 10)                                  \
     KIND(MEMBERS_DELETE, "group_members delete", 1)                            \
+    KIND(GROUP_CHANGE, "groups change", 8)                                     \
+    KIND(MEMBER_CHANGE, "group_members change", 12)                            \
+    KIND(MEMBER_REMOVE, "group_members remove", 2)                             \
     KIND(OFFSET_PUT, "offsets put", 8)                                         \
     KIND(OFFSET_DELETE, "offsets delete", 3)                                   \
     KIND(HISTORY_PUT, "config_history put", 8)                                 \

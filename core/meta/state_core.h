@@ -61,8 +61,8 @@ struct state {
 };
 
 /* An offset of commit_offsets, or a partition of alter_isr, elect_leaders or
- * reassign, or a step of change_transactions, that was refused; or a change of
- * change_security without effect.
+ * reassign, or a step of change_transactions, or a group of change_groups, that
+ * was refused; or a change of change_security without effect.
  * entry counts all of them in the order of the command, from 0; refusals are
  * sorted by it. */
 struct state_refusal {

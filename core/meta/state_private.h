@@ -59,6 +59,8 @@ enum err state_commit_offsets(struct state_step *step,
                               const struct command_commit_offsets *c);
 enum err state_save_group(struct state_step *step,
                           const struct command_save_group *c);
+enum err state_change_groups(struct state_step *step,
+                             const struct command_change_groups *c);
 /* epoch -1: whoever asks need not be the coordinator. */
 bool state_is_coordinator(const struct state *state, struct str group_id,
                           int32_t epoch);

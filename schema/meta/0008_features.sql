@@ -131,6 +131,13 @@ select number, strftime('%Y-%m-%dT%H:%M:%fZ', at / 1000.0, 'unixepoch') as at,
     line, message, count, key, offset
 from plugin_errors;
 
+-- Consumer groups of KIP-848. The other new columns are NULL for classic groups.
+alter table groups add column type text not null default 'classic';
+alter table groups add column topics_digest integer;
+alter table groups add column assignor_digest integer;
+alter table group_members add column epoch integer;
+alter table group_members add column record blob;
+
 -- Security. Secrets are sealed with seal.key, which no table holds.
 create table security (
     one integer primary key check (one = 1),

@@ -4,7 +4,8 @@
  * front. What decodes encodes again; what is applied leaves a state whose
  * counts agree with what it holds, and rows that can be walked. It runs
  * twice: on the first schema, and on three brokers with a replicated topic and
- * its lanes. There, two bytes are a step of a transaction. */
+ * its lanes. There, two bytes are a step of a transaction, and an odd number of
+ * bytes is a step of a consumer group. */
 #include "base/must.h"
 #include "lib/partition_check.h"
 
@@ -145,6 +146,56 @@ static void apply_step(struct state *state, struct rows *rows, uint8_t what,
                                                            .steps_count = 1}});
 }
 
+/* The first byte chooses the members. Any others are one more record. */
+static void apply_delta(struct state *state, struct rows *rows,
+                        struct str bytes)
+{
+    uint8_t what = (uint8_t)bytes.ptr[0];
+    struct str left = str_sub(&"abcd"[what & 3], 1);
+    struct arena arena = {0};
+    struct command_member_record_partition owned[2] = {{.index = what}};
+    struct command_member_record record = {
+        .member_id = str_sub(&"abcd"[what >> 2 & 3], 1),
+        .instance_id = what & 16 ? left : STR_NULL,
+        .owned = owned,
+        .owned_count = 2};
+    struct command_change_groups_member members[2] = {
+        [1] = {str_sub(bytes.ptr + 1, bytes.len - 1)}};
+    struct command_change_groups_group group = {.group_id = STR_LIT("g"),
+                                                .coordinator_epoch = -1,
+                                                .is_whole = what >> 6 == 3,
+                                                .left = &left,
+                                                .left_count = 1,
+                                                .members = members,
+                                                .members_count =
+                                                    bytes.len > 1 ? 2 : 1};
+
+    memset(&owned[what >> 5 & 1].topic_id, 0xff, sizeof(struct uuid));
+    members[0].record = stored_record_write(&record, &arena);
+    apply_command(state, rows,
+                  (struct command){.type = COMMAND_CHANGE_GROUPS,
+                                   .change_groups = {&group, 1}});
+    arena_reset(&arena);
+}
+
+/* The digest of the groups is that of their copies, as after a start. */
+static void check_groups(const struct groups *groups)
+{
+    const struct stored_group *group;
+    struct groups copies = {0};
+
+    for (size_t at = 0; groups_next(groups, &at, &group);) {
+        struct stored_group *copy = stored_group_new(group);
+
+        for (int32_t i = 0; i < group->members_count; i++) {
+            stored_group_add(copy, &group->members[i]);
+        }
+        groups_put(&copies, copy, NULL);
+    }
+    must(copies.digest == groups->digest);
+    groups_fini(&copies);
+}
+
 /* Ids are small or uniform, so that the fuzzer finds them. */
 static void add_cluster(struct state *state, struct rows *rows)
 {
@@ -200,11 +251,15 @@ static void run(const uint8_t *data, size_t bytes, int32_t schema)
         if (is_cluster && len == 2) {
             apply_step(&state, &rows, data[1], data[2]);
         }
+        if (is_cluster && len % 2 == 1) {
+            apply_delta(&state, &rows, str_sub(data + 1, len));
+        }
         check_transactions(&state.transactions);
         data += 1 + len;
         bytes -= 1 + len;
     }
     check(&state);
+    check_groups(&state.groups);
     state_fini(&state);
     rows_fini(&rows);
 }

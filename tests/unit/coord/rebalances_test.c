@@ -5,18 +5,11 @@
 
 #include <string.h>
 
-static struct group group_of(struct str id, uint32_t members)
-{
-    return (struct group){.id = id,
-                          .members_count = members,
-                          .reason = GROUP_REASON_MEMBER_JOINED};
-}
-
 static void a_rebalance_is_told_when_it_begins_and_when_it_ends(void **state)
 {
     static struct rebalances all;
-    struct group group = group_of(STR_LIT("g"), 2);
-    uint64_t number = rebalances_begin(&all, &group, 100, 5100);
+    struct str id = STR_LIT("g");
+    uint64_t number = rebalances_begin(&all, id, "why", 2, 100, 5100);
     uint64_t at = 0;
     const struct rebalance *told = rebalances_next(&all, &at);
 
@@ -24,9 +17,7 @@ static void a_rebalance_is_told_when_it_begins_and_when_it_ends(void **state)
     assert_int_equal(told->generation, -1);
     assert_int_equal(told->duration_ms, -1);
     assert_null(rebalances_next(&all, &at));
-    group.generation = 7;
-    group.members_count = 3;
-    rebalances_finish(&all, number, &group, 350);
+    rebalances_finish(&all, number, 7, 3, 350);
     assert_int_equal(told->generation, 7);
     assert_int_equal(told->members, 3);
     assert_int_equal(told->duration_ms, 250);
@@ -37,15 +28,15 @@ static void a_rebalance_is_told_when_it_begins_and_when_it_ends(void **state)
 static void the_last_thousand_are_kept(void **state)
 {
     static struct rebalances all;
-    struct group group = group_of(STR_LIT("g"), 1);
-    uint64_t oldest = rebalances_begin(&all, &group, 0, 1);
+    struct str id = STR_LIT("g");
+    uint64_t oldest = rebalances_begin(&all, id, "why", 2, 0, 1);
     uint64_t at = 0;
     int64_t expected = 1001;
 
     for (int64_t i = 2; i <= 2000; i++) {
-        rebalances_begin(&all, &group, 0, i);
+        rebalances_begin(&all, id, "why", 2, 0, i);
     }
-    rebalances_finish(&all, oldest, &group, 5);
+    rebalances_finish(&all, oldest, 7, 3, 5);
     for (const struct rebalance *told = rebalances_next(&all, &at);
          told != NULL; told = rebalances_next(&all, &at)) {
         assert_int_equal(told->at_ms, expected++);
@@ -59,13 +50,13 @@ static void long_names_leave_room_for_fewer(void **state)
 {
     static struct rebalances all;
     static char name[32000];
-    struct group group = group_of(str_sub(name, sizeof(name)), 1);
+    struct str id = str_sub(name, sizeof(name));
     uint64_t at = 0;
     int count = 0;
 
     memset(name, 'g', sizeof(name));
     for (int i = 0; i < 500; i++) {
-        rebalances_begin(&all, &group, 0, i);
+        rebalances_begin(&all, id, "why", 2, 0, i);
     }
     while (rebalances_next(&all, &at) != NULL) {
         count++;

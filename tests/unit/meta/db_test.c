@@ -977,6 +977,52 @@ static void elections_and_moves_are_read_back_from_the_tables(void **unused)
     }
 }
 
+/* Each start compares the digest with that of the tables. */
+static void a_group_changes_member_by_member_and_changes_its_type(void **unused)
+{
+    static const char *const steps[][2] = {
+        {"group g -1 4 m:sub:asg n", "classic 4 m,n"},
+        {"delta g -1 5 m:T:0 o p q", "consumer 5 m5,o5,p5,q5"},
+        {"delta g -1 6 -o -x p:T:1", "consumer 6 m5,q5,p6"},
+        {"delta g 99 7 -m", "consumer 6 m5,q5,p6"}, /* fenced */
+        {"delta g -1 7 -p -m r:X:0 r:T:0", "consumer 7 q5,r7"},
+        {"untopic T", "consumer 7 q5,r7"},
+        {"delta g -1 8 whole r:T:0", "consumer 8 r8"},
+        {"delta g -1 9 -r", "consumer 9 -"},
+        {"group g -1 10 m", "classic 10 m"},
+        {"delta g -1 11 n", "consumer 11 n11"},
+    };
+    struct world w;
+    struct node n;
+
+    node_join(&n, &w);
+    world_say(&w, "migrate 7");
+    world_say(&w, "migrate 8");
+    for (size_t i = 0; i < ARRAY_COUNT(steps); i++) {
+        world_say(&w, steps[i][0]);
+        node_close(&n);
+        node_expect(&n,
+                    "select type || ' ' || generation || ' ' || (select "
+                    "ifnull(group_concat(member_id || ifnull(epoch, '')), '-') "
+                    "from group_members) from groups",
+                    arena_printf(&n.arena, "%s\n", steps[i][1]).ptr);
+        node_open(&n);
+        assert_string_equal(state_text(meta_state(n.meta), &n.arena).ptr,
+                            state_text(&w.state, &n.arena).ptr);
+    }
+    world_say(&w, "ungroup g -1");
+    node_rest(&n);
+    node_expect(&n, "select * from groups", "");
+    node_expect(&n, "select * from group_members", "");
+    assert_int_equal(w.state.groups.digest, 0);
+    world_say(&w, "delta g -1 1 m");
+    node_close(&n);
+    node_expect(&n, "update group_members set record = x'00'", "");
+    assert_int_equal(node_try_open(&n), ERR_DAMAGED);
+    world_fini(&w);
+    node_fini(&n);
+}
+
 static void a_member_of_a_cluster_refuses_edited_tables(void **unused)
 {
     static const char *const edits[] = {
@@ -1397,6 +1443,7 @@ int main(void)
         cmocka_unit_test(rows_that_cannot_be_are_damage),
         cmocka_unit_test(killed_at_any_moment_it_makes_up_for_the_rest),
         cmocka_unit_test(elections_and_moves_are_read_back_from_the_tables),
+        cmocka_unit_test(a_group_changes_member_by_member_and_changes_its_type),
         cmocka_unit_test(a_member_of_a_cluster_refuses_edited_tables),
         cmocka_unit_test(the_wal_does_not_grow_without_end),
         cmocka_unit_test(a_hundred_thousand_offsets_are_written_and_read_back),

@@ -11,6 +11,8 @@
  *                                       by: it is a reset
  *   uncommit GROUP EPOCH LETTER:PARTITION[:AT]... [by=PRINCIPAL]
  *   group GROUP EPOCH GENERATION [MEMBER:SUBSCRIPTION:ASSIGNMENT]...
+ *   delta GROUP EPOCH GROUP_EPOCH [whole] [-MEMBER]...
+ *         [MEMBER[:LETTER:PARTITION]]...
  *   ungroup GROUP EPOCH [PRINCIPAL]
  *   correct KIND [GROUP EPOCH [LETTER:PARTITION:COMMITTED:OFFSET]...]...
  *   plugin NAME GENERATION TEXT [LIBRARY]...
@@ -475,6 +477,57 @@ static inline void script_group(const struct script_words *w,
     }
 }
 
+static inline struct str script_record(struct str word, int32_t epoch,
+                                       struct arena *arena)
+{
+    struct command_member_record_partition owned = {.epoch = epoch};
+    struct command_member_record record = {.epoch = epoch, .owned = &owned};
+    struct str parts[3];
+    int count;
+
+    script_split(word, ':', parts, 3, &count);
+    record.member_id = parts[0];
+    if (count == 3) {
+        owned.topic_id = script_uuid(parts[1]);
+        owned.index = script_i32(parts[2]);
+        record.owned_count = 1;
+    }
+    return stored_record_write(&record, arena);
+}
+
+static inline void script_delta(const struct script_words *w,
+                                struct arena *arena, int64_t at_ms,
+                                struct command *c)
+{
+    struct command_change_groups_group *g =
+        ARENA_NEW(arena, struct command_change_groups_group);
+
+    c->type = COMMAND_CHANGE_GROUPS;
+    c->change_groups = (struct command_change_groups){g, 1};
+    *g = (struct command_change_groups_group){
+        .group_id = w->words[1],
+        .coordinator_epoch = script_i32(w->words[2]),
+        .at_ms = at_ms,
+        .epoch = script_i32(w->words[3]),
+        .assignor = STR_LIT("uniform"),
+        .topics_digest = -at_ms,
+        .assignor_digest = 7,
+        .left = arena_array(arena, (size_t)w->count, sizeof(*g->left)),
+        .members = arena_array(arena, (size_t)w->count, sizeof(*g->members))};
+    for (int i = 4; i < w->count; i++) {
+        struct str word = w->words[i];
+
+        if (str_eq(word, STR_LIT("whole"))) {
+            g->is_whole = true;
+        } else if (word.ptr[0] == '-') {
+            g->left[g->left_count++] = str_sub(word.ptr + 1, word.len - 1);
+        } else {
+            g->members[g->members_count++].record =
+                script_record(word, g->epoch, arena);
+        }
+    }
+}
+
 static inline void script_slots(const struct script_words *w,
                                 struct arena *arena, struct command *c)
 {
@@ -537,6 +590,8 @@ static inline struct str script_encode(const char *line, int64_t at_ms,
         script_uncommit(&w, arena, at_ms, &c);
     } else if (script_is(&w, "group")) {
         script_group(&w, arena, at_ms, &c);
+    } else if (script_is(&w, "delta")) {
+        script_delta(&w, arena, at_ms, &c);
     } else if (script_is(&w, "correct")) {
         script_correct(&w, arena, at_ms, &c);
     } else if (script_is(&w, "plugin")) {
