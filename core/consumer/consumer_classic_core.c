@@ -64,7 +64,10 @@ static enum err consumer_classic_decode(const struct consumer_convert *from,
                        "cannot read the assignment of member %.*s",
                        STR_ARG(from->member.member_id));
     }
-    if (to->assignment.user_data.len > 0) {
+    /* The sticky strategies of librdkafka and sarama keep only the previous
+     * assignment there, which no member needs once the broker assigns. */
+    if (to->assignment.user_data.len > 0 &&
+        !embedded_is_sticky(from->member.protocol)) {
         return why_set(why, ERR_INVALID,
                        "the assignment of member %.*s has user data",
                        STR_ARG(from->member.member_id));

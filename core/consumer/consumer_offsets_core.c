@@ -83,8 +83,11 @@ enum err consumer_offsets_check_fetch(const struct consumer_group *group,
     if (epoch == member->record.epoch && !member->record.is_away) {
         return ERR_NONE;
     }
-    return consumer_is_classic(member) ? ERR_ILLEGAL_GENERATION
-                                       : ERR_STALE_MEMBER_EPOCH;
+    if (!consumer_is_classic(member)) {
+        return ERR_STALE_MEMBER_EPOCH;
+    }
+    /* A classic member of @platformatic/kafka sends its id without an epoch. */
+    return epoch < 0 ? ERR_NONE : ERR_ILLEGAL_GENERATION;
 }
 
 bool consumer_offsets_are_in_use(const struct consumer_group *group,

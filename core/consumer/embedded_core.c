@@ -43,6 +43,12 @@ bool embedded_is_cooperative(struct str protocol)
     return str_eq(protocol, str_of(embedded_cooperative));
 }
 
+bool embedded_is_sticky(struct str protocol)
+{
+    return embedded_is_cooperative(protocol) ||
+           str_eq(protocol, STR_LIT("sticky"));
+}
+
 /* Newer versions only append fields, so they are read as version_max. */
 static bool embedded_decode(struct str bytes, int16_t version_max,
                             struct arena *arena,

@@ -12,6 +12,8 @@ MUST_USE enum err embedded_check_protocol(struct str type, struct str protocol,
                                           struct why *why);
 /* Whether its members keep reading during a rebalance (KIP-429). */
 bool embedded_is_cooperative(struct str protocol);
+/* `sticky` or `cooperative-sticky`. */
+bool embedded_is_sticky(struct str protocol);
 /* out: in the arena and in bytes. False: the bytes are not a subscription. */
 MUST_USE bool
 embedded_read_subscription(struct str bytes, bool is_cooperative,

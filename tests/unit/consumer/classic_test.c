@@ -79,6 +79,22 @@ partitions_that_a_member_still_claims_are_not_free_after_a_conversion(
            "a1\n");
 }
 
+static void the_user_data_of_sticky_strategies_is_dropped(void **state)
+{
+    static const char *const protocols[] = {"sticky", "cooperative-sticky"};
+    char text[256];
+
+    for (size_t i = 0; i < ARRAY_COUNT(protocols); i++) {
+        (void)snprintf(text, sizeof(text),
+                       "0 classic x gen=4 has=a0 data=x protocol=%s\n"
+                       "0 join m\n"
+                       "    m is at 4 with nothing, back in 100 ms\n"
+                       "    epoch 5: a member joined\n",
+                       protocols[i]);
+        replay(text);
+    }
+}
+
 static void a_group_that_cannot_be_converted_is_not_found(void **state)
 {
     replay("0 classic x type=connect new\n"
@@ -238,6 +254,8 @@ static void requests_must_fit_the_member(void **state)
            "    UNKNOWN_MEMBER_ID\n"
            "0 beat x epoch=5\n"
            "    UNKNOWN_MEMBER_ID: the member uses the classic protocol\n"
+           "0 fetch x epoch=-1\n"
+           "    ok\n"
            "0 fetch x epoch=4\n"
            "    ILLEGAL_GENERATION\n");
 }
@@ -330,6 +348,7 @@ int main(void)
         cmocka_unit_test(a_cooperative_member_revokes_between_two_joins),
         cmocka_unit_test(
             partitions_that_a_member_still_claims_are_not_free_after_a_conversion),
+        cmocka_unit_test(the_user_data_of_sticky_strategies_is_dropped),
         cmocka_unit_test(a_group_that_cannot_be_converted_is_not_found),
         cmocka_unit_test(
             a_classic_member_is_called_when_its_partitions_are_free),
