@@ -83,12 +83,13 @@ def group(bootstrap, topic, group, options):
                 "auto.offset.reset": "earliest", "enable.auto.commit": False}
     names = {"session_ms": "session.timeout.ms",
              "heartbeat_ms": "heartbeat.interval.ms",
-             "instance": "group.instance.id"}
+             "instance": "group.instance.id", "protocol": "group.protocol",
+             "remote": "group.remote.assignor", "rack": "client.rack"}
     settings.update({n: options[k] for k, n in names.items() if k in options})
     if options.get("assignor") == "cooperative":
         settings["partition.assignment.strategy"] = "cooperative-sticky"
     consumer = ck.Consumer(settings)
-    consumer.subscribe([topic])
+    consumer.subscribe(["^" + topic if "pattern" in options else topic])
     state = lines.Group(options)
     while not state.ended:
         messages = consumer.consume(500, 0.1)
@@ -104,7 +105,8 @@ def group(bootstrap, topic, group, options):
                 # A rebalance came between: the next owner reads them again.
                 if e.args[0].code() not in (
                         ck.KafkaError.ILLEGAL_GENERATION,
-                        ck.KafkaError.REBALANCE_IN_PROGRESS):
+                        ck.KafkaError.REBALANCE_IN_PROGRESS,
+                        ck.KafkaError.STALE_MEMBER_EPOCH):
                     raise
                 continue
             state.committed()
@@ -211,9 +213,10 @@ class Transactions:
         producer.flush(60)
         check(reports[0])
 
-    def take(self, name, bootstrap, group, topic):
+    def take(self, name, bootstrap, group, topic, protocol="classic"):
         with ck.Consumer({
                 **connection(bootstrap), "group.id": group,
+                "group.protocol": protocol,
                 "auto.offset.reset": "earliest", "fetch.wait.max.ms": 100,
                 "enable.auto.commit": False}) as consumer:
             consumer.subscribe([topic])

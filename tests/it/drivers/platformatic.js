@@ -16,8 +16,9 @@ const security = login => login && {
     : { mechanism: login.mechanism, username: login.user, password: login.password }
 }
 
-const connection = bootstrap =>
-  ({ clientId: 'it', bootstrapBrokers: [bootstrap], ...security(lines.login()) })
+const connection = bootstrap => ({
+  clientId: 'it', bootstrapBrokers: bootstrap.split(','), ...security(lines.login())
+})
 
 async function version () {
   lines.say(require(path.join(home, 'package.json')).version)
@@ -77,13 +78,27 @@ async function group (bootstrap, topic, groupId, options) {
     settings.heartbeatInterval = Number(options.heartbeat_ms)
   }
   if (options.instance) settings.groupInstanceId = options.instance
+  if (options.protocol) settings.groupProtocol = options.protocol
+  if (options.remote) settings.groupRemoteAssignor = options.remote
+  if (options.pattern) throw new Error('this client has no patterns')
   const consumer = new Consumer(
     { ...connection(bootstrap), groupId, ...settings })
-  consumer.on('consumer:group:join', ({ assignments }) => {
-    const ours = (assignments ?? []).filter(a => a.topic === topic)
-      .flatMap(a => a.partitions)
-    lines.say('assigned', ours.sort((a, b) => a - b).join(','))
-  })
+  if (options.refresh) {
+    consumer.on('consumer:heartbeat:start', () => consumer.clearMetadata())
+  }
+  const list = assignments => (assignments ?? []).filter(a => a.topic === topic)
+    .flatMap(a => a.partitions).sort((a, b) => a - b).join(',')
+  if (options.protocol === 'consumer') {
+    // With this protocol, no event reports an assignment.
+    let shown = ''
+    setInterval(() => {
+      const ours = list(consumer.assignments)
+      if (ours !== shown) lines.say('assigned', shown = ours)
+    }, 20)
+  } else {
+    consumer.on('consumer:group:join',
+      ({ assignments }) => lines.say('assigned', list(assignments)))
+  }
   // The member reports its partitions before consume() returns the stream.
   const stopped = new Promise(resolve => process.on('SIGTERM', resolve))
   const stream = await consumer.consume({
@@ -96,8 +111,10 @@ async function group (bootstrap, topic, groupId, options) {
   let left = Number(options.count ?? Infinity)
   for await (const m of stream) {
     lines.say('record', m.partition, m.offset, lines.pack(m.value))
-    await m.commit()
-    lines.say('committed')
+    await m.commit().then(() => lines.say('committed'), error => {
+      // A rebalance came between: the next owner reads the record again.
+      if (describe(error) !== 'STALE_MEMBER_EPOCH') throw error
+    })
     if (--left === 0) break
   }
   await consumer.close(true)
