@@ -46,18 +46,7 @@ local FOR_TESTS = {
     ["the slow way, beside the fast one"] = "crc32c_tables group_check",
     ["lanes: a step of the simulator"] = "lane_check",
     ["consumer groups: a step of the simulator"] = "consumer_group_check",
-    ["consumer groups: no shell calls them yet"] = [[
-        consumer_command_from_delta consumer_command_to_delta
-        consumer_classic_convert consumer_classic_heartbeat
-        consumer_classic_join consumer_classic_leave consumer_classic_sync
-        consumer_describe consumer_describe_reason consumer_effects_fini
-        consumer_group_bytes consumer_group_close consumer_group_matched
-        consumer_group_planned consumer_group_refresh
-        consumer_group_take_expression consumer_group_tick consumer_heartbeat
-        consumer_heartbeat_check consumer_offsets_are_in_use
-        consumer_offsets_check_commit consumer_offsets_check_fetch
-        consumer_offsets_check_partition consumer_plan_close consumer_plan_run
-        consumer_store_begin consumer_store_end consumer_store_load]],
+    ["consumer groups: no shell calls them yet"] = "consumer_describe consumer_offsets_are_in_use",
     ["transactions: compared with Kafka's bytes"] = "batch_control",
     ["views: the broker and the command line do not call these yet"] =
         "view_take_all view_read topic_view_shows select_apply where_text_parse " ..

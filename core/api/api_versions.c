@@ -30,6 +30,16 @@ static bool api_versions_is_name(struct str name)
     return true;
 }
 
+/* Consumer groups need feature level 8. Below it, franz-go must fall back to
+ * the classic protocol, and other clients can say at once what is missing. */
+static bool api_versions_hides(const struct api_request *r, int16_t key)
+{
+    return (key == API_CONSUMER_GROUP_HEARTBEAT ||
+            key == API_CONSUMER_GROUP_DESCRIBE) &&
+           controller_image(r->api->options.controller)->feature_level <
+               STATE_SCHEMA_OF_FEATURES;
+}
+
 static void api_versions_list(struct api_request *r, int16_t only_key,
                               struct api_versions_response *response)
 {
@@ -42,7 +52,8 @@ static void api_versions_list(struct api_request *r, int16_t only_key,
     for (size_t i = 0; i < count; i++) {
         const struct api_info *info = api_find(entries[i].key);
 
-        if (only_key < 0 || only_key == info->key) {
+        if (only_key < 0 ? !api_versions_hides(r, info->key)
+                         : only_key == info->key) {
             keys[response->api_keys_count++] =
                 (struct api_versions_response_api_version){
                     .api_key = info->key,
@@ -76,7 +87,7 @@ static void api_versions_add_feature(const struct api_request *r,
 static void api_versions_add_features(struct api_request *r,
                                       struct api_versions_response *response)
 {
-    enum { FEATURES_MAX = 2, TRANSACTION_VERSION = 2 };
+    enum { FEATURES_MAX = 3, GROUP_VERSION = 1, TRANSACTION_VERSION = 2 };
     const struct image *image = controller_image(r->api->options.controller);
     int16_t level = (int16_t)image->feature_level;
 
@@ -90,6 +101,8 @@ static void api_versions_add_features(struct api_request *r,
     if (level >= STATE_SCHEMA_OF_FEATURES) {
         api_versions_add_feature(r, response, STR_LIT("transaction.version"), 0,
                                  TRANSACTION_VERSION, TRANSACTION_VERSION);
+        api_versions_add_feature(r, response, STR_LIT("group.version"), 0,
+                                 GROUP_VERSION, GROUP_VERSION);
     }
 }
 

@@ -44,6 +44,15 @@ int16_t ask_commit_code(const struct committed_topic *topic, int32_t at,
                                               : topic->partitions[at].err);
 }
 
+struct str ask_client_host(const struct api_request *r)
+{
+    const char *peer = conn_peer(r->request->conn);
+    const char *colon = strrchr(peer, ':');
+    size_t len = colon == NULL ? strlen(peer) : (size_t)(colon - peer);
+
+    return arena_printf(r->arena, "/%.*s", (int)len, peer);
+}
+
 static void ask_gone(struct request *request)
 {
     struct api_request *r = request->context;

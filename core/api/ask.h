@@ -20,6 +20,8 @@ void ask_authorize_topics(struct api_request *r, struct committed_topic *topics,
  * the whole commit. */
 int16_t ask_commit_code(const struct committed_topic *topic, int32_t at,
                         enum err err);
+/* "/127.0.0.1", as Kafka has it: the peer without its port. */
+struct str ask_client_host(const struct api_request *r);
 /* The answer may be long in coming: a connection that goes away meanwhile does
  * not wait for it. Before the question is put; ask: in the request's arena. */
 void ask_may_park(struct api_request *r, struct coordinator_ask *ask);

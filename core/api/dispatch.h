@@ -29,6 +29,7 @@ void handle_offset_fetch(struct api_request *r);
 void handle_find_coordinator(struct api_request *r);
 void handle_join_group(struct api_request *r);
 void handle_heartbeat(struct api_request *r);
+void handle_consumer_group_heartbeat(struct api_request *r);
 void handle_leave_group(struct api_request *r);
 void handle_sync_group(struct api_request *r);
 void handle_describe_groups(struct api_request *r);

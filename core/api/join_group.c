@@ -6,6 +6,7 @@
  * Source: KIP-62, KIP-345, KIP-394, KIP-559, KIP-814. */
 #include "api/ask.h"
 #include "api/dispatch.h"
+#include "api/session.h"
 #include "tm/seating_core.h"
 #include "wire/join_group.h"
 
@@ -46,16 +47,6 @@ static void join_group_done(struct coordinator_ask *ask)
     }
     join_group_response_encode(api_answer_begin(r, 256), r->version, &response);
     api_answer_end(r);
-}
-
-/* "/127.0.0.1", as Kafka has it: the peer without its port. */
-static struct str join_group_host(const struct api_request *r)
-{
-    const char *peer = conn_peer(r->request->conn);
-    const char *colon = strrchr(peer, ':');
-    size_t len = colon == NULL ? strlen(peer) : (size_t)(colon - peer);
-
-    return arena_printf(r->arena, "/%.*s", (int)len, peer);
 }
 
 static struct group_protocol *
@@ -126,7 +117,7 @@ void handle_join_group(struct api_request *r)
         .member_id = body.member_id,
         .instance_id = body.group_instance_id,
         .client_id = r->client_id,
-        .client_host = join_group_host(r),
+        .client_host = ask_client_host(r),
         .protocol_type = body.protocol_type,
         .protocols = join_group_protocols(r->arena, &body),
         .protocols_count = MAX(body.protocols_count, 0),
@@ -137,6 +128,7 @@ void handle_join_group(struct api_request *r)
         .id_required = r->version >= 4,
         .can_skip = r->version >= 9,
         .has_forbidden_topic = join_group_has_forbidden_topic(r, &body)};
+    j->join.principal = api_principal(r);
     ask_may_park(r, &j->join.ask);
     coordinator_join(&j->join);
 }

@@ -83,7 +83,7 @@ void handle_offset_commit(struct api_request *r)
                                        .instance_id = body->group_instance_id,
                                        .generation =
                                            body->generation_id_or_member_epoch};
-    commit->tells_missing = r->version >= 9;
+    commit->version = r->version;
     commit->retention_ms = body->retention_time_ms;
     commit->by = api_author(r);
     commit->topics_count = MAX(body->topics_count, 0);

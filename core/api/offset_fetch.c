@@ -169,6 +169,8 @@ static void offset_fetch_fill_group(const struct api_request *r,
                                     struct committed_group *group)
 {
     group->group_id = in->group_id;
+    group->member_id = in->member_id;
+    group->member_epoch = in->member_epoch;
     group->all = in->topics_count < 0;
     group->topics_count = MAX(in->topics_count, 0);
     group->topics = arena_array(r->arena, (size_t)group->topics_count,

@@ -345,6 +345,8 @@ static void broker_metadata_ready(void *arg,
         .initial_delay_ms = settings->coordinator.initial_rebalance_delay_ms,
         .session_ms_min = settings->coordinator.session_ms_min,
         .session_ms_max = settings->coordinator.session_ms_max,
+        .consumer_session_ms = settings->coordinator.consumer_session_ms,
+        .consumer_heartbeat_ms = settings->coordinator.consumer_heartbeat_ms,
         .group_members = settings->coordinator.group_members,
         .groups = settings->limits.groups,
         .offset_metadata_bytes = settings->coordinator.offset_metadata_bytes};

@@ -3,11 +3,13 @@
 
 #include "attach/plugin_set.h"
 #include "base/mem.h"
+#include "base/must.h"
 #include "coord/coordinator_private.h"
 #include "coord/planner.h"
 
-/* The assignor that the metadata names; NULL: none. */
-static const struct attachment *
+#define ASSIGNING_LATE "the plan came too late; the plugin threads may be busy"
+
+const struct attachment *
 assigning_find_wanted(const struct coordinator *coordinator,
                       struct str group_id)
 {
@@ -25,7 +27,7 @@ static struct runner *assigning_find_loaded(const struct hosted *hosted)
     const struct plugin_set *plugins = hosted->coordinator->assignors;
     int32_t at = plugins == NULL
                      ? -1
-                     : lineup_find_assignor(plugins->lineup, hosted->group->id);
+                     : lineup_find_assignor(plugins->lineup, hosted_id(hosted));
 
     return at < 0 ? NULL : plugins->items[at];
 }
@@ -49,10 +51,10 @@ void assigning_init(struct hosted *hosted)
 {
     const struct coordinator *coordinator = hosted->coordinator;
     const struct attachment *wanted =
-        assigning_find_wanted(coordinator, hosted->group->id);
+        assigning_find_wanted(coordinator, hosted_id(hosted));
     const struct stored_group *stored =
         groups_find(&controller_state(coordinator->options.controller)->groups,
-                    hosted->group->id);
+                    hosted_id(hosted));
 
     if (wanted != NULL && stored != NULL &&
         wanted->attached_at_ms <= stored->saved_at_ms) {
@@ -63,6 +65,10 @@ void assigning_init(struct hosted *hosted)
 void assigning_fini(struct hosted *hosted)
 {
     planner_drop(hosted->assigning.planner);
+    planner_drop(hosted->assigning.built_in);
+    if (hosted->assigning.waiting != NULL) {
+        consumer_plan_close(hosted->assigning.waiting);
+    }
     mem_free(hosted->assigning.note);
     hosted->assigning = (struct assigning){0};
 }
@@ -70,6 +76,13 @@ void assigning_fini(struct hosted *hosted)
 static char *assigning_note_fallback(const char *reason)
 {
     return mem_printf("the leader's assignment stands: %s", reason);
+}
+
+/* repair: what was wrong with the plan; may be empty. */
+static char *assigning_note_used(const char *repair)
+{
+    return mem_printf("its plan is in force%s%s", repair[0] == '\0' ? "" : ": ",
+                      repair);
 }
 
 static void assigning_begin(struct hosted *hosted)
@@ -108,12 +121,10 @@ static char *assigning_conclude(const struct group *group,
         return mem_dupz("its plan waits for members to give up partitions");
     }
     if (group->planning == GROUP_PLAN_USED) {
-        return mem_printf("its plan is in force%s%s",
-                          planner->problem.text[0] == '\0' ? "" : ": ",
-                          planner->problem.text);
+        return assigning_note_used(planner->problem.text);
     }
     if (group->planning == GROUP_PLAN_LATE) {
-        failure = "the plan came too late; the plugin threads may be busy";
+        failure = ASSIGNING_LATE;
     }
     planner_report(planner, failure);
     return assigning_note_fallback(failure);
@@ -164,9 +175,6 @@ static void assigning_renew(struct hosted *hosted,
 
 void assigning_follow(struct hosted *hosted, struct group_effects *effects)
 {
-    if (!coordinator_is_active(hosted->coordinator)) {
-        return;
-    }
     if (effects->generation_begun) {
         assigning_begin(hosted);
     } else if (hosted->group->state == GROUP_STABLE &&
@@ -179,21 +187,93 @@ void assigning_follow(struct hosted *hosted, struct group_effects *effects)
     }
 }
 
+/* Takes the note, which may be NULL. */
+static void assigning_set_note(struct hosted *hosted, char *note)
+{
+    mem_free(hosted->assigning.note);
+    hosted->assigning.note = note;
+}
+
+/* A plugin's plan that the group has not used came too late. */
+static void assigning_planned(struct planner *planner)
+{
+    struct hosted *hosted = planner->hosted;
+    struct consumer_group *group = hosted->consumer;
+    const char *problem = planner->problem.text;
+    struct consumer_effects effects = {0};
+    bool is_plugin = planner == hosted->assigning.planner;
+
+    if (is_plugin && !planner->err && group->fallback != NULL) {
+        planner_report(planner, ASSIGNING_LATE);
+    } else if (is_plugin && !planner->err) {
+        assigning_set_note(hosted, assigning_note_used(problem));
+    }
+    *(is_plugin ? &hosted->assigning.planner : &hosted->assigning.built_in) =
+        NULL;
+    consumer_group_planned(group, planner->plan, planner->err ? problem : NULL,
+                           hosted_now_ms(hosted), &effects);
+    planner_drop(planner);
+    hosted_consumer_perform(hosted, &effects);
+}
+
+/* Starts the plan that waits for its plugin, if that is loaded by now. */
+static void assigning_resume(struct hosted *hosted)
+{
+    struct assigning *assigning = &hosted->assigning;
+    const struct attachment *wanted =
+        assigning_find_wanted(hosted->coordinator, hosted_id(hosted));
+    struct runner *runner =
+        wanted == NULL ? NULL : assigning_find_loaded(hosted);
+
+    if (assigning->waiting != NULL &&
+        (wanted == NULL || wanted->index == assigning_index_of(runner))) {
+        assigning->planner =
+            planner_run(hosted, assigning->waiting, runner, assigning_planned);
+        assigning->waiting = NULL;
+    }
+}
+
+/* The group has at most one plan of a plugin, and one of a built-in assignor.
+ */
+void assigning_run_plan(struct hosted *hosted, struct consumer_plan *plan)
+{
+    struct assigning *assigning = &hosted->assigning;
+    const char *fallback = hosted->consumer->fallback;
+
+    if (plan->assignor == CONSUMER_PLUGIN) {
+        must(assigning->waiting == NULL && assigning->planner == NULL);
+        assigning->waiting = plan;
+        assigning_resume(hosted);
+        return;
+    }
+    must(assigning->built_in == NULL);
+    assigning_set_note(
+        hosted, fallback == NULL
+                    ? NULL
+                    : mem_printf("uniform planned instead: %s", fallback));
+    assigning->built_in = planner_run(hosted, plan, NULL, assigning_planned);
+}
+
 /* A stable group has no parked request, so the map does not change here. */
 void coordinator_set_assignors(struct coordinator *coordinator,
                                struct plugin_set *plugins)
 {
     struct str id;
-    void *hosted;
+    void *found;
 
     if (plugins == coordinator->assignors || coordinator->stopping) {
         return;
     }
     plugin_set_unref(coordinator->assignors);
     coordinator->assignors = plugin_set_ref(plugins);
-    for (size_t at = 0; map_next(&coordinator->groups, &at, &id, &hosted);) {
+    for (size_t at = 0; map_next(&coordinator->groups, &at, &id, &found);) {
+        struct hosted *hosted = found;
         struct group_effects effects = {0};
 
+        if (hosted->consumer != NULL) {
+            assigning_resume(hosted);
+            continue;
+        }
         assigning_renew(hosted, &effects);
         if (effects.rebalance_begun) {
             hosted_perform(hosted, &effects);

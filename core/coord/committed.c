@@ -15,6 +15,8 @@
  * commit stays for the next batch if pending offsets of its group came before
  * it, and pending offsets stay if they came after a commit that does.
  *
+ * The deltas of consumer groups are a third command (delta_queue.h).
+ *
  * Invariants: (1) one batch is on its way at a time; (2) a commit is in one
  * of the two lists until it is answered. */
 #include "coord/committed.h"
@@ -22,6 +24,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
+#include "consumer/consumer_offsets_core.h"
 #include "coord/coordinator_private.h"
 #include "coord/pending.h"
 #include "coord/reset_core.h"
@@ -34,6 +37,7 @@ enum {
     COMMIT_BYTES = 32,
     RESET_BYTES = 16,
     ANSWER_BYTES = 128,
+    TELLS_MISSING_VERSION = 9, /* of OffsetCommit: GROUP_ID_NOT_FOUND */
 };
 
 static struct committed_commit *committed_commit_of(struct list *node)
@@ -98,7 +102,8 @@ static void committed_settle(struct committed *committed, struct list *settled)
 static bool committed_has_open(const struct committed *committed)
 {
     return !list_is_empty(&committed->open) ||
-           !list_is_empty(&committed->steps.open);
+           !list_is_empty(&committed->steps.open) ||
+           !list_is_empty(&committed->deltas.open);
 }
 
 /* A command of the batch is done. After the last one, the next batch leaves. */
@@ -145,6 +150,23 @@ static void committed_steps_done(struct controller_change *change)
                     change->why.text);
     }
     step_queue_settle(&committed->steps);
+    committed_landed(committed);
+    coordinator_change_done(coordinator);
+}
+
+static void committed_deltas_done(struct controller_change *change)
+{
+    struct committed *committed =
+        container_of(change, struct committed, deltas.change);
+    struct coordinator *coordinator = committed->coordinator;
+
+    if (change->err != ERR_NONE && change->err != ERR_FULL) {
+        trace_gated(&coordinator->failures, env_now_ms(coordinator->env),
+                    COORDINATOR_LINES_A_SECOND,
+                    "could not store a change of consumer groups: %s",
+                    change->why.text);
+    }
+    delta_queue_settle(&committed->deltas);
     committed_landed(committed);
     coordinator_change_done(coordinator);
 }
@@ -222,15 +244,23 @@ static void committed_propose(struct committed *committed)
 {
     bool has_commits;
     bool has_steps;
+    bool has_deltas;
+    uint64_t staying; /* the arrival of the first commit that stays */
 
     committed_gather(committed);
+    staying = list_is_empty(&committed->open)
+                  ? UINT64_MAX
+                  : committed_commit_of(committed->open.next)->arrival;
     has_commits = committed->proposed_count > 0;
-    has_steps = step_queue_gather(
-        &committed->steps, COMMITTED_BATCH_BYTES,
-        list_is_empty(&committed->open)
-            ? UINT64_MAX
-            : committed_commit_of(committed->open.next)->arrival);
-    committed->in_flight = (uint32_t)has_commits + (uint32_t)has_steps;
+    has_steps =
+        step_queue_gather(&committed->steps, COMMITTED_BATCH_BYTES, staying);
+    delta_queue_take(
+        &committed->deltas, committed_state(committed->coordinator),
+        env_wall_ms(committed->coordinator->env), committed->arrivals);
+    has_deltas =
+        delta_queue_gather(&committed->deltas, COMMITTED_BATCH_BYTES, staying);
+    committed->in_flight =
+        (uint32_t)has_commits + (uint32_t)has_steps + (uint32_t)has_deltas;
     if (has_commits) {
         committed_make_command(committed);
         coordinator_change(committed->coordinator, &committed->change);
@@ -239,11 +269,14 @@ static void committed_propose(struct committed *committed)
         committed->steps.change.done = committed_steps_done;
         coordinator_change(committed->coordinator, &committed->steps.change);
     }
+    if (has_deltas) {
+        committed->deltas.change.done = committed_deltas_done;
+        coordinator_change(committed->coordinator, &committed->deltas.change);
+    }
 }
 
-static void committed_turn(struct env_task *task)
+static void committed_send_batch(struct committed *committed)
 {
-    struct committed *committed = container_of(task, struct committed, soon);
     struct env *env = committed->coordinator->env;
 
     if (committed->in_flight > 0 || !committed_has_open(committed)) {
@@ -256,6 +289,7 @@ static void committed_turn(struct env_task *task)
     }
     if (!committed->coordinator->stopping &&
         list_is_empty(&committed->steps.open) &&
+        list_is_empty(&committed->deltas.open) &&
         gather_waits(&committed->gather, committed->open_count,
                      env_now_ms(env))) {
         env_timer_set(env, &committed->patience, GATHER_MS);
@@ -263,6 +297,17 @@ static void committed_turn(struct env_task *task)
     }
     env_timer_stop(env, &committed->patience);
     committed_propose(committed);
+}
+
+/* A closed coordinator waits for its last delta, and must outlive this call. */
+static void committed_turn(struct env_task *task)
+{
+    struct committed *committed = container_of(task, struct committed, soon);
+
+    committed->coordinator->changes++;
+    delta_queue_drop_closed(&committed->deltas);
+    committed_send_batch(committed);
+    coordinator_change_done(committed->coordinator);
 }
 
 static void committed_fire(struct env_timer *timer)
@@ -284,6 +329,8 @@ void committed_init(struct committed *committed,
     list_init(&committed->proposed);
     list_init(&committed->steps.open);
     list_init(&committed->steps.proposed);
+    list_init(&committed->deltas.open);
+    list_init(&committed->deltas.proposed);
     list_init(&committed->held);
 }
 
@@ -331,8 +378,9 @@ static enum err committed_check_absent(const struct committed_commit *commit)
         if (known) {
             return ERR_UNKNOWN_MEMBER_ID;
         }
-        return commit->tells_missing ? ERR_GROUP_ID_NOT_FOUND
-                                     : ERR_ILLEGAL_GENERATION;
+        return commit->version >= TELLS_MISSING_VERSION
+                   ? ERR_GROUP_ID_NOT_FOUND
+                   : ERR_ILLEGAL_GENERATION;
     }
     if (!pending_counts_group(state, commit->ask.group_id) &&
         !pending_has_room(state, 1, coordinator->options.groups)) {
@@ -344,6 +392,33 @@ static enum err committed_check_absent(const struct committed_commit *commit)
         return ERR_COORDINATOR_NOT_AVAILABLE;
     }
     return ERR_NONE;
+}
+
+/* Partitions that cannot be committed anyway get their own errors later. */
+static enum err committed_check_consumer(const struct committed_commit *commit,
+                                         const struct consumer_group *group,
+                                         bool is_transactional)
+{
+    const struct state *state = committed_state(commit->ask.coordinator);
+    struct consumer_commit asked = {.member_id = commit->in.member_id,
+                                    .instance_id = commit->in.instance_id,
+                                    .epoch = commit->in.generation,
+                                    .version = commit->version,
+                                    .is_transactional = is_transactional};
+    enum err err = consumer_offsets_check_commit(group, &asked);
+
+    for (int32_t i = 0; asked.ahead != NULL && i < commit->topics_count; i++) {
+        const struct committed_topic *named = &commit->topics[i];
+        const struct topic *topic =
+            named->denied ? NULL : committed_find_topic(state, named);
+
+        for (int32_t j = 0;
+             !err && topic != NULL && j < named->partitions_count; j++) {
+            err = consumer_offsets_check_partition(&asked, topic->id,
+                                                   named->partitions[j].index);
+        }
+    }
+    return err;
 }
 
 static enum err committed_check(const struct committed_commit *commit,
@@ -360,6 +435,10 @@ static enum err committed_check(const struct committed_commit *commit,
     hosted = map_find(&coordinator->groups, commit->ask.group_id);
     if (hosted == NULL) {
         return committed_check_absent(commit);
+    }
+    if (hosted->consumer != NULL) {
+        return committed_check_consumer(commit, hosted->consumer,
+                                        is_transactional);
     }
     if (is_transactional) {
         return group_check_txn_commit(hosted->group, &commit->in);
@@ -510,6 +589,17 @@ void committed_add_step(struct coordinator *coordinator,
 
     step->arrival = committed->arrivals++;
     list_push(&committed->steps.open, &step->node);
+    if (committed->in_flight == 0) {
+        env_soon(coordinator->env, &committed->soon);
+    }
+}
+
+void committed_add_delta(struct coordinator *coordinator,
+                         struct queued_delta *delta)
+{
+    struct committed *committed = &coordinator->committed;
+
+    list_push(&committed->deltas.open, &delta->node);
     if (committed->in_flight == 0) {
         env_soon(coordinator->env, &committed->soon);
     }
@@ -683,6 +773,21 @@ static void committed_hide_pending(struct committed_fetch *fetch)
     pending_fini(&pending);
 }
 
+static enum err committed_check_fetch(const struct coordinator *coordinator,
+                                      const struct committed_group *group)
+{
+    const struct hosted *hosted =
+        map_find(&coordinator->groups, group->group_id);
+    enum err err = coordinator_admit(coordinator, group->group_id);
+
+    if (err || hosted == NULL || hosted->consumer == NULL ||
+        group->member_id.len == 0) {
+        return err;
+    }
+    return consumer_offsets_check_fetch(hosted->consumer, group->member_id,
+                                        group->member_epoch);
+}
+
 static void committed_fetch_answer(struct controller_barrier *barrier)
 {
     struct committed_fetch *fetch =
@@ -699,7 +804,7 @@ static void committed_fetch_answer(struct controller_barrier *barrier)
         }
         group->err = barrier->err != ERR_NONE
                          ? coordinator_change_err(barrier->err)
-                         : coordinator_admit(ask->coordinator, group->group_id);
+                         : committed_check_fetch(ask->coordinator, group);
         if (group->err != ERR_NONE) {
             group->topics_count = group->all ? 0 : group->topics_count;
         } else if (group->all) {

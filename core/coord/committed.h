@@ -10,6 +10,7 @@
 #define COORD_COMMITTED_H
 
 #include "coord/coordinator.h"
+#include "coord/delta_queue.h"
 #include "coord/gather_core.h"
 #include "coord/step_queue.h"
 #include "meta/author_core.h"
@@ -39,7 +40,7 @@ struct committed_topic {
 struct committed_commit {
     struct coordinator_ask ask;
     struct group_caller in;
-    bool tells_missing;   /* version 9 on: ERR_GROUP_ID_NOT_FOUND is known */
+    int16_t version;      /* of the request */
     int64_t retention_ms; /* -1: never expires */
     struct author by;     /* of a commit without a member id */
     struct committed_topic *topics;
@@ -58,6 +59,7 @@ struct committed_commit {
  * ERR_OFFSET_METADATA_TOO_LARGE.
  * Errors: ERR_ILLEGAL_GENERATION, ERR_GROUP_ID_NOT_FOUND,
  *         ERR_UNKNOWN_MEMBER_ID, ERR_FENCED_INSTANCE_ID,
+ *         ERR_STALE_MEMBER_EPOCH, ERR_UNSUPPORTED_VERSION,
  *         ERR_REBALANCE_IN_PROGRESS, ERR_NOT_COORDINATOR,
  *         ERR_COORDINATOR_NOT_AVAILABLE, ERR_UNKNOWN_SERVER_ERROR (larger than
  *         a command can be). */
@@ -82,9 +84,15 @@ void committed_release(struct committed_commit *commit);
  * order of the calls, and in order with the commits of their group. */
 void committed_add_step(struct coordinator *coordinator,
                         struct queued_step *step);
+/* Control loop. Stores the changes of a consumer group with the next batch, and
+ * behind all commits that are accepted until that batch leaves. */
+void committed_add_delta(struct coordinator *coordinator,
+                         struct queued_delta *delta);
 
 struct committed_group {
     struct str group_id;
+    struct str member_id; /* of a consumer group; empty: a tool asks */
+    int32_t member_epoch;
     bool all; /* all topics: they are filled in */
     struct committed_topic *topics;
     int32_t topics_count;
@@ -107,6 +115,7 @@ struct committed_fetch {
  * ERR_UNSTABLE_OFFSET_COMMIT (require_stable: a transaction may change it),
  * ERR_UNKNOWN_SERVER_ERROR (the answer would be larger than an answer may be).
  * Errors, of a group: ERR_NOT_COORDINATOR, ERR_COORDINATOR_NOT_AVAILABLE,
+ *     ERR_UNKNOWN_MEMBER_ID, ERR_STALE_MEMBER_EPOCH, ERR_ILLEGAL_GENERATION,
  *     ERR_UNKNOWN_SERVER_ERROR (all topics, the same). */
 void committed_fetch(struct committed_fetch *fetch);
 
@@ -119,6 +128,7 @@ struct committed {
     uint32_t open_count;
     uint32_t proposed_count;
     struct step_queue steps;
+    struct delta_queue deltas;
     uint64_t arrivals;  /* numbers the commits and the steps */
     uint32_t in_flight; /* commands of the batch */
     struct controller_change change;

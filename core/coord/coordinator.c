@@ -58,6 +58,21 @@ static void coordinator_send_more(struct env_timer *timer)
     coordinator_send(coordinator, &coordinator->answers);
 }
 
+static void coordinator_tick(struct hosted *hosted, int64_t now_ms)
+{
+    if (hosted->consumer != NULL) {
+        struct consumer_effects effects = {0};
+
+        consumer_group_tick(hosted->consumer, now_ms, &effects);
+        hosted_consumer_perform(hosted, &effects);
+    } else {
+        struct group_effects effects = {0};
+
+        group_tick(hosted->group, now_ms, &effects);
+        hosted_perform(hosted, &effects);
+    }
+}
+
 /* The first deadline has come, or one that has moved away since. */
 static void coordinator_fire(struct env_timer *timer)
 {
@@ -69,11 +84,7 @@ static void coordinator_fire(struct env_timer *timer)
     coordinator->timer_due_ms = INT64_MAX;
     while ((first = heap_first(&coordinator->deadlines)) != NULL &&
            first->key <= now_ms) {
-        struct hosted *hosted = container_of(first, struct hosted, deadline);
-        struct group_effects effects = {0};
-
-        group_tick(hosted->group, now_ms, &effects);
-        hosted_perform(hosted, &effects);
+        coordinator_tick(container_of(first, struct hosted, deadline), now_ms);
     }
     coordinator_set_timer(coordinator);
 }
@@ -109,7 +120,8 @@ struct hosted *coordinator_find(struct coordinator *coordinator,
     }
     return hosted_open(coordinator,
                        stored_to_group(stored, &coordinator->limits,
-                                       env_now_ms(coordinator->env)));
+                                       env_now_ms(coordinator->env)),
+                       NULL);
 }
 
 struct hosted *coordinator_make(struct coordinator *coordinator,
@@ -127,16 +139,13 @@ struct hosted *coordinator_make(struct coordinator *coordinator,
         expiry_make_room(&coordinator->expiry);
         return NULL;
     }
-    return hosted_open(coordinator, group_open(group_id, &coordinator->limits));
+    return hosted_open(coordinator, group_open(group_id, &coordinator->limits),
+                       NULL);
 }
 
-/* "client-6ba7b810-9dad-41d1-80b4-00c04fd430c8", as Kafka has it. */
-static struct str coordinator_new_member_id(struct coordinator *coordinator,
-                                            const struct group_join *in,
-                                            struct arena *arena)
+struct str coordinator_new_member_id(struct coordinator *coordinator,
+                                     struct str name, struct arena *arena)
 {
-    struct str name =
-        str_is_null(in->instance_id) ? in->client_id : in->instance_id;
     uint8_t random[16];
     struct uuid uuid;
     const uint8_t *b;
@@ -192,6 +201,9 @@ static enum err coordinator_check_join(const struct coordinator *coordinator,
         return bytes > HOSTED_BYTES_MAX
                    ? ERR_GROUP_MAX_SIZE_REACHED
                    : coordinator_check_room(coordinator, bytes);
+    }
+    if (hosted->consumer != NULL) {
+        return ERR_NONE; /* it counts for itself */
     }
     if (in->member_id.len > 0) {
         member = group_find_member(hosted->group, in->member_id);
@@ -262,8 +274,15 @@ static void coordinator_join_run(struct coordinator_ask *ask)
     }
     join->in.now_ms = env_now_ms(coordinator->env);
     join->in.wall_ms = env_wall_ms(coordinator->env);
-    join->in.new_member_id =
-        coordinator_new_member_id(coordinator, &join->in, ask->arena);
+    join->in.new_member_id = coordinator_new_member_id(
+        coordinator,
+        str_is_null(join->in.instance_id) ? join->in.client_id
+                                          : join->in.instance_id,
+        ask->arena);
+    if (hosted->consumer != NULL) {
+        coordinator_mixed_join(hosted, join);
+        return;
+    }
     join->in.token = coordinator_token(ask);
     group_join(hosted->group, &join->in, &effects);
     hosted_perform(hosted, &effects);
@@ -303,6 +322,10 @@ static void coordinator_sync_run(struct coordinator_ask *ask)
     sync->protocol_type = STR_NULL;
     sync->protocol = STR_NULL;
     sync->assignment = STR_LIT("");
+    if (hosted != NULL && hosted->consumer != NULL) {
+        coordinator_mixed_sync(hosted, sync);
+        return;
+    }
     if (hosted != NULL) {
         err = coordinator_check_room(
             coordinator, coordinator_weigh(sync->in.assignments,
@@ -331,6 +354,10 @@ static void coordinator_heartbeat_run(struct coordinator_ask *ask)
     enum err err;
     struct hosted *hosted = coordinator_find_members(ask, &err);
 
+    if (hosted != NULL && hosted->consumer != NULL) {
+        coordinator_mixed_heartbeat(hosted, heartbeat);
+        return;
+    }
     if (hosted != NULL) {
         err = group_heartbeat(hosted->group, &heartbeat->in,
                               hosted_now_ms(hosted));
@@ -352,6 +379,10 @@ static void coordinator_leave_run(struct coordinator_ask *ask)
     enum err err;
     struct hosted *hosted = coordinator_find_members(ask, &err);
 
+    if (hosted != NULL && hosted->consumer != NULL) {
+        coordinator_mixed_leave(hosted, leave);
+        return;
+    }
     for (int32_t i = 0; i < leave->members_count; i++) {
         struct coordinator_leaver *member = &leave->members[i];
         struct group_caller caller = {.member_id = member->member_id,
@@ -391,6 +422,9 @@ struct coordinator *coordinator_open(const struct coordinator_options *options)
     list_init(&coordinator->answers);
     committed_init(&coordinator->committed, coordinator);
     expiry_init(&coordinator->expiry, coordinator);
+    coordinator->matcher.controller = options->controller;
+    coordinator->matcher.matched = hosted_consumer_matched;
+    refresh_init(coordinator);
     survey_serve(&coordinator->options);
     coordinator->watch.role = tenure_follow;
     controller_watch(options->controller, &coordinator->watch);
@@ -415,13 +449,7 @@ static void coordinator_free(struct coordinator *coordinator)
 {
     void (*closed)(void *arg) = coordinator->closed;
     void *arg = coordinator->closed_arg;
-    size_t at = 0;
-    struct str group_id;
-    void *hosted;
 
-    while (map_next(&coordinator->groups, &at, &group_id, &hosted)) {
-        hosted_close(hosted);
-    }
     map_fini(&coordinator->groups);
     roster_fini(&coordinator->roster);
     rebalances_fini(&coordinator->rebalances);

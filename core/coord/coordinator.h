@@ -1,34 +1,38 @@
 /* coordinator.h - the groups that this node coordinates.
  *
- * All group state lives on the control loop. The rules are in group_core.h,
- * pure; here are the map of groups, the one timer, the answers that are due and
- * the commands that make a completed rebalance durable. Commits of offsets are
- * in committed.h. A handler of api/ asks from any loop, with a struct
- * coordinator_ask, and is answered there.
+ * All group state lives on the control loop. The rules are in group_core.h
+ * and consumer/, pure; here are the map of groups, the one timer, the answers
+ * that are due and the commands that make a completed rebalance durable.
+ * Commits of offsets are in committed.h. A handler of api/ asks from any loop,
+ * with a struct coordinator_ask, and is answered there.
  *
  * A group without members costs nothing here: it is left to the stored state
  * (meta/groups_core.h) and comes back from there when somebody asks for it.
  *
  * Source: KIP-62, KIP-134 (initial delay), KIP-345 (static members), KIP-394
- *         (member ids), KIP-429 (cooperative). */
+ *         (member ids), KIP-429 (cooperative), KIP-848. */
 #ifndef COORD_COORDINATOR_H
 #define COORD_COORDINATOR_H
 
 #include "cluster/controller.h"
 #include "coord/group_core.h"
 #include "replica/replicas.h"
+#include "wire/consumer_group_heartbeat.h"
 
 struct coordinator;
 struct coordinator_waiter;
 struct plugin_set;
+struct principal;
 
 struct coordinator_options {
     struct controller *controller;
     const struct replicas *replicas;
-    int64_t initial_delay_ms; /* group.initial.rebalance.delay.ms */
-    int64_t session_ms_min;   /* group.min.session.timeout.ms */
-    int64_t session_ms_max;   /* group.max.session.timeout.ms */
-    uint32_t group_members;   /* of one group */
+    int64_t initial_delay_ms;      /* group.initial.rebalance.delay.ms */
+    int64_t session_ms_min;        /* group.min.session.timeout.ms */
+    int64_t session_ms_max;        /* group.max.session.timeout.ms */
+    int64_t consumer_session_ms;   /* group.consumer.session.timeout.ms */
+    int64_t consumer_heartbeat_ms; /* group.consumer.heartbeat.interval.ms */
+    uint32_t group_members;        /* of one group */
     uint32_t groups;
     uint32_t offset_metadata_bytes; /* offset.metadata.max.bytes */
 };
@@ -81,6 +85,7 @@ struct coordinator_join {
     struct coordinator_ask ask;
     /* What is asked; token, both times and new_member_id are filled in. */
     struct group_join in;
+    const struct principal *principal; /* for a consumer group */
     /* Also with an error: the id that the client shall use. */
     struct str member_id;
     int32_t generation;
@@ -133,5 +138,22 @@ void coordinator_sync(struct coordinator_sync *sync);
 void coordinator_heartbeat(struct coordinator_heartbeat *heartbeat);
 /* The members' own errors are in them. */
 void coordinator_leave(struct coordinator_leave *leave);
+
+struct coordinator_consumer_heartbeat {
+    struct coordinator_ask ask;
+    /* It has passed consumer_heartbeat_check(), and its expression compiles. */
+    struct consumer_group_heartbeat_request request;
+    struct str client_id;
+    struct str client_host;
+    const struct principal *principal;
+    struct consumer_group_heartbeat_response response; /* without an error */
+    struct why why; /* with an error; may be empty */
+};
+
+/* Any loop. A join creates the group, or converts a classic one.
+ * Errors: those of consumer_heartbeat(), ERR_NOT_COORDINATOR,
+ *         ERR_GROUP_ID_NOT_FOUND (the classic group cannot be converted). */
+void coordinator_consumer_heartbeat(
+    struct coordinator_consumer_heartbeat *beat);
 
 #endif

@@ -80,6 +80,17 @@ struct coordinator_waiter *coordinator_token(struct coordinator_ask *ask)
     return ask->waiter;
 }
 
+struct coordinator_ask *coordinator_redeem(struct coordinator_waiter *waiter)
+{
+    struct coordinator_ask *ask = waiter->ask;
+
+    mem_free(waiter);
+    if (ask != NULL) {
+        ask->waiter = NULL;
+    }
+    return ask;
+}
+
 static void coordinator_gone_run(struct call *call)
 {
     struct coordinator_ask *ask =

@@ -11,6 +11,7 @@
 #include "coord/committed.h"
 #include "coord/coordinator.h"
 #include "coord/expiry.h"
+#include "coord/matcher.h"
 #include "coord/rebalances.h"
 #include "meta/author_core.h"
 
@@ -27,16 +28,27 @@ enum {
     COORDINATOR_ANSWERS_A_TURN = 256,
 };
 
+/* The passes of refresh.c. */
+struct refresh {
+    struct env_timer timer;
+    bool is_running; /* the timer is set */
+    bool is_due;     /* the metadata has changed since the last pass began */
+    uint32_t next_group; /* in the roster */
+    int64_t work;        /* of this pass so far */
+    int64_t pause_until_ms;
+};
+
 struct coordinator {
     struct coordinator_options options;
     struct env *env;
     struct group_limits limits;
     struct controller_watch watch;
-    int32_t term;          /* in which this node is the controller; 0: none */
-    uint64_t tenure;       /* how many tenures have ended */
-    struct map groups;     /* id -> struct hosted */
-    struct roster roster;  /* of the same */
-    struct heap deadlines; /* of struct hosted */
+    int32_t term;    /* in which this node is the controller; 0: none */
+    uint64_t opened; /* groups so far */
+    uint32_t consumer_groups; /* in the map */
+    struct map groups;        /* id -> struct hosted */
+    struct roster roster;     /* of the same */
+    struct heap deadlines;    /* of struct hosted */
     struct env_timer timer;
     int64_t timer_due_ms; /* INT64_MAX: it does not run */
     uint64_t bytes;       /* of all groups */
@@ -48,6 +60,9 @@ struct coordinator {
     void *closed_arg;
     struct committed committed;
     struct expiry expiry;
+    struct consumer_context context;
+    struct matcher matcher;
+    struct refresh refresh;
     struct trace_gate refusals; /* lines about groups there is no place for */
     struct trace_gate failures; /* and about what could not be stored */
     struct trace_gate rebalance_lines; /* and about groups that rebalance */
@@ -69,10 +84,13 @@ struct hosted {
     uint32_t number;    /* in coordinator->roster */
     uint64_t rebalance; /* under way, in coordinator->rebalances; 0: none */
     bool unsaved;       /* the last save failed: memory knows more */
+    uint64_t serial;    /* tells it from other groups that had its id */
     struct assigning assigning;
+    struct hosted_store *store;   /* of a consumer group; NULL: none is due */
+    struct matcher_user matching; /* of a consumer group */
 };
 
-/* Who is answered for a token of group_core.h. The asker's own memory may be
+/* Who is answered for a token of a group. The asker's own memory may be
  * wanted back before the group answers (coordinator_gone()): then ask is NULL,
  * and the answer goes nowhere. */
 struct coordinator_waiter {
@@ -95,7 +113,9 @@ static inline struct str hosted_id(const struct hosted *hosted)
 /* ERR_NONE: this node coordinates the group, and takes requests. */
 MUST_USE enum err coordinator_admit(const struct coordinator *coordinator,
                                     struct str group_id);
-/* The group, from memory or from the stored state; NULL: there is none. */
+/* The group, from memory or from the stored state; NULL: there is none. A
+ * stored group is read as a classic one: consumer groups with members are in
+ * memory. */
 struct hosted *coordinator_find(struct coordinator *coordinator,
                                 struct str group_id);
 /* The same; where there is none, a new one. NULL: a limit is reached. */
@@ -112,12 +132,32 @@ void coordinator_change(struct coordinator *coordinator,
 void coordinator_change_done(struct coordinator *coordinator);
 /* The timer is set for the first deadline. */
 void coordinator_set_timer(struct coordinator *coordinator);
+/* "NAME-6ba7b810-9dad-41d1-80b4-00c04fd430c8", as Kafka has it. */
+struct str coordinator_new_member_id(struct coordinator *coordinator,
+                                     struct str name, struct arena *arena);
+
+/* coordinator_consumer.c: these answer the requests of classic members whose
+ * group is a consumer group. */
+void coordinator_mixed_join(struct hosted *hosted,
+                            struct coordinator_join *join);
+void coordinator_mixed_sync(struct hosted *hosted,
+                            struct coordinator_sync *sync);
+void coordinator_mixed_heartbeat(struct hosted *hosted,
+                                 struct coordinator_heartbeat *heartbeat);
+void coordinator_mixed_leave(struct hosted *hosted,
+                             struct coordinator_leave *leave);
+
+/* refresh.c */
+/* Sets coordinator->context, and follows the metadata through its watch. */
+void refresh_init(struct coordinator *coordinator);
+/* Ends the pass under way. */
+void refresh_stop(struct coordinator *coordinator);
 
 /* tenure.c */
 /* Takes the groups over or gives them up, as controller_term() says. */
 void tenure_follow(struct controller_watch *watch);
-/* Stops the timers and answers all parked requests with err. The coordinator
- * must not be active any more. */
+/* Stops the timers, answers all parked requests with err and closes all groups.
+ * The coordinator must not be active any more. */
 void tenure_abandon_groups(struct coordinator *coordinator, enum err err);
 /* Whether this node has gained or lost the role, and the state does not show
  * that yet. */
@@ -136,17 +176,49 @@ void coordinator_ask_answer(struct coordinator_ask *ask, enum err err);
 void coordinator_send(struct coordinator *coordinator, struct list *answers);
 /* A token for a question that waits. */
 struct coordinator_waiter *coordinator_token(struct coordinator_ask *ask);
+/* Frees a token. Gives its question; NULL: the connection has gone. */
+struct coordinator_ask *coordinator_redeem(struct coordinator_waiter *waiter);
 
 /* hosted.c */
-struct hosted *hosted_open(struct coordinator *coordinator,
-                           struct group *group);
+/* Takes the group over. Either group or consumer is NULL. */
+struct hosted *hosted_open(struct coordinator *coordinator, struct group *group,
+                           struct consumer_group *consumer);
+/* Stores and plans under way end without it. No answer may be parked. */
 void hosted_close(struct hosted *hosted);
-/* Closes a group at the end of a tenure, also while it is being stored. */
-void hosted_drop(struct hosted *hosted);
-/* Carries out what an event of the group came to; afterwards the group may be
- * gone, as it may when an answer lets the next request in. Empties effects. */
+/* Closes a classic group. Its parked requests get err, and join the answers. */
+void hosted_abandon(struct hosted *hosted, enum err err, struct list *answers);
+/* Carries out what an event of a classic group came to; afterwards the group
+ * may be gone, as it may when an answer lets the next request in. Empties
+ * effects. */
 void hosted_perform(struct hosted *hosted, struct group_effects *effects);
 int64_t hosted_now_ms(const struct hosted *hosted);
+/* Keeps the group's deadline, and the sum of all groups' bytes. */
+void hosted_account(struct hosted *hosted, int64_t due_ms, uint64_t bytes);
+/* Prints `group "g" EVENT: REASON; members: 3`, at most so many a second. */
+void hosted_tell(const struct hosted *hosted, const char *event,
+                 const char *reason);
+/* Prints a rebalance and lists it; an earlier one ends. reason: static. */
+void hosted_begin_rebalance(struct hosted *hosted, const char *reason);
+/* Ends the listed rebalance, if one is under way. */
+void hosted_finish_rebalance(struct hosted *hosted);
+
+/* hosted_consumer.c */
+/* Opens a stored consumer group that has members. */
+void hosted_consumer_load(struct coordinator *coordinator,
+                          const struct stored_group *stored);
+/* As hosted_perform(), for a consumer group. */
+void hosted_consumer_perform(struct hosted *hosted,
+                             struct consumer_effects *effects);
+/* The same, but the answers only join `ready`, for coordinator_send(). */
+void hosted_consumer_follow(struct hosted *hosted,
+                            struct consumer_effects *effects,
+                            struct list *ready);
+/* For matcher.matched. */
+void hosted_consumer_matched(struct matcher_user *user,
+                             struct consumer_effects *effects);
+/* As hosted_abandon(), for a consumer group. */
+void hosted_consumer_abandon(struct hosted *hosted, enum err err,
+                             struct list *answers);
 
 /* removal.c */
 /* A group that was deleted, and is still in memory as it could not be stored,

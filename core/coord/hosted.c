@@ -1,4 +1,5 @@
-/* hosted.c - a group at work: what group_core.c says is done here.
+/* hosted.c - a group of either type in memory, and the effects of a classic
+ * group.
  *
  * An event's effects are carried out in this order: the answers are taken out
  * of the group, into their askers' own memory; the deadline is kept; what has
@@ -17,20 +18,25 @@ struct hosted_save {
     struct coordinator *coordinator;
     struct controller_change change;
     struct str group_id; /* in the change's arena */
-    uint64_t tenure;
+    uint64_t serial;     /* of the hosted group */
     int32_t generation;
     bool wanted;      /* the group waits for it */
     struct list held; /* answers that leave when it is done */
 };
 
-struct hosted *hosted_open(struct coordinator *coordinator, struct group *group)
+struct hosted *hosted_open(struct coordinator *coordinator, struct group *group,
+                           struct consumer_group *consumer)
 {
     struct hosted *hosted = MEM_NEW(struct hosted);
 
     hosted->coordinator = coordinator;
     hosted->group = group;
+    hosted->consumer = consumer;
+    hosted->matching.group = consumer;
+    hosted->serial = ++coordinator->opened;
     hosted->number = roster_add(&coordinator->roster, hosted);
-    must(map_put(&coordinator->groups, group->id, hosted) == NULL);
+    coordinator->consumer_groups += consumer != NULL;
+    must(map_put(&coordinator->groups, hosted_id(hosted), hosted) == NULL);
     assigning_init(hosted);
     return hosted;
 }
@@ -39,12 +45,18 @@ void hosted_close(struct hosted *hosted)
 {
     struct coordinator *coordinator = hosted->coordinator;
 
-    must(hosted->saves == 0);
+    hosted_finish_rebalance(hosted);
     must(map_remove(&coordinator->groups, hosted_id(hosted)) == hosted);
     roster_remove(&coordinator->roster, hosted->number);
     heap_remove(&coordinator->deadlines, &hosted->deadline);
     coordinator->bytes -= hosted->bytes;
-    group_close(hosted->group);
+    if (hosted->consumer != NULL) {
+        coordinator->consumer_groups--;
+        matcher_leave(&coordinator->matcher, &hosted->matching);
+        consumer_group_close(hosted->consumer);
+    } else {
+        group_close(hosted->group);
+    }
     assigning_fini(hosted);
     mem_free(hosted);
 }
@@ -109,14 +121,11 @@ static void hosted_take_answers(const struct hosted *hosted,
 {
     for (uint32_t i = 0; i < effects->answers_count; i++) {
         const struct group_answer *answer = &effects->answers[i];
-        struct coordinator_waiter *waiter = answer->token;
-        struct coordinator_ask *ask = waiter->ask;
+        struct coordinator_ask *ask = coordinator_redeem(answer->token);
 
-        mem_free(waiter);
         if (ask == NULL) {
             continue;
         }
-        ask->waiter = NULL;
         ask->err = answer->err;
         if (answer->kind == GROUP_ANSWER_JOIN) {
             hosted_answer_join(hosted->group, answer,
@@ -130,13 +139,13 @@ static void hosted_take_answers(const struct hosted *hosted,
 }
 
 /* Tells the group how its save has ended. */
-static void hosted_note_saved(const struct hosted_save *save, enum err err)
+static void hosted_note_saved(struct hosted *hosted,
+                              const struct hosted_save *save, enum err err)
 {
     struct coordinator *coordinator = save->coordinator;
-    struct hosted *hosted = map_find(&coordinator->groups, save->group_id);
     struct group_effects effects = {0};
 
-    must(hosted != NULL && hosted->saves > 0);
+    must(hosted->saves > 0);
     hosted->saves--;
     hosted->unsaved = err != ERR_NONE;
     if (err != ERR_NONE) {
@@ -145,7 +154,7 @@ static void hosted_note_saved(const struct hosted_save *save, enum err err)
                     "could not store group \"%.*s\": %s",
                     STR_ARG(save->group_id), save->change.why.text);
     }
-    if (save->wanted && !coordinator->stopping) {
+    if (save->wanted) {
         group_saved(hosted->group, save->generation, err, hosted_now_ms(hosted),
                     &effects);
     }
@@ -157,9 +166,10 @@ static void hosted_saved(struct controller_change *change)
     struct hosted_save *save = container_of(change, struct hosted_save, change);
     struct coordinator *coordinator = save->coordinator;
     enum err err = coordinator_change_err(change->err);
+    struct hosted *hosted = map_find(&coordinator->groups, save->group_id);
 
-    if (save->tenure == coordinator->tenure) { /* else the group was dropped */
-        hosted_note_saved(save, err);
+    if (hosted != NULL && hosted->serial == save->serial) {
+        hosted_note_saved(hosted, save, err);
     }
     if (err != ERR_NONE) {
         list_each(node, &save->held)
@@ -184,7 +194,7 @@ static void hosted_save(struct hosted *hosted, bool wanted, struct list *held)
 
     save->coordinator = coordinator;
     save->generation = hosted->group->generation;
-    save->tenure = coordinator->tenure;
+    save->serial = hosted->serial;
     save->wanted = wanted;
     list_init(&save->held);
     list_move(held, &save->held);
@@ -200,14 +210,12 @@ static void hosted_save(struct hosted *hosted, bool wanted, struct list *held)
     coordinator_change(coordinator, &save->change);
 }
 
-/* Keeps the deadline and the sum of bytes. */
-static void hosted_account(struct hosted *hosted)
+void hosted_account(struct hosted *hosted, int64_t due_ms, uint64_t bytes)
 {
     struct coordinator *coordinator = hosted->coordinator;
-    int64_t due_ms = group_deadline_ms(hosted->group);
 
-    coordinator->bytes += hosted->group->bytes - hosted->bytes;
-    hosted->bytes = hosted->group->bytes;
+    coordinator->bytes += bytes - hosted->bytes;
+    hosted->bytes = bytes;
     if (due_ms == INT64_MAX) {
         heap_remove(&coordinator->deadlines, &hosted->deadline);
     } else {
@@ -216,11 +224,17 @@ static void hosted_account(struct hosted *hosted)
     coordinator_set_timer(coordinator);
 }
 
-/* Prints one line for each rebalance, at most so many a second. */
-static void hosted_tell_rebalance(const struct hosted *hosted)
+static uint32_t hosted_count_members(const struct hosted *hosted)
+{
+    return hosted->group != NULL ? hosted->group->members_count
+                                 : hosted->consumer->members_count;
+}
+
+void hosted_tell(const struct hosted *hosted, const char *event,
+                 const char *reason)
 {
     struct coordinator *coordinator = hosted->coordinator;
-    const struct group *group = hosted->group;
+    struct str id = hosted_id(hosted);
     char more[64] = "";
     uint32_t held;
 
@@ -231,50 +245,47 @@ static void hosted_tell_rebalance(const struct hosted *hosted)
     if (held > 0) {
         snprintf(more, sizeof(more), "; %u rebalances were not printed", held);
     }
-    trace(TRACE_INFO, "group \"%.*s\" rebalances: %s; members: %u%s",
-          STR_ARG(group->id), group_reason_text(group->reason),
-          group->members_count, more);
+    trace(TRACE_INFO, "group \"%.*s\" %s: %s; members: %u%s", STR_ARG(id),
+          event, reason, hosted_count_members(hosted), more);
 }
 
-static void hosted_finish_rebalance(struct hosted *hosted)
+void hosted_finish_rebalance(struct hosted *hosted)
 {
     if (hosted->rebalance != 0) {
         rebalances_finish(&hosted->coordinator->rebalances, hosted->rebalance,
-                          hosted->group->generation,
-                          hosted->group->members_count, hosted_now_ms(hosted));
+                          hosted->group != NULL ? hosted->group->generation
+                                                : hosted->consumer->epoch,
+                          hosted_count_members(hosted), hosted_now_ms(hosted));
         hosted->rebalance = 0;
     }
 }
 
-void hosted_drop(struct hosted *hosted)
-{
-    hosted_finish_rebalance(hosted);
-    hosted->saves = 0;
-    hosted_close(hosted);
-}
-
-/* Keeps the list of rebalances. One ends when its assignment is stored, when no
- * member is left, or when another one interrupts it. */
-static void hosted_note_rebalance(struct hosted *hosted, bool has_begun)
+void hosted_begin_rebalance(struct hosted *hosted, const char *reason)
 {
     struct coordinator *coordinator = hosted->coordinator;
-    const struct group *group = hosted->group;
 
-    if (has_begun) {
-        hosted_finish_rebalance(hosted);
-        hosted->rebalance = rebalances_begin(
-            &coordinator->rebalances, group->id,
-            group_reason_text(group->reason), group->members_count,
-            hosted_now_ms(hosted), env_wall_ms(coordinator->env));
-    }
-    if (group->state == GROUP_STABLE || group->state == GROUP_EMPTY) {
-        hosted_finish_rebalance(hosted);
-    }
+    hosted_tell(hosted, "rebalances", reason);
+    hosted_finish_rebalance(hosted);
+    hosted->rebalance =
+        rebalances_begin(&coordinator->rebalances, hosted_id(hosted), reason,
+                         hosted_count_members(hosted), hosted_now_ms(hosted),
+                         env_wall_ms(coordinator->env));
+}
+
+void hosted_abandon(struct hosted *hosted, enum err err, struct list *answers)
+{
+    struct group_effects effects = {0};
+
+    group_abandon(hosted->group, err, &effects);
+    hosted_take_answers(hosted, &effects, answers);
+    group_effects_fini(&effects);
+    hosted_close(hosted);
 }
 
 void hosted_perform(struct hosted *hosted, struct group_effects *effects)
 {
     struct coordinator *coordinator = hosted->coordinator;
+    const struct group *group = hosted->group;
     bool save = effects->save;
     bool wanted = effects->saved_wanted;
     struct list ready;
@@ -284,13 +295,15 @@ void hosted_perform(struct hosted *hosted, struct group_effects *effects)
     list_init(&held);
     assigning_follow(hosted, effects);
     if (effects->rebalance_begun) {
-        hosted_tell_rebalance(hosted);
+        hosted_begin_rebalance(hosted, group_reason_text(group->reason));
     }
-    hosted_note_rebalance(hosted, effects->rebalance_begun);
+    if (group->state == GROUP_STABLE || group->state == GROUP_EMPTY) {
+        hosted_finish_rebalance(hosted);
+    }
     hosted_take_answers(hosted, effects,
                         effects->answers_after_save ? &held : &ready);
     group_effects_fini(effects);
-    hosted_account(hosted);
+    hosted_account(hosted, group_deadline_ms(group), group->bytes);
     if (save) {
         hosted_save(hosted, wanted, &held);
     } else if (group_is_idle(hosted->group) && !hosted->unsaved &&

@@ -1,4 +1,4 @@
-/* planner.c - makes the plan for one generation of a group.
+/* planner.c - makes the plan for one generation or epoch of a group.
  *
  * A planner that runs counts in coordinator->changes, so the coordinator
  * outlives it. */
@@ -12,6 +12,9 @@ static void planner_free(struct planner *planner)
 {
     runner_unref(planner->runner);
     arena_reset(&planner->round.arena);
+    if (planner->plan != NULL) {
+        consumer_plan_close(planner->plan);
+    }
     mem_free(planner);
 }
 
@@ -30,7 +33,7 @@ static struct runner_call planner_call(const struct planner *planner,
                                        int64_t now_ms)
 {
     return (struct runner_call){.now_ms = MAX(now_ms, (int64_t)1),
-                                .group_id = planner->round.seating.group_id,
+                                .group_id = planner->seating->group_id,
                                 .partition = -1,
                                 .records = 1,
                                 .failed_record = -1};
@@ -46,28 +49,34 @@ void planner_report(const struct planner *planner, const char *message)
     runner_report(planner->runner, &call);
 }
 
+static void planner_tell_classic(struct planner *planner)
+{
+    struct hosted *hosted = planner->hosted;
+    struct group_effects effects = {0};
+
+    group_planned(hosted->group, planner->round.seating.generation,
+                  planner->err ? NULL : &planner->round.plan,
+                  hosted_now_ms(hosted), &effects);
+    hosted_perform(hosted, &effects);
+}
+
 static void planner_finish(struct work *work)
 {
     struct planner *planner = container_of(work, struct planner, work);
     struct coordinator *coordinator = planner->coordinator;
-    struct hosted *hosted = planner->hosted;
-    struct group_effects effects = {0};
 
     planner->is_done = true;
     if (!planner->err && planner->problem.text[0] != '\0') {
         trace_gated(&coordinator->repairs, env_now_ms(coordinator->env), 1,
                     "group \"%.*s\": assignor %s: %s",
-                    STR_ARG(planner->round.seating.group_id),
+                    STR_ARG(planner->seating->group_id),
                     runner_attachment(planner->runner)->plugin.ptr,
                     planner->problem.text);
     }
     if (planner->is_dropped) {
         planner_free(planner);
-    } else if (coordinator_is_active(coordinator)) {
-        group_planned(hosted->group, planner->round.seating.generation,
-                      planner->err ? NULL : &planner->round.plan,
-                      hosted_now_ms(hosted), &effects);
-        hosted_perform(hosted, &effects);
+    } else {
+        planner->done(planner);
     }
     coordinator_change_done(coordinator);
 }
@@ -75,7 +84,7 @@ static void planner_finish(struct work *work)
 /* On a plugin thread. */
 static void planner_count(const struct planner *planner, int32_t repaired)
 {
-    const struct seating *seating = &planner->round.seating;
+    const struct seating *seating = planner->seating;
     struct runner *runner = planner->runner;
 
     runner_add(runner, RUNNER_RECORDS, seating->partitions_count);
@@ -88,7 +97,7 @@ static enum err planner_ask_script(struct planner *planner)
 {
     struct runner *runner = planner->runner;
     struct runner_call call = planner_call(planner, planner->now_ms);
-    struct assignor_call ask = {.seating = &planner->round.seating,
+    struct assignor_call ask = {.seating = planner->seating,
                                 .allows_unassigned =
                                     (runner_attachment(runner)->flags &
                                      ATTACHMENT_ALLOWS_UNASSIGNED) != 0};
@@ -112,11 +121,25 @@ static enum err planner_ask_script(struct planner *planner)
 }
 
 /* On a plugin thread. */
+static void planner_plan_consumer(struct planner *planner)
+{
+    consumer_plan_prepare(planner->plan);
+    planner->err = planner_ask_script(planner);
+    if (!planner->err) {
+        consumer_plan_finish(planner->plan);
+    }
+}
+
+/* On a plugin thread. */
 static void planner_plan(struct work *work)
 {
     struct planner *planner = container_of(work, struct planner, work);
 
-    if (planner->is_dropped) {
+    if (planner->is_dropped || planner->err) {
+        return;
+    }
+    if (planner->plan != NULL) {
+        planner_plan_consumer(planner);
         return;
     }
     if (!round_resume(&planner->round)) {
@@ -151,19 +174,19 @@ static void planner_survey(struct work *work)
     struct planner *planner = container_of(work, struct planner, work);
     enum err err = planner->err;
 
-    if (planner->is_dropped || !coordinator_is_active(planner->coordinator)) {
+    if (planner->is_dropped) {
         planner_finish(work);
         return;
     }
     planner->survey = (struct survey){.node = &planner->coordinator->options,
-                                      .seating = &planner->round.seating,
-                                      .arena = &planner->round.arena,
+                                      .seating = planner->seating,
+                                      .arena = planner->arena,
                                       .done = planner_surveyed};
     err = err ? err : survey_start(&planner->survey, &planner->problem);
     if (err) {
         planner->err = err;
         planner_report(planner, planner->problem.text);
-        planner_finish(work);
+        planner_surveyed(&planner->survey); /* so that it ends later */
     }
 }
 
@@ -177,20 +200,67 @@ static void planner_read(struct work *work)
     }
 }
 
-struct planner *planner_start(struct hosted *hosted, struct runner *runner,
-                              const struct planner *before)
+static struct planner *planner_new(struct hosted *hosted, struct runner *runner,
+                                   void (*done)(struct planner *planner))
 {
     struct planner *planner = MEM_NEW(struct planner);
 
-    planner->runner = runner_ref(runner);
+    planner->runner = runner == NULL ? NULL : runner_ref(runner);
     planner->coordinator = hosted->coordinator;
     planner->hosted = hosted;
+    planner->done = done;
+    planner->coordinator->changes++;
+    return planner;
+}
+
+struct planner *planner_start(struct hosted *hosted, struct runner *runner,
+                              const struct planner *before)
+{
+    struct planner *planner = planner_new(hosted, runner, planner_tell_classic);
+
+    planner->seating = &planner->round.seating;
+    planner->arena = &planner->round.arena;
     round_begin(&planner->round, hosted->group,
                 before == NULL ? NULL : &before->round);
     if (before != NULL && before->is_done && before->runner == runner) {
         round_inherit(&planner->round, &before->round);
     }
-    planner->coordinator->changes++;
     planner_compute(planner, planner_read, planner_survey);
+    return planner;
+}
+
+/* On a disk thread. */
+static void planner_plan_built_in(struct work *work)
+{
+    struct planner *planner = container_of(work, struct planner, work);
+
+    if (planner->plan->assignor == CONSUMER_PLUGIN) {
+        planner->err =
+            why_set(&planner->problem, ERR_INVALID, "the plugin was detached");
+    } else if (!planner->is_dropped) {
+        consumer_plan_run(planner->plan);
+    }
+}
+
+/* Built-in plans share a key, so they take only one thread from the disks. */
+struct planner *planner_run(struct hosted *hosted, struct consumer_plan *plan,
+                            struct runner *runner,
+                            void (*done)(struct planner *planner))
+{
+    struct planner *planner = planner_new(hosted, runner, done);
+
+    planner->plan = plan;
+    planner->seating = &plan->seating;
+    planner->arena = &plan->arena;
+    if (runner != NULL) {
+        planner_survey(&planner->work);
+        return planner;
+    }
+    planner->work =
+        (struct work){.run = planner_plan_built_in,
+                      .done = planner_finish,
+                      .key = (uintptr_t)&planner->coordinator->context,
+                      .may_be_slow = true};
+    env_work(planner->coordinator->env, &planner->work);
     return planner;
 }

@@ -15,11 +15,14 @@ static void tenure_begin(struct coordinator *coordinator, int32_t term)
     coordinator->term = term;
     expiry_start(&coordinator->expiry);
     for (size_t at = 0; groups_next(&state->groups, &at, &stored);) {
-        if (stored->members_count > 0) {
-            struct group_effects none = {0};
-
+        if (stored->members_count == 0) {
+            continue;
+        }
+        if (stored->type == GROUP_TYPE_CONSUMER) {
+            hosted_consumer_load(coordinator, stored);
+        } else {
             hosted_perform(coordinator_find(coordinator, stored->group_id),
-                           &none);
+                           &(struct group_effects){0});
         }
     }
 }
@@ -28,31 +31,30 @@ void tenure_abandon_groups(struct coordinator *coordinator, enum err err)
 {
     struct str id;
     void *found;
+    struct list answers;
 
+    list_init(&answers);
     env_timer_stop(coordinator->env, &coordinator->timer);
     coordinator->timer_due_ms = INT64_MAX;
     expiry_stop(&coordinator->expiry);
+    refresh_stop(coordinator);
     for (size_t at = 0; map_next(&coordinator->groups, &at, &id, &found);) {
         struct hosted *hosted = found;
-        struct group_effects effects = {0};
 
-        group_abandon(hosted->group, err, &effects);
-        hosted_perform(hosted, &effects);
+        if (hosted->consumer != NULL) {
+            hosted_consumer_abandon(hosted, err, &answers);
+        } else {
+            hosted_abandon(hosted, err, &answers);
+        }
     }
+    coordinator_send(coordinator, &answers);
 }
 
 /* An answer may let the next request in, so the term is cleared first. */
 static void tenure_end(struct coordinator *coordinator)
 {
-    struct str id;
-    void *hosted;
-
     coordinator->term = 0;
-    coordinator->tenure++;
     tenure_abandon_groups(coordinator, ERR_NOT_COORDINATOR);
-    for (size_t at = 0; map_next(&coordinator->groups, &at, &id, &hosted);) {
-        hosted_drop(hosted);
-    }
     committed_refuse_open(&coordinator->committed, ERR_NOT_COORDINATOR);
 }
 

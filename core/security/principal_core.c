@@ -1,6 +1,9 @@
 /* principal_core.c - see principal_core.h. */
 #include "security/principal_core.h"
 
+#include "wire/reader.h"
+#include "wire/writer.h"
+
 #include <arpa/inet.h>
 
 /* IPv6 has two colons or more, and brackets if a port follows. */
@@ -57,4 +60,48 @@ struct principal principal_copy(const struct principal *principal,
     copy.name = arena_str(arena, principal->name);
     copy.roles = roles;
     return copy;
+}
+
+struct str principal_encode(const struct principal *principal,
+                            struct arena *arena)
+{
+    struct writer w;
+
+    writer_init(&w, arena, 64);
+    writer_bool(&w, principal->has_logged_in);
+    writer_bool(&w, principal->is_admin_socket);
+    writer_bool(&w, principal->address.is_known);
+    writer_raw(&w, principal->address.bytes, sizeof(principal->address.bytes));
+    writer_bytes(&w, true, false, principal->name);
+    writer_i32(&w, principal->roles_count);
+    for (int32_t i = 0; i < principal->roles_count; i++) {
+        writer_bytes(&w, true, false, principal->roles[i]);
+    }
+    return writer_output(&w);
+}
+
+bool principal_decode(struct str bytes, struct arena *arena,
+                      struct principal *out)
+{
+    const uint8_t *address;
+    struct str *roles;
+    struct reader r;
+
+    reader_init(&r, bytes.ptr, bytes.len);
+    out->has_logged_in = reader_bool(&r);
+    out->is_admin_socket = reader_bool(&r);
+    out->address.is_known = reader_bool(&r);
+    address = reader_take(&r, sizeof(out->address.bytes));
+    out->name = reader_bytes(&r, true);
+    out->roles_count = reader_i32(&r);
+    if (address == NULL || (size_t)out->roles_count > reader_left(&r)) {
+        return false;
+    }
+    memcpy(out->address.bytes, address, sizeof(out->address.bytes));
+    out->roles = roles =
+        arena_array(arena, (size_t)out->roles_count, sizeof(*roles));
+    for (int32_t i = 0; i < out->roles_count; i++) {
+        roles[i] = reader_bytes(&r, true);
+    }
+    return reader_finish(&r) == ERR_NONE;
 }

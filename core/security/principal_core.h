@@ -35,5 +35,12 @@ struct principal principal_anonymous(struct str peer);
 /* A copy whose texts are in the arena. */
 struct principal principal_copy(const struct principal *principal,
                                 struct arena *arena);
+/* The principal as bytes in the arena, to store it. The format must stay. */
+struct str principal_encode(const struct principal *principal,
+                            struct arena *arena);
+/* out: in the arena and in bytes. False: principal_encode() did not make them.
+ */
+MUST_USE bool principal_decode(struct str bytes, struct arena *arena,
+                               struct principal *out);
 
 #endif

@@ -152,6 +152,24 @@ static void settings_check_data_dir(struct settings_work *work)
     }
 }
 
+static void settings_check_heartbeat(struct settings_work *work)
+{
+    const struct settings *out = work->out;
+    struct value_place place = {work->input->config_path, 0};
+
+    if (out->coordinator.consumer_heartbeat_ms >=
+        out->coordinator.consumer_session_ms) {
+        complaint_add(
+            &work->complaints, place, "coordinator",
+            "consumer_heartbeat (%s) must be shorter than consumer_session "
+            "(%s)",
+            units_duration_text(work->complaints.arena,
+                                out->coordinator.consumer_heartbeat_ms),
+            units_duration_text(work->complaints.arena,
+                                out->coordinator.consumer_session_ms));
+    }
+}
+
 static void settings_check(struct settings_work *work)
 {
     struct settings *out = work->out;
@@ -171,6 +189,7 @@ static void settings_check(struct settings_work *work)
                       units_duration_text(work->complaints.arena,
                                           out->coordinator.session_ms_max));
     }
+    settings_check_heartbeat(work);
     settings_check_data_dir(work);
     settings_check_guard(work);
     settings_check_configs(work);

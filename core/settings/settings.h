@@ -254,6 +254,8 @@ struct settings {
         int64_t initial_rebalance_delay_ms;
         int64_t session_ms_min;
         int64_t session_ms_max;
+        int64_t consumer_session_ms;
+        int64_t consumer_heartbeat_ms;
         uint32_t group_members; /* of one group */
         uint32_t offset_metadata_bytes;
         int64_t transaction_timeout_ms_max;

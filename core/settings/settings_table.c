@@ -270,6 +270,17 @@ const struct setting settings_scalars[] = {
     SETTING("coordinator.session_max", DURATION, coordinator.session_ms_max,
             "30m", 1, INT32_MAX, "group.max.session.timeout.ms", "1h",
             "Longest session timeout that a group member may ask for."),
+    SETTING("coordinator.consumer_session", DURATION,
+            coordinator.consumer_session_ms, "45s", 1, INT32_MAX,
+            "group.consumer.session.timeout.ms", "20s",
+            "A member with group.protocol=consumer is removed from its group "
+            "after this time without a heartbeat."),
+    SETTING(
+        "coordinator.consumer_heartbeat", DURATION,
+        coordinator.consumer_heartbeat_ms, "1s", 1, INT32_MAX,
+        "group.consumer.heartbeat.interval.ms", "3s",
+        "Time between the heartbeats of a member with "
+        "group.protocol=consumer. A partition takes about as long to move."),
     SETTING("coordinator.group_members", INT, coordinator.group_members, "5000",
             1, MILLION, "group.max.size", "100",
             "Largest number of members of a consumer group. Together they may "

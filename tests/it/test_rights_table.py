@@ -133,6 +133,9 @@ TABLE = {
         "ProtocolType": "consumer", "Protocols": [{"Name": "range"}]},
         (GROUP, READ))],
     "Heartbeat": [row(lambda n: {"GroupId": n.group}, (GROUP, READ))],
+    "ConsumerGroupHeartbeat": [row(lambda n: {
+        "GroupId": n.group, "MemberId": "m", "MemberEpoch": 1,
+        "SubscribedTopicNames": [n.topic]}, (GROUP, READ), (TOPIC, DESCRIBE))],
     "LeaveGroup": [row(lambda n: {"GroupId": n.group}, (GROUP, READ))],
     "SyncGroup": [row(lambda n: {
         "GroupId": n.group, "ProtocolType": "consumer",

@@ -54,7 +54,7 @@ static void fenced_script(struct node *node)
     switch (node->step) {
     case 1: /* a group that nobody knows */
         ask = node_commit_new(node, "g", "a", 3, 1);
-        ask->commit.tells_missing = true;
+        ask->commit.version = 9;
         committed_commit(&ask->commit);
         break;
     case 2:
