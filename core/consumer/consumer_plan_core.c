@@ -124,6 +124,7 @@ struct consumer_plan *consumer_plan_open(struct consumer_group *group,
     plan->assignor = assignor;
     plan->seating = (struct seating){
         .group_id = arena_str(&plan->arena, group->id),
+        .is_consumer = true,
         .generation = group->epoch,
         .reason = consumer_plan_name_reason(group->reason),
         .members = arena_array(&plan->arena, group->members_count,

@@ -424,7 +424,7 @@ struct coordinator *coordinator_open(const struct coordinator_options *options)
     expiry_init(&coordinator->expiry, coordinator);
     coordinator->matcher.controller = options->controller;
     coordinator->matcher.matched = hosted_consumer_matched;
-    refresh_init(coordinator);
+    following_init(coordinator);
     survey_serve(&coordinator->options);
     coordinator->watch.role = tenure_follow;
     controller_watch(options->controller, &coordinator->watch);

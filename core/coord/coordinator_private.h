@@ -28,8 +28,8 @@ enum {
     COORDINATOR_ANSWERS_A_TURN = 256,
 };
 
-/* The passes of refresh.c. */
-struct refresh {
+/* The passes of following.c. */
+struct following {
     struct env_timer timer;
     bool is_running; /* the timer is set */
     bool is_due;     /* the metadata has changed since the last pass began */
@@ -62,7 +62,7 @@ struct coordinator {
     struct expiry expiry;
     struct consumer_context context;
     struct matcher matcher;
-    struct refresh refresh;
+    struct following following;
     struct trace_gate refusals; /* lines about groups there is no place for */
     struct trace_gate failures; /* and about what could not be stored */
     struct trace_gate rebalance_lines; /* and about groups that rebalance */
@@ -147,11 +147,11 @@ void coordinator_mixed_heartbeat(struct hosted *hosted,
 void coordinator_mixed_leave(struct hosted *hosted,
                              struct coordinator_leave *leave);
 
-/* refresh.c */
+/* following.c */
 /* Sets coordinator->context, and follows the metadata through its watch. */
-void refresh_init(struct coordinator *coordinator);
+void following_init(struct coordinator *coordinator);
 /* Ends the pass under way. */
-void refresh_stop(struct coordinator *coordinator);
+void following_stop(struct coordinator *coordinator);
 
 /* tenure.c */
 /* Takes the groups over or gives them up, as controller_term() says. */

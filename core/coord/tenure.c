@@ -37,7 +37,7 @@ void tenure_abandon_groups(struct coordinator *coordinator, enum err err)
     env_timer_stop(coordinator->env, &coordinator->timer);
     coordinator->timer_due_ms = INT64_MAX;
     expiry_stop(&coordinator->expiry);
-    refresh_stop(coordinator);
+    following_stop(coordinator);
     for (size_t at = 0; map_next(&coordinator->groups, &at, &id, &found);) {
         struct hosted *hosted = found;
 

@@ -70,8 +70,8 @@ static const struct plugin_record_field types_change[] = {
 
 static const struct plugin_record_field types_group[] = {
     {"id", "string", "The name of the group."},
-    {"protocol", "\"classic\"", "The group protocol."},
-    {"epoch", "integer", "The generation that the plan is for."},
+    {"protocol", "\"classic\"|\"consumer\"", "The group protocol."},
+    {"epoch", "integer", "The generation or group epoch that the plan is for."},
     {"reason", "string", "join, leave, subscription, metadata or reload."},
     {"members", "tidemark.Member[]", "Sorted by id."},
     {NULL, NULL, NULL},

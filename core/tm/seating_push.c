@@ -103,7 +103,8 @@ static void seating_push_group(lua_State *lua, const struct seating *seating,
 
     lua_createtable(lua, 0, 5);
     seating_set_text(lua, "id", seating->group_id);
-    seating_set_text(lua, "protocol", STR_LIT("classic"));
+    seating_set_text(lua, "protocol",
+                     str_of(seating->is_consumer ? "consumer" : "classic"));
     seating_set_text(lua, "reason", str_of(seating->reason));
     seating_set_known(lua, "epoch", seating->generation);
     lua_createtable(lua, seating->members_count, 0);

@@ -1,4 +1,4 @@
-/* refresh.c - the metadata as consumer groups see it, and passes over these
+/* following.c - the metadata as consumer groups see it, and passes over these
  * groups when topics, rights or assignors have changed.
  *
  * A pass takes as many turns of the loop as it needs. The pause after it grows
@@ -10,25 +10,26 @@
 
 enum {
     /* Work is counted in groups, members and subscriptions. */
-    REFRESH_WORK_A_TURN = 10000,
-    REFRESH_WORK_A_PAUSE_MS = 100,
-    REFRESH_PAUSE_MS_MIN = 50,
+    FOLLOWING_WORK_A_TURN = 10000,
+    FOLLOWING_WORK_A_PAUSE_MS = 100,
+    FOLLOWING_PAUSE_MS_MIN = 50,
     /* With these limits, a whole group fits into one command. */
-    REFRESH_GROUP_BYTES = 4 << 20,
-    REFRESH_GROUP_PARTITIONS = 100000,
-    REFRESH_GROUP_SUBSCRIPTIONS = 1000000,
+    FOLLOWING_GROUP_BYTES = 4 << 20,
+    FOLLOWING_GROUP_PARTITIONS = 100000,
+    FOLLOWING_GROUP_SUBSCRIPTIONS = 1000000,
 };
 
-static const struct state *refresh_state(const struct consumer_context *context)
+static const struct state *
+following_state(const struct consumer_context *context)
 {
     return controller_state(
         container_of(context, struct coordinator, context)->options.controller);
 }
 
-static bool refresh_find_topic(const struct consumer_context *context,
-                               struct str name, struct consumer_topic *out)
+static bool following_find_topic(const struct consumer_context *context,
+                                 struct str name, struct consumer_topic *out)
 {
-    const struct topics *topics = &refresh_state(context)->topics;
+    const struct topics *topics = &following_state(context)->topics;
     const struct topic *topic = topics_find(topics, name);
 
     if (topic == NULL || topic->is_lanes) {
@@ -41,11 +42,11 @@ static bool refresh_find_topic(const struct consumer_context *context,
 
 /* The principal of a converted member is unknown until its next JoinGroup. It
  * gets no new partition before that request. */
-static bool refresh_may_describe(const struct consumer_context *context,
-                                 const struct consumer_client *client,
-                                 struct str topic)
+static bool following_may_describe(const struct consumer_context *context,
+                                   const struct consumer_client *client,
+                                   struct str topic)
 {
-    const struct auth *auth = refresh_state(context)->auth;
+    const struct auth *auth = following_state(context)->auth;
     struct access access = {ACL_DESCRIBE, ACL_TOPIC, topic};
     struct principal principal;
     struct arena arena = {0};
@@ -63,7 +64,8 @@ static bool refresh_may_describe(const struct consumer_context *context,
 }
 
 static struct consumer_plugin
-refresh_find_plugin(const struct consumer_context *context, struct str group_id)
+following_find_plugin(const struct consumer_context *context,
+                      struct str group_id)
 {
     const struct attachment *wanted = assigning_find_wanted(
         container_of(context, struct coordinator, context), group_id);
@@ -73,46 +75,46 @@ refresh_find_plugin(const struct consumer_context *context, struct str group_id)
                : (struct consumer_plugin){wanted->plugin, wanted->index};
 }
 
-static void refresh_end_pass(struct coordinator *coordinator)
+static void following_end_pass(struct coordinator *coordinator)
 {
-    struct refresh *refresh = &coordinator->refresh;
+    struct following *following = &coordinator->following;
     int64_t pause_ms =
-        REFRESH_PAUSE_MS_MIN + refresh->work / REFRESH_WORK_A_PAUSE_MS;
+        FOLLOWING_PAUSE_MS_MIN + following->work / FOLLOWING_WORK_A_PAUSE_MS;
 
-    refresh->next_group = 0;
-    refresh->work = 0;
-    refresh->pause_until_ms = env_now_ms(coordinator->env) + pause_ms;
-    refresh->is_running = refresh->is_due;
-    if (refresh->is_due) {
-        env_timer_set(coordinator->env, &refresh->timer, pause_ms);
+    following->next_group = 0;
+    following->work = 0;
+    following->pause_until_ms = env_now_ms(coordinator->env) + pause_ms;
+    following->is_running = following->is_due;
+    if (following->is_due) {
+        env_timer_set(coordinator->env, &following->timer, pause_ms);
     }
 }
 
-static void refresh_continue(struct env_timer *timer)
+static void following_continue(struct env_timer *timer)
 {
     struct coordinator *coordinator =
-        container_of(timer, struct coordinator, refresh.timer);
-    struct refresh *refresh = &coordinator->refresh;
-    int64_t enough = refresh->work + REFRESH_WORK_A_TURN;
+        container_of(timer, struct coordinator, following.timer);
+    struct following *following = &coordinator->following;
+    int64_t enough = following->work + FOLLOWING_WORK_A_TURN;
 
-    if (refresh->next_group == 0) {
-        refresh->is_due = false;
+    if (following->next_group == 0) {
+        following->is_due = false;
         matcher_update(&coordinator->matcher);
     }
-    for (; refresh->work < enough; refresh->work++) {
+    for (; following->work < enough; following->work++) {
         struct hosted *hosted =
-            roster_next(&coordinator->roster, &refresh->next_group);
+            roster_next(&coordinator->roster, &following->next_group);
         struct consumer_effects effects = {0};
 
         if (hosted == NULL) {
-            refresh_end_pass(coordinator);
+            following_end_pass(coordinator);
             return;
         }
         if (hosted->consumer != NULL) {
             consumer_group_refresh(hosted->consumer, hosted_now_ms(hosted),
                                    &effects);
-            refresh->work += hosted->consumer->members_count +
-                             hosted->consumer->subscriptions;
+            following->work += hosted->consumer->members_count +
+                               hosted->consumer->subscriptions;
             hosted_consumer_perform(hosted, &effects);
         }
     }
@@ -120,7 +122,7 @@ static void refresh_continue(struct env_timer *timer)
 }
 
 /* Most changes of topics only elect leaders or change the ISR. */
-static bool refresh_concerns_groups(const struct state_result *result)
+static bool following_concerns_groups(const struct state_result *result)
 {
     for (uint32_t i = 0; i < result->changes_count; i++) {
         const struct topic *before = result->changes[i].before;
@@ -134,25 +136,26 @@ static bool refresh_concerns_groups(const struct state_result *result)
     return result->auth_changed || result->type == COMMAND_SET_LINEUP;
 }
 
-static void refresh_note(struct controller_watch *watch,
-                         const struct state_result *result)
+static void following_note(struct controller_watch *watch,
+                           const struct state_result *result)
 {
     struct coordinator *coordinator =
         container_of(watch, struct coordinator, watch);
-    struct refresh *refresh = &coordinator->refresh;
+    struct following *following = &coordinator->following;
 
-    if (coordinator->consumer_groups == 0 || !refresh_concerns_groups(result)) {
+    if (coordinator->consumer_groups == 0 ||
+        !following_concerns_groups(result)) {
         return;
     }
-    refresh->is_due = true;
+    following->is_due = true;
     if (!refresh->is_running) {
-        refresh->is_running = true;
-        env_timer_set(coordinator->env, &refresh->timer,
-                      refresh->pause_until_ms - env_now_ms(coordinator->env));
+        following->is_running = true;
+        env_timer_set(coordinator->env, &following->timer,
+                      following->pause_until_ms - env_now_ms(coordinator->env));
     }
 }
 
-void refresh_init(struct coordinator *coordinator)
+void following_init(struct coordinator *coordinator)
 {
     const struct coordinator_options *options = &coordinator->options;
 
@@ -161,19 +164,19 @@ void refresh_init(struct coordinator *coordinator)
                    .interval_ms = (int32_t)options->consumer_heartbeat_ms,
                    .plan_wait_ms = GROUP_PLAN_WAIT_MS,
                    .members = options->group_members,
-                   .bytes = REFRESH_GROUP_BYTES,
-                   .subscriptions = REFRESH_GROUP_SUBSCRIPTIONS,
-                   .partitions = REFRESH_GROUP_PARTITIONS},
-        .find_topic = refresh_find_topic,
-        .may_describe = refresh_may_describe,
-        .find_plugin = refresh_find_plugin};
-    coordinator->refresh.timer.fire = refresh_continue;
-    coordinator->watch.applied = refresh_note;
+                   .bytes = FOLLOWING_GROUP_BYTES,
+                   .subscriptions = FOLLOWING_GROUP_SUBSCRIPTIONS,
+                   .partitions = FOLLOWING_GROUP_PARTITIONS},
+        .find_topic = following_find_topic,
+        .may_describe = following_may_describe,
+        .find_plugin = following_find_plugin};
+    coordinator->following.timer.fire = following_continue;
+    coordinator->watch.applied = following_note;
 }
 
-void refresh_stop(struct coordinator *coordinator)
+void following_stop(struct coordinator *coordinator)
 {
-    coordinator->refresh.is_due = false;
-    refresh_end_pass(coordinator);
-    env_timer_stop(coordinator->env, &coordinator->refresh.timer);
+    coordinator->following.is_due = false;
+    following_end_pass(coordinator);
+    env_timer_stop(coordinator->env, &coordinator->following.timer);
 }
