@@ -148,7 +148,7 @@ static void following_note(struct controller_watch *watch,
         return;
     }
     following->is_due = true;
-    if (!refresh->is_running) {
+    if (!following->is_running) {
         following->is_running = true;
         env_timer_set(coordinator->env, &following->timer,
                       following->pause_until_ms - env_now_ms(coordinator->env));
