@@ -194,8 +194,8 @@
 ---The name of the group.
 ---@field id string
 ---The group protocol.
----@field protocol "classic"
----The generation that the plan is for.
+---@field protocol "classic"|"consumer"
+---The generation or group epoch that the plan is for.
 ---@field epoch integer
 ---join, leave, subscription, metadata or reload.
 ---@field reason string
