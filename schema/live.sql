@@ -20,7 +20,9 @@ create temp table members (
     client_host text,
     state text,
     joined_at integer,
-    assignment text
+    assignment text,
+    epoch integer,
+    target text
 );
 
 create temp table connections (
@@ -149,7 +151,8 @@ select group_id, topic, partition, "offset", end_offset,
     cast(case when records_end <= max(next, log_start) then 0
         when consumed > produced then
             (records_end - max(next, log_start)) * 1000 / (consumed - produced)
-    end as integer) as catch_up_ms
+    end as integer) as catch_up_ms,
+    cast(live_owner(group_id, topic, partition) as text) as owner
 from (
     select *,
         ifnull("offset", live_log_start(topic, partition)) as next,
@@ -176,10 +179,14 @@ from (
             select 1 from main.offsets o where o.group_id = g.group_id
                 and o.topic = t.key and o.partition = i.value)));
 
--- A group may only have commits, or be in its first rebalance.
+-- A group may only have commits, or be in its first rebalance. Below feature
+-- level 8 the stored table has no type, and the inner query finds the outer one.
 create temp view groups as
 select i.group_id, generation, protocol_type, protocol, leader, saved_at,
-    cast(live_group_state(i.group_id) as text) as state
+    cast(live_group_state(i.group_id) as text) as state,
+    cast((select ifnull(
+        (select type from main.groups t where t.group_id = i.group_id), type)
+        from (select 'classic' as type)) as text) as type
 from (
     select group_id from main.groups
     union select group_id from main.offsets

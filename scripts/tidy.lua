@@ -46,7 +46,6 @@ local FOR_TESTS = {
     ["the slow way, beside the fast one"] = "crc32c_tables group_check",
     ["lanes: a step of the simulator"] = "lane_check",
     ["consumer groups: a step of the simulator"] = "consumer_group_check",
-    ["consumer groups: no shell calls them yet"] = "consumer_describe consumer_offsets_are_in_use",
     ["transactions: compared with Kafka's bytes"] = "batch_control",
     ["views: the broker and the command line do not call these yet"] =
         "view_take_all view_read topic_view_shows select_apply where_text_parse " ..

@@ -7,14 +7,21 @@
 
 #include <math.h>
 
-/* A member's assignment holds while its group is stable. */
 static void live_members_assignment(struct admin_call *call,
-                                    const struct member_walk_step *step)
+                                    const struct member_view *member)
 {
+    const struct consumer_member *consumer = member->consumer;
+    const struct topics *topics =
+        &controller_state(call->options->controller)->topics;
+
     fputs(",\"assignment\":", call->out);
-    if (step->group->state == GROUP_STABLE &&
-        str_eq(step->group->protocol_type, STR_LIT("consumer"))) {
-        assigned_write_json(call->out, step->member->assignment);
+    if (consumer != NULL) {
+        assigned_write_set(call->out, &consumer->record.owned, topics);
+        live_number(call, ",\"epoch\":", consumer->record.epoch);
+        fputs(",\"target\":", call->out);
+        assigned_write_set(call->out, &consumer->target, topics);
+    } else if (!str_is_null(member->assignment)) {
+        assigned_write_json(call->out, member->assignment);
     } else {
         fputs("null", call->out);
     }
@@ -22,19 +29,19 @@ static void live_members_assignment(struct admin_call *call,
 
 static bool live_members_row(struct admin_call *call)
 {
-    struct member_walk_step step;
+    struct member_view member;
 
-    if (!member_walk_next(call->own, &step)) {
+    if (!member_walk_next(call->own, &member)) {
         return false;
     }
-    live_text(call, "{\"group_id\":", step.group->id);
-    live_text(call, ",\"member_id\":", step.member->id);
-    live_text(call, ",\"instance_id\":", step.member->instance_id);
-    live_text(call, ",\"client_id\":", step.member->client_id);
-    live_text(call, ",\"client_host\":", step.member->client_host);
-    live_text(call, ",\"state\":", str_of(group_state_name(step.group->state)));
-    live_number(call, ",\"joined_at\":", step.member->joined_at_ms);
-    live_members_assignment(call, &step);
+    live_text(call, "{\"group_id\":", member.group_id);
+    live_text(call, ",\"member_id\":", member.id);
+    live_text(call, ",\"instance_id\":", member.instance_id);
+    live_text(call, ",\"client_id\":", member.client_id);
+    live_text(call, ",\"client_host\":", member.client_host);
+    live_text(call, ",\"state\":", str_of(member.group_state));
+    live_number(call, ",\"joined_at\":", member.joined_at_ms);
+    live_members_assignment(call, &member);
     fputc('}', call->out);
     admin_end_row(call);
     return true;

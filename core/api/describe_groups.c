@@ -1,7 +1,8 @@
 /* describe_groups.c - the DescribeGroups request (api key 15).
  *
  * A group that is not there is "Dead"; from version 6 on this is an error, too.
- * Why a group rebalanced last is told to clients that ask for it.
+ * So is a consumer group of KIP-848. Why a group rebalanced last is told to
+ * clients that ask for it.
  *
  * Source: KIP-345 (static members), KIP-430 (operations), KIP-1043 (errors). */
 #include "api/ask.h"
@@ -37,6 +38,18 @@ describe_groups_members(struct arena *arena, const struct inspect_group *group,
     }
 }
 
+static struct str describe_groups_missing(struct arena *arena,
+                                          const struct inspect_group *group)
+{
+    return group->is_other_type
+               ? arena_printf(arena,
+                              "group \"%.*s\" is not a classic group: use "
+                              "ConsumerGroupDescribe",
+                              STR_ARG(group->group_id))
+               : arena_printf(arena, "there is no group \"%.*s\"",
+                              STR_ARG(group->group_id));
+}
+
 static void
 describe_groups_fill(const struct describe_groups *d,
                      const struct inspect_group *group,
@@ -54,11 +67,9 @@ describe_groups_fill(const struct describe_groups *d,
     }
     if (group->err != ERR_NONE) {
         out->error_code = err_wire(group->err);
-        out->error_message =
-            group->err == ERR_GROUP_ID_NOT_FOUND
-                ? arena_printf(arena, "there is no group \"%.*s\"",
-                               STR_ARG(group->group_id))
-                : str_of(err_text(group->err));
+        out->error_message = group->err == ERR_GROUP_ID_NOT_FOUND
+                                 ? describe_groups_missing(arena, group)
+                                 : str_of(err_text(group->err));
         return;
     }
     out->group_state = str_of(group->state);

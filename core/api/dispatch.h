@@ -68,6 +68,7 @@ void handle_describe_cluster(struct api_request *r);
 void handle_describe_producers(struct api_request *r);
 void handle_describe_transactions(struct api_request *r);
 void handle_list_transactions(struct api_request *r);
+void handle_consumer_group_describe(struct api_request *r);
 void handle_list_config_resources(struct api_request *r);
 void handle_describe_topic_partitions(struct api_request *r);
 

@@ -5,10 +5,6 @@
 #include "api/dispatch.h"
 #include "coord/inspect.h"
 #include "wire/list_groups.h"
-#include <strings.h>
-
-/* Groups of the classic protocol are all there are. */
-static const char LIST_GROUPS_TYPE[] = "classic";
 
 struct list_groups {
     struct api_request *r;
@@ -35,26 +31,11 @@ static void list_groups_done(struct coordinator_ask *ask)
                 .group_id = l->list.groups[i].group_id,
                 .protocol_type = l->list.groups[i].protocol_type,
                 .group_state = str_of(l->list.groups[i].state),
-                .group_type = str_of(LIST_GROUPS_TYPE)};
+                .group_type = str_of(l->list.groups[i].type)};
     }
     list_groups_response_encode(api_answer_begin(r, 256), r->version,
                                 &response);
     api_answer_end(r);
-}
-
-static bool list_groups_wants_classic(const struct list_groups_request *body)
-{
-    size_t bytes = strlen(LIST_GROUPS_TYPE);
-
-    for (int32_t i = 0; i < body->types_filter_count; i++) {
-        struct str type = body->types_filter[i];
-
-        if (type.len == bytes &&
-            strncasecmp(type.ptr, LIST_GROUPS_TYPE, bytes) == 0) {
-            return true;
-        }
-    }
-    return body->types_filter_count <= 0;
 }
 
 void handle_list_groups(struct api_request *r)
@@ -71,9 +52,7 @@ void handle_list_groups(struct api_request *r)
     l->list.ask = ask_make(r, STR_LIT(""), list_groups_done);
     l->list.states = body.states_filter;
     l->list.states_count = MAX(body.states_filter_count, 0);
-    if (!list_groups_wants_classic(&body)) {
-        list_groups_done(&l->list.ask);
-        return;
-    }
+    l->list.types = body.types_filter;
+    l->list.types_count = MAX(body.types_filter_count, 0);
     inspect_list(&l->list);
 }

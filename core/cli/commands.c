@@ -228,7 +228,8 @@ static const struct args_command cli_table[] = {
      OPTIONS(cli_delete_options),
      .run = topic_verb_delete},
     {.name = "group list",
-     .about = "Lists the consumer groups with their members and lag.",
+     .about = "Lists the consumer groups with their members and lag. PROTOCOL "
+              "is\nthe `group.protocol` of their clients: classic or consumer.",
      .example = "tidemark group list",
      OPTIONS(cli_describe_options),
      .run = group_verb_list},
@@ -239,7 +240,8 @@ static const struct args_command cli_table[] = {
      .about = "Shows consumer groups in detail. For each partition it prints "
               "the committed\noffset, the end, how many records lie in between "
               "(the lag), and the member\nthat reads it; and why the group "
-              "rebalanced last.",
+              "rebalanced last. With group.protocol=consumer, it\nalso prints "
+              "the epoch, and which member waits for which partition.",
      .example = "tidemark group describe billing",
      OPTIONS(cli_describe_options),
      .run = group_verb_describe},

@@ -51,7 +51,7 @@ static enum err group_verb_ask_node(struct client *client, int32_t node,
     struct list_groups_request request;
     struct list_groups_response response;
     struct exchange x = {.arena = arena};
-    enum err err = client_exchange(client, node, &x, API_LIST_GROUPS, 4, why);
+    enum err err = client_exchange(client, node, &x, API_LIST_GROUPS, 5, why);
 
     if (!err) {
         list_groups_request_init(&request);
@@ -145,7 +145,8 @@ static struct str group_verb_offset(struct arena *arena, int64_t number)
 static bool group_verb_is_own_error(enum err err)
 {
     return err == ERR_GROUP_ID_NOT_FOUND || err == ERR_INVALID_GROUP_ID ||
-           err == ERR_GROUP_AUTHORIZATION_FAILED;
+           err == ERR_GROUP_AUTHORIZATION_FAILED ||
+           err == ERR_TOPIC_AUTHORIZATION_FAILED;
 }
 
 /* Fills the members and the lag of groups that one broker has listed. The
@@ -207,6 +208,13 @@ static void group_verb_sum(struct client *client, struct group_list *list)
     group_topics_fini(&topics);
 }
 
+/* Older brokers do not tell the type. */
+static struct str group_verb_type(const struct group_row *row)
+{
+    return row->listed.group_type.len == 0 ? STR_LIT("classic")
+                                           : row->listed.group_type;
+}
+
 static void group_verb_list_json(const struct group_list *list)
 {
     for (size_t i = 0; i < list->count; i++) {
@@ -220,6 +228,8 @@ static void group_verb_list_json(const struct group_list *list)
         group_verb_member("protocol_type", row->listed.protocol_type);
         group_verb_number("members", row->members);
         group_verb_number("lag", row->lag);
+        fputc(',', stdout);
+        group_verb_member("type", group_verb_type(row));
         fputs("}\n", stdout);
     }
 }
@@ -229,8 +239,8 @@ static void group_verb_list_table(const struct group_list *list,
 {
     struct print_table table = {
         .arena = arena,
-        .titles = {"GROUP", "STATE", "TYPE", "MEMBERS", "LAG"},
-        .columns = 5};
+        .titles = {"GROUP", "STATE", "TYPE", "MEMBERS", "LAG", "PROTOCOL"},
+        .columns = 6};
 
     for (size_t i = 0; i < list->count; i++) {
         const struct group_row *row = &list->groups[i];
@@ -238,7 +248,8 @@ static void group_verb_list_table(const struct group_list *list,
                               group_verb_cell(row->listed.group_state),
                               group_verb_cell(row->listed.protocol_type),
                               group_verb_offset(arena, row->members),
-                              group_verb_offset(arena, row->lag)};
+                              group_verb_offset(arena, row->lag),
+                              group_verb_type(row)};
 
         print_table_add(&table, cells);
     }
@@ -301,7 +312,7 @@ static void group_verb_unknown(struct client *client, struct str group,
     arena_reset(&arena);
 }
 
-static void group_verb_json(const struct group_state *state)
+static void group_verb_json_head(const struct group_state *state)
 {
     const struct describe_groups_response_described_group *group = state->group;
 
@@ -321,6 +332,26 @@ static void group_verb_json(const struct group_state *state)
         fputc(',', stdout);
         group_verb_member("assignor_note", group->assignor_note);
     }
+    printf(",\"type\":\"%s\"",
+           state->consumer == NULL ? "classic" : "consumer");
+    if (state->consumer != NULL) {
+        group_verb_number("epoch", state->consumer->group_epoch);
+    }
+}
+
+/* Kafka's member type 0 is a classic member. */
+static void group_verb_json_consumer(
+    const struct consumer_group_describe_response_member *member)
+{
+    printf(",\"epoch\":%" PRId32 ",\"type\":\"%s\"", member->member_epoch,
+           member->member_type == 0 ? "classic" : "consumer");
+}
+
+static void group_verb_json(const struct group_state *state)
+{
+    const struct describe_groups_response_described_group *group = state->group;
+
+    group_verb_json_head(state);
     fputs(",\"members\":[", stdout);
     for (int32_t i = 0; i < group->members_count; i++) {
         fputs(i == 0 ? "{" : ",{", stdout);
@@ -331,6 +362,9 @@ static void group_verb_json(const struct group_state *state)
         group_verb_member("client_id", group->members[i].client_id);
         fputc(',', stdout);
         group_verb_member("host", group_verb_host(&group->members[i]));
+        if (state->consumer != NULL) {
+            group_verb_json_consumer(&state->consumer->members[i]);
+        }
         fputc('}', stdout);
     }
     fputs("],\"partitions\":[", stdout);
@@ -347,26 +381,75 @@ static void group_verb_json(const struct group_state *state)
         group_verb_member("member", part->member == NULL
                                         ? STR_NULL
                                         : part->member->member_id);
+        if (state->consumer != NULL) {
+            fputc(',', stdout);
+            group_verb_member("target", part->target == NULL
+                                            ? STR_NULL
+                                            : part->target->member_id);
+        }
         fputc('}', stdout);
     }
     fputs("]}\n", stdout);
 }
 
-/* "group "g": Stable, 2 members, assigned by range" and why it rebalanced. */
-static void
-group_verb_head(const struct describe_groups_response_described_group *group)
+/* Also shows how far the migration of a classic group has come. */
+static void group_verb_protocol(
+    const struct consumer_group_describe_response_described_group *group)
 {
+    int32_t classic = 0;
+
+    for (int32_t i = 0; i < group->members_count; i++) {
+        classic += group->members[i].member_type == 0;
+    }
+    printf("\nprotocol: consumer, epoch %" PRId32, group->group_epoch);
+    if (classic > 0) {
+        printf("; %" PRId32 " member%s the classic protocol", classic,
+               classic == 1 ? " still uses" : "s still use");
+    }
+}
+
+/* Prints a line for each partition that is not with its target yet. */
+static void group_verb_waits(const struct group_state *state)
+{
+    for (size_t i = 0; i < state->partitions_count; i++) {
+        const struct group_partition *part = &state->partitions[i];
+
+        if (part->target == NULL || part->target == part->member) {
+            continue;
+        }
+        print_field(stdout, part->target->member_id);
+        fputs(part->member == NULL ? " gets " : " waits for ", stdout);
+        print_field(stdout, part->topic);
+        printf("-%" PRId32, part->index);
+        if (part->member == NULL) {
+            fputs(" with its next heartbeat\n", stdout);
+        } else {
+            fputs(", which ", stdout);
+            print_field(stdout, part->member->member_id);
+            fputs(" has not given up yet\n", stdout);
+        }
+    }
+}
+
+/* "group "g": Stable, 2 members, assigned by range" and why it rebalanced. */
+static void group_verb_head(const struct group_state *state)
+{
+    const struct describe_groups_response_described_group *group = state->group;
+    bool has_own = state->consumer == NULL && group->assignor.len > 0;
+
     fputs("group \"", stdout);
     print_field(stdout, group->group_id);
     fputs("\": ", stdout);
     print_field(stdout, group->group_state);
     printf(", %" PRId32 " member%s", group->members_count,
            group->members_count == 1 ? "" : "s");
-    if (group->protocol_data.len > 0) {
-        fputs(group->assignor.len > 0 ? ", their own strategy is "
-                                      : ", assigned by ",
-              stdout);
+    /* A plugin may have failed, and its own line says so. */
+    if (group->protocol_data.len > 0 && (has_own || group->assignor.len == 0)) {
+        fputs(has_own ? ", their own strategy is " : ", assigned by ", stdout);
         print_field(stdout, group->protocol_data);
+    }
+    if (state->consumer != NULL) {
+        group_verb_protocol(state->consumer);
     }
     if (group->assignor.len > 0) {
         fputs("\nassignor: ", stdout);
@@ -393,7 +476,7 @@ static void group_verb_table(const struct group_state *state,
                                 .columns = 7};
     struct map busy = {0};
 
-    group_verb_head(state->group);
+    group_verb_head(state);
     for (size_t i = 0; i < state->partitions_count; i++) {
         const struct group_partition *part = &state->partitions[i];
         bool is_owned = part->member != NULL;
@@ -428,6 +511,7 @@ static void group_verb_table(const struct group_state *state,
     }
     map_fini(&busy);
     print_table_out(&table, stdout);
+    group_verb_waits(state);
 }
 
 int group_verb_describe(const struct args *args)

@@ -237,10 +237,12 @@ static enum err kit_read_group(struct client *client, struct str name,
     if (err) {
         return err;
     }
-    err = round_check_protocol(
-        &(struct group){.protocol_type = live.described->protocol_type,
-                        .protocol = live.described->protocol_data},
-        why);
+    if (live.is_classic) {
+        err = round_check_protocol(
+            &(struct group){.protocol_type = live.described->protocol_type,
+                            .protocol = live.described->protocol_data},
+            why);
+    }
     if (err) {
         return why_wrap(why, err, "no assignor would run for group \"%s\"",
                         name.ptr);

@@ -209,8 +209,8 @@ enum err live_group_ask(struct client *client, struct str name,
     struct group_state state = {.partitions_count = 0};
     enum err err = live_group_await(client, name, arena, &state, why);
 
-    *out = (struct live_group){state.group, state.partitions,
-                               state.partitions_count};
+    *out = (struct live_group){state.group, state.consumer == NULL,
+                               state.partitions, state.partitions_count};
     return err;
 }
 

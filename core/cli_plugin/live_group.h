@@ -12,6 +12,7 @@
 
 struct live_group {
     const struct describe_groups_response_described_group *described;
+    bool is_classic;
     const struct group_partition *commits; /* private, both */
     size_t commits_count;
 };

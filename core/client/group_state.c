@@ -7,6 +7,7 @@
 
 #include "base/map.h"
 #include "client/client_topic.h"
+#include "client/group_convert.h"
 #include "client/place.h"
 #include "wire/consumer_protocol.h"
 #include "wire/offset_fetch.h"
@@ -147,6 +148,56 @@ static enum err group_ask_members(struct group_batch *batch, struct why *why)
     return err;
 }
 
+static void group_take_consumer(
+    struct group_batch *batch,
+    const struct consumer_group_describe_response_described_group *group,
+    struct why *why)
+{
+    struct group_finds *finds = map_find(&batch->by_name, group->group_id);
+
+    if (finds == NULL || finds->query->state.group == NULL ||
+        client_error(group->error_code) == ERR_GROUP_ID_NOT_FOUND) {
+        return;
+    }
+    group_take_error(finds->query, group->error_code, "group", why);
+    finds->query->state.consumer = group;
+    group_convert(group, batch->arena, finds->query->state.group);
+}
+
+/* DescribeGroups calls a consumer group of KIP-848 "Dead". */
+static enum err group_ask_consumers(struct group_batch *batch, struct why *why)
+{
+    struct consumer_group_describe_request request = {
+        .group_ids =
+            arena_array(batch->arena, batch->count, sizeof(struct str)),
+        .include_details = true};
+    struct consumer_group_describe_response response;
+    struct exchange x = {.arena = batch->arena};
+    enum err err;
+
+    for (size_t i = 0; i < batch->count; i++) {
+        const struct group_query *query = batch->groups[i].query;
+
+        if (!query->err && query->state.group != NULL &&
+            str_eq(query->state.group->group_state, STR_LIT("Dead"))) {
+            request.group_ids[request.group_ids_count++] = query->name;
+        }
+    }
+    if (request.group_ids_count == 0) {
+        return ERR_NONE;
+    }
+    err = client_exchange(batch->client, batch->node, &x,
+                          API_CONSUMER_GROUP_DESCRIBE, 1, why);
+    if (err) { /* an older broker has no such groups */
+        return err == ERR_UNSUPPORTED ? ERR_NONE : err;
+    }
+    err = EXCHANGE_ASK(consumer_group_describe, &x, &request, &response, why);
+    for (int32_t i = 0; !err && i < response.groups_count; i++) {
+        group_take_consumer(batch, &response.groups[i], why);
+    }
+    return err;
+}
+
 /* Other kinds of groups than consumers have assignments in words of their own.
  */
 static void group_take_assignment(
@@ -169,6 +220,23 @@ static void group_take_assignment(
         for (int32_t j = 0; j < topic->partitions_count; j++) {
             group_find(finds, topic->topic, topic->partitions[j])->member =
                 member;
+        }
+    }
+}
+
+static void group_take_target(struct group_finds *finds, int32_t member)
+{
+    const struct group_state *state = &finds->query->state;
+    const struct consumer_group_describe_response_assignment *target =
+        &state->consumer->members[member].target_assignment;
+
+    for (int32_t i = 0; i < target->topic_partitions_count; i++) {
+        const struct consumer_group_describe_response_topic_partitions *topic =
+            &target->topic_partitions[i];
+
+        for (int32_t j = 0; j < topic->partitions_count; j++) {
+            group_find(finds, topic->topic_name, topic->partitions[j])->target =
+                &state->group->members[member];
         }
     }
 }
@@ -300,6 +368,9 @@ static void group_complete(struct group_finds *finds, struct why *why)
     if (str_eq(state->group->protocol_type, STR_LIT("consumer"))) {
         for (int32_t i = 0; i < state->group->members_count; i++) {
             group_take_assignment(finds, &state->group->members[i]);
+            if (state->consumer != NULL) {
+                group_take_target(finds, i);
+            }
         }
     }
     state->partitions =
@@ -441,6 +512,7 @@ static enum err group_ask_batch(struct group_batch *batch, struct why *why)
         batch->client, batch->groups[0].query->name, &batch->node, why);
 
     err = err ? err : group_ask_members(batch, why);
+    err = err ? err : group_ask_consumers(batch, why);
     err = err ? err : group_ask_offsets(batch, why);
     for (size_t i = 0; !err && i < batch->count; i++) {
         group_complete(&batch->groups[i], why);

@@ -5,6 +5,7 @@
 
 #include "base/map.h"
 #include "client/client.h"
+#include "wire/consumer_group_describe.h"
 #include "wire/describe_groups.h"
 
 /* A partition that the group has committed an offset of, or that a member has.
@@ -19,10 +20,15 @@ struct group_partition {
     bool is_gone;        /* it does not exist, although a member has it */
     /* NULL: nobody has it. */
     const struct describe_groups_response_described_group_member *member;
+    /* The member that should get or keep it. NULL: none, or a classic group. */
+    const struct describe_groups_response_described_group_member *target;
 };
 
 struct group_state {
     struct describe_groups_response_described_group *group;
+    /* NULL: the group is classic. Else `group` is made from this, with the same
+     * order of members, and members keep the partitions that they revoke. */
+    const struct consumer_group_describe_response_described_group *consumer;
     struct group_partition *partitions; /* sorted by topic and index */
     size_t partitions_count;
 };

@@ -128,3 +128,53 @@ consumer_describe(const struct consumer_group *group, struct arena *arena)
     }
     return out;
 }
+
+static void consumer_describe_revoking(
+    const struct consumer_group *group, const struct consumer_partitions *owned,
+    struct arena *arena, struct consumer_group_describe_response_member *out)
+{
+    struct consumer_partitions set = {
+        arena_array(arena, (size_t)owned->count, sizeof(*set.items)), 0};
+    struct consumer_group_describe_response_assignment list;
+
+    for (int32_t i = 0; i < owned->count; i++) {
+        if (owned->items[i].is_revoking) {
+            set.items[set.count++] = (struct consumer_partition){
+                .topic_id = owned->items[i].topic_id,
+                .index = owned->items[i].index};
+        }
+    }
+    list = consumer_describe_partitions(group, &set, arena);
+    out->revoking = list.topic_partitions;
+    out->revoking_count = list.topic_partitions_count;
+}
+
+void consumer_describe_details(
+    const struct consumer_group *group, struct arena *arena,
+    struct consumer_group_describe_response_described_group *out)
+{
+    if (group->reason != CONSUMER_REASON_NONE) {
+        out->rebalance_reason = str_of(consumer_describe_reason(group->reason));
+    }
+    for (uint32_t i = 0; i < group->members_count; i++) {
+        const struct consumer_member *member = group->members[i];
+        struct consumer_group_describe_response_member *to = &out->members[i];
+
+        consumer_describe_revoking(group, &member->record.owned, arena, to);
+        if (member->pattern == NULL) {
+            continue;
+        }
+        to->topics = arena_array(arena, (size_t)member->topics_count,
+                                 sizeof(*to->topics));
+        to->topics_count = member->topics_count;
+        for (int32_t t = 0; t < member->topics_count; t++) {
+            to->topics[t] = arena_str(arena, member->topics[t]->topic.name);
+        }
+    }
+}
+
+const struct consumer_member *
+consumer_describe_find(const struct consumer_group *group, struct str id)
+{
+    return map_find(&group->by_id, id);
+}

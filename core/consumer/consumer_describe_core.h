@@ -23,5 +23,14 @@ const char *consumer_describe_reason(enum consumer_reason reason);
  * of the assignments. */
 struct consumer_group_describe_response_described_group
 consumer_describe(const struct consumer_group *group, struct arena *arena);
+/* Adds Tidemark's own fields to the result of consumer_describe(): the reason
+ * for the epoch, the partitions being revoked, and the topics of expressions.
+ */
+void consumer_describe_details(
+    const struct consumer_group *group, struct arena *arena,
+    struct consumer_group_describe_response_described_group *out);
+/* NULL: the group has no such member. */
+const struct consumer_member *
+consumer_describe_find(const struct consumer_group *group, struct str id);
 
 #endif

@@ -33,3 +33,27 @@ void assigned_write_json(FILE *out, struct str bytes)
     }
     arena_reset(&arena);
 }
+
+void assigned_write_set(FILE *out, const struct consumer_partitions *set,
+                        const struct topics *topics)
+{
+    const struct topic *last = NULL;
+
+    fputc('{', out);
+    for (int32_t i = 0; i < set->count; i++) {
+        const struct topic *topic =
+            topics_find_id(topics, set->items[i].topic_id);
+
+        if (topic == NULL) {
+            continue;
+        }
+        if (topic != last) {
+            fputs(last == NULL ? "" : "],", out);
+            jsonwrite_text(out, topic->name);
+        }
+        fprintf(out, "%s%" PRId32, topic == last ? "," : ":[",
+                set->items[i].index);
+        last = topic;
+    }
+    fputs(last == NULL ? "}" : "]}", out);
+}

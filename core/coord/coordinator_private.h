@@ -221,6 +221,9 @@ void hosted_consumer_abandon(struct hosted *hosted, enum err err,
                              struct list *answers);
 
 /* removal.c */
+/* Whether a group of either type has no members, or does not exist. */
+bool removal_is_empty(const struct coordinator *coordinator,
+                      struct str group_id);
 /* A group that was deleted, and is still in memory as it could not be stored,
  * is let go. */
 void removal_forget(struct coordinator *coordinator, struct str group_id);

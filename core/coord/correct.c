@@ -6,6 +6,7 @@
 #include "coord/correct.h"
 
 #include "coord/coordinator_private.h"
+#include "coord/member_walk.h"
 #include "coord/pending.h"
 #include <stdio.h>
 
@@ -15,56 +16,50 @@ enum {
 };
 
 /* "client "app-1" at 10.0.0.7, client "app-2" at 10.0.0.8 and 4 others" */
-static void correct_tell_members(const struct group *group, char *text,
-                                 size_t capacity)
+static void correct_tell_members(const struct member_view *members,
+                                 uint32_t count, char *text, size_t capacity)
 {
-    uint32_t count = 0;
     size_t bytes = 0;
 
-    text[0] = '\0';
-    list_each(node, &group->members)
-    {
-        const struct group_member *member =
-            container_of(node, struct group_member, node);
-        struct str host = member->client_host;
+    for (uint32_t i = 0; i < MIN(count, (uint32_t)CORRECT_MEMBERS_TOLD); i++) {
+        struct str client_id = members[i].client_id;
+        struct str host = members[i].client_host;
 
-        if (count++ == CORRECT_MEMBERS_TOLD) {
-            snprintf(text + bytes, capacity - bytes, " and %u others",
-                     group->members_count - CORRECT_MEMBERS_TOLD);
-            return;
-        }
         /* "/127.0.0.1", as Java has it */
         if (host.len > 1 && host.ptr[0] == '/') {
             host = str_sub(host.ptr + 1, host.len - 1);
         }
         bytes += (size_t)snprintf(
             text + bytes, capacity - bytes, "%sclient \"%.*s\" at %.*s",
-            count == 1 ? "" : ", ",
-            (int)MIN(member->client_id.len, CORRECT_TEXT_MAX),
-            member->client_id.ptr, (int)MIN(host.len, CORRECT_TEXT_MAX),
-            host.ptr);
+            i == 0 ? "" : ", ", (int)MIN(client_id.len, CORRECT_TEXT_MAX),
+            client_id.ptr, (int)MIN(host.len, CORRECT_TEXT_MAX), host.ptr);
+    }
+    if (count > CORRECT_MEMBERS_TOLD) {
+        snprintf(text + bytes, capacity - bytes, " and %u others",
+                 count - CORRECT_MEMBERS_TOLD);
     }
 }
 
 enum err correct_check_group(const struct coordinator *coordinator,
                              struct str group_id, struct why *why)
 {
-    const struct hosted *hosted = map_find(&coordinator->groups, group_id);
     enum err err = coordinator_admit(coordinator, group_id);
-    char members[400];
+    struct member_view members[CORRECT_MEMBERS_TOLD];
+    uint32_t count = member_walk_sample(coordinator, group_id, members,
+                                        CORRECT_MEMBERS_TOLD);
+    char text[480] = "";
 
     if (err != ERR_NONE) {
         return why_set(why, err, "%s", err_text(err));
     }
-    if (hosted == NULL || hosted->group->state == GROUP_EMPTY) {
+    if (removal_is_empty(coordinator, group_id)) {
         return ERR_NONE;
     }
-    correct_tell_members(hosted->group, members, sizeof(members));
+    correct_tell_members(members, count, text, sizeof(text));
     return why_set(why, ERR_NON_EMPTY_GROUP,
                    "group \"%.*s\" has %u live member%s, stop %s first: %s",
-                   STR_ARG(group_id), hosted->group->members_count,
-                   hosted->group->members_count == 1 ? "" : "s",
-                   hosted->group->members_count == 1 ? "it" : "them", members);
+                   STR_ARG(group_id), count, count == 1 ? "" : "s",
+                   count == 1 ? "it" : "them", text);
 }
 
 /* Whether all groups can change, and have room. */

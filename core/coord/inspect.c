@@ -4,6 +4,7 @@
  * groups in memory, the stored ones, the offsets. */
 #include "coord/inspect.h"
 
+#include "consumer/consumer_describe_core.h"
 #include "coord/coordinator_private.h"
 #include <strings.h>
 
@@ -21,9 +22,9 @@ static struct str inspect_text(struct arena *arena, struct str text)
 }
 
 /* Kafka looks at neither case nor spaces around. */
-static bool inspect_is_state(struct str wanted, const char *state)
+static bool inspect_is_named(struct str wanted, const char *name)
 {
-    size_t bytes = strlen(state);
+    size_t bytes = strlen(name);
 
     while (wanted.len > 0 && wanted.ptr[0] == ' ') {
         wanted = str_sub(wanted.ptr + 1, wanted.len - 1);
@@ -31,36 +32,52 @@ static bool inspect_is_state(struct str wanted, const char *state)
     while (wanted.len > 0 && wanted.ptr[wanted.len - 1] == ' ') {
         wanted.len--;
     }
-    return wanted.len == bytes && strncasecmp(wanted.ptr, state, bytes) == 0;
+    return wanted.len == bytes && strncasecmp(wanted.ptr, name, bytes) == 0;
 }
 
-static bool inspect_wants(const struct inspect_list *list, const char *state)
+static bool inspect_wants(const struct str *filter, int32_t count,
+                          const char *name)
 {
-    for (int32_t i = 0; i < list->states_count; i++) {
-        if (inspect_is_state(list->states[i], state)) {
+    for (int32_t i = 0; i < count; i++) {
+        if (inspect_is_named(filter[i], name)) {
             return true;
         }
     }
-    return list->states_count == 0;
+    return count == 0;
 }
 
-static void inspect_add(struct inspect_list *list, struct str group_id,
-                        struct str protocol_type, const char *state)
+static void inspect_add(struct inspect_list *list, struct inspect_listed group)
 {
     struct arena *arena = list->ask.arena;
 
-    if (!inspect_wants(list, state) ||
-        coordinator_admit(list->ask.coordinator, group_id) != ERR_NONE) {
+    if (!inspect_wants(list->states, list->states_count, group.state) ||
+        !inspect_wants(list->types, list->types_count, group.type) ||
+        coordinator_admit(list->ask.coordinator, group.group_id) != ERR_NONE) {
         return;
     }
-    list->bytes += INSPECT_LISTED_BYTES + group_id.len + protocol_type.len;
+    list->bytes +=
+        INSPECT_LISTED_BYTES + group.group_id.len + group.protocol_type.len;
     if (list->bytes > INSPECT_ANSWER_BYTES) {
         return;
     }
-    list->groups[list->groups_count++] = (struct inspect_listed){
-        .group_id = arena_str(arena, group_id),
-        .protocol_type = inspect_text(arena, protocol_type),
-        .state = state};
+    group.group_id = arena_str(arena, group.group_id);
+    group.protocol_type = inspect_text(arena, group.protocol_type);
+    list->groups[list->groups_count++] = group;
+}
+
+static struct inspect_listed inspect_listed_of(const struct hosted *hosted)
+{
+    if (hosted->consumer != NULL) {
+        return (struct inspect_listed){
+            hosted->consumer->id, STR_LIT("consumer"),
+            consumer_describe_state_name(
+                consumer_describe_state(hosted->consumer)),
+            group_type_name(GROUP_TYPE_CONSUMER)};
+    }
+    return (struct inspect_listed){hosted->group->id,
+                                   hosted->group->protocol_type,
+                                   group_state_name(hosted->group->state),
+                                   group_type_name(GROUP_TYPE_CLASSIC)};
 }
 
 static void inspect_list_run(struct coordinator_ask *ask)
@@ -68,6 +85,7 @@ static void inspect_list_run(struct coordinator_ask *ask)
     struct inspect_list *list = container_of(ask, struct inspect_list, ask);
     const struct map *hosted = &ask->coordinator->groups;
     const struct state *state = inspect_state(ask);
+    const char *empty = group_state_name(GROUP_EMPTY);
     const struct stored_group *stored;
     const struct offsets_group *offsets;
     struct str id;
@@ -81,22 +99,22 @@ static void inspect_list_run(struct coordinator_ask *ask)
                         offsets_group_count(&state->offsets),
                     sizeof(*list->groups));
     for (size_t at = 0; map_next(hosted, &at, &id, &found);) {
-        const struct group *group = ((struct hosted *)found)->group;
-
-        inspect_add(list, id, group->protocol_type,
-                    group_state_name(group->state));
+        inspect_add(list, inspect_listed_of(found));
     }
     for (size_t at = 0; groups_next(&state->groups, &at, &stored);) {
         if (map_find(hosted, stored->group_id) == NULL) {
-            inspect_add(list, stored->group_id, stored->protocol_type,
-                        group_state_name(GROUP_EMPTY));
+            inspect_add(list, (struct inspect_listed){
+                                  stored->group_id, stored->protocol_type,
+                                  empty, group_type_name(stored->type)});
         }
     }
     for (size_t at = 0; offsets_next(&state->offsets, &at, &offsets);) {
         id = str_sub(offsets->group_id, offsets->group_id_bytes);
         if (map_find(hosted, id) == NULL &&
             groups_find(&state->groups, id) == NULL) {
-            inspect_add(list, id, STR_NULL, group_state_name(GROUP_EMPTY));
+            inspect_add(list, (struct inspect_listed){
+                                  id, STR_NULL, empty,
+                                  group_type_name(GROUP_TYPE_CLASSIC)});
         }
     }
     if (ask->coordinator->stopping) {
@@ -154,6 +172,15 @@ static void inspect_members(struct inspect_describe *describe,
     }
 }
 
+/* The group in memory is newer than the stored one. Both may be NULL. */
+static bool inspect_is_consumer(const struct hosted *hosted,
+                                const struct stored_group *stored)
+{
+    return hosted != NULL
+               ? hosted->consumer != NULL
+               : stored != NULL && stored->type == GROUP_TYPE_CONSUMER;
+}
+
 static void inspect_group(struct inspect_describe *describe,
                           struct inspect_group *out)
 {
@@ -175,7 +202,10 @@ static void inspect_group(struct inspect_describe *describe,
     }
     out->assignor =
         arena_str(arena, assigning_name(coordinator, out->group_id));
-    if (hosted != NULL) {
+    if (inspect_is_consumer(hosted, stored)) {
+        out->err = ERR_GROUP_ID_NOT_FOUND;
+        out->is_other_type = true;
+    } else if (hosted != NULL) {
         const struct group *group = hosted->group;
 
         out->assignor_note = arena_str(arena, str_of(hosted->assigning.note));
@@ -212,4 +242,77 @@ static void inspect_describe_run(struct coordinator_ask *ask)
 void inspect_describe(struct inspect_describe *describe)
 {
     coordinator_ask_start(&describe->ask, inspect_describe_run);
+}
+
+/* ---- consumer groups ---- */
+
+static enum err
+inspect_consumer(const struct inspect_consumers *consumers,
+                 struct consumer_group_describe_response_described_group *out)
+{
+    const struct coordinator *coordinator = consumers->ask.coordinator;
+    struct arena *arena = consumers->ask.arena;
+    struct str id = out->group_id;
+    const struct hosted *hosted = map_find(&coordinator->groups, id);
+    const struct stored_group *stored =
+        groups_find(&inspect_state(&consumers->ask)->groups, id);
+    enum err err = coordinator_admit(coordinator, id);
+    struct str plugin;
+
+    if (err) {
+        return err;
+    }
+    if (!inspect_is_consumer(hosted, stored)) {
+        return ERR_GROUP_ID_NOT_FOUND;
+    }
+    if (arena_used_bytes(arena) > INSPECT_ANSWER_BYTES) {
+        return ERR_UNKNOWN_SERVER_ERROR;
+    }
+    plugin = arena_str(arena, assigning_name(coordinator, id));
+    if (hosted == NULL) {
+        out->group_state = str_of(consumer_describe_state_name(CONSUMER_EMPTY));
+        out->group_epoch = out->assignment_epoch = stored->generation;
+        out->assignor_name = str_is_null(plugin) ? STR_LIT("uniform") : plugin;
+    } else {
+        *out = consumer_describe(hosted->consumer, arena);
+    }
+    if (consumers->has_details) {
+        out->plugin = plugin;
+    }
+    if (consumers->has_details && hosted != NULL) {
+        out->plugin_note = arena_str(arena, str_of(hosted->assigning.note));
+        consumer_describe_details(hosted->consumer, arena, out);
+    }
+    return ERR_NONE;
+}
+
+static void inspect_consumers_run(struct coordinator_ask *ask)
+{
+    struct inspect_consumers *consumers =
+        container_of(ask, struct inspect_consumers, ask);
+
+    for (int32_t i = 0; i < consumers->groups_count; i++) {
+        struct consumer_group_describe_response_described_group *group =
+            &consumers->groups[i];
+        enum err err = group->error_code != 0
+                           ? ERR_NONE
+                           : inspect_consumer(consumers, group);
+
+        if (err) {
+            group->error_code = err_wire(err);
+            group->error_message =
+                err == ERR_GROUP_ID_NOT_FOUND
+                    ? arena_printf(ask->arena,
+                                   "there is no group \"%.*s\" with "
+                                   "group.protocol=consumer",
+                                   STR_ARG(group->group_id))
+                    : str_of(err_text(err));
+        }
+    }
+    coordinator_ask_answer(ask, ERR_NONE);
+}
+
+void inspect_consumers(struct inspect_consumers *consumers)
+{
+    coordinator_ask_start(&consumers->ask, inspect_consumers_run);
 }

@@ -9,13 +9,15 @@
 #define COORD_INSPECT_H
 
 #include "coord/coordinator.h"
+#include "wire/consumer_group_describe.h"
 
 enum { INSPECT_ANSWER_BYTES = 64 << 20 }; /* of the texts, about */
 
 struct inspect_listed {
     struct str group_id;
     struct str protocol_type; /* empty: none */
-    const char *state;        /* group_state_name() */
+    const char *state;        /* Kafka's name */
+    const char *type;         /* group_type_name() */
 };
 
 struct inspect_list {
@@ -23,6 +25,8 @@ struct inspect_list {
     /* Only groups in one of these states, in letters of any case; none: all. */
     const struct str *states;
     int32_t states_count;
+    const struct str *types; /* the same */
+    int32_t types_count;
     struct inspect_listed *groups; /* out */
     int32_t groups_count;
 
@@ -47,6 +51,7 @@ struct inspect_group {
     struct str group_id;
     /* Out, from here on. A group that comes with an error is skipped. */
     enum err err;
+    bool is_other_type; /* it was not found, because it is not classic */
     const char *state;
     struct str protocol_type; /* empty: none */
     struct str protocol;      /* empty unless the group is stable */
@@ -65,10 +70,21 @@ struct inspect_describe {
     uint64_t bytes; /* private */
 };
 
-/* Any loop.
+/* Any loop. Classic groups only, as in Kafka.
  * Errors, of a group: ERR_GROUP_ID_NOT_FOUND, ERR_INVALID_GROUP_ID,
  *     ERR_NOT_COORDINATOR, ERR_COORDINATOR_NOT_AVAILABLE,
  *     ERR_UNKNOWN_SERVER_ERROR (as above). */
 void inspect_describe(struct inspect_describe *describe);
+
+struct inspect_consumers {
+    struct coordinator_ask ask; /* its group_id is not looked at */
+    bool has_details;           /* see consumer_describe_details() */
+    /* Each comes with its id. One that comes with an error is skipped. */
+    struct consumer_group_describe_response_described_group *groups;
+    int32_t groups_count;
+};
+
+/* Any loop. The same for consumer groups. */
+void inspect_consumers(struct inspect_consumers *consumers);
 
 #endif

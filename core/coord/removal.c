@@ -5,6 +5,7 @@
 #include "coord/removal.h"
 
 #include "base/mem.h"
+#include "consumer/consumer_offsets_core.h"
 #include "coord/coordinator_private.h"
 #include "wire/consumer_protocol.h"
 #include "wire/reader.h"
@@ -31,6 +32,16 @@ static bool removal_knows(const struct coordinator *coordinator,
            groups_find(&state->groups, group_id) != NULL ||
            offsets_find_group(&state->offsets, group_id) != NULL ||
            transactions_has_group(&state->transactions, group_id);
+}
+
+bool removal_is_empty(const struct coordinator *coordinator,
+                      struct str group_id)
+{
+    const struct hosted *hosted = map_find(&coordinator->groups, group_id);
+
+    return hosted == NULL ||
+           (hosted->consumer != NULL ? hosted->consumer->members_count == 0
+                                     : hosted->group->state == GROUP_EMPTY);
 }
 
 static void removal_step_home(struct removal_groups *removal)
@@ -93,13 +104,12 @@ static void removal_step_done(struct controller_change *change)
 static enum err removal_check_group(const struct coordinator *coordinator,
                                     struct str group_id)
 {
-    const struct hosted *hosted = map_find(&coordinator->groups, group_id);
     enum err err = coordinator_admit(coordinator, group_id);
 
     if (err != ERR_NONE) {
         return err;
     }
-    if (hosted != NULL && hosted->group->state != GROUP_EMPTY) {
+    if (!removal_is_empty(coordinator, group_id)) {
         return ERR_NON_EMPTY_GROUP;
     }
     return removal_knows(coordinator, group_id) ? ERR_NONE
@@ -158,6 +168,7 @@ void removal_groups(struct removal_groups *removal)
 struct removal_reads {
     bool all; /* a member does not tell: it may read any topic */
     struct map topics;
+    const struct consumer_group *consumer; /* NULL: the group is classic */
 };
 
 /* Any value does: the map is used as a set. */
@@ -191,7 +202,11 @@ static enum err removal_find_reads(const struct coordinator_ask *ask,
     const struct hosted *hosted =
         map_find(&ask->coordinator->groups, ask->group_id);
 
-    if (hosted == NULL || hosted->group->state == GROUP_EMPTY) {
+    if (removal_is_empty(ask->coordinator, ask->group_id)) {
+        return ERR_NONE;
+    }
+    if (hosted->consumer != NULL) {
+        reads->consumer = hosted->consumer;
         return ERR_NONE;
     }
     if (!str_eq(hosted->group->protocol_type, STR_LIT("consumer"))) {
@@ -215,7 +230,9 @@ static enum err removal_check_partition(const struct removal_reads *reads,
         partition >= topic->partitions_count) {
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    return reads->all || map_find(&reads->topics, topic->name) != NULL
+    return reads->all || map_find(&reads->topics, topic->name) != NULL ||
+                   (reads->consumer != NULL &&
+                    consumer_offsets_are_in_use(reads->consumer, topic->id))
                ? ERR_GROUP_SUBSCRIBED_TO_TOPIC
                : ERR_NONE;
 }

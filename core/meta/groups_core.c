@@ -350,6 +350,10 @@ void groups_change(struct groups *groups, const struct stored_change *change,
     struct stored_group *group =
         map_find(&groups->by_id, change->head.group_id);
 
+    /* The group was deleted while its last member's leave was on its way. */
+    if (group == NULL && !change->is_whole && change->members_count == 0) {
+        return;
+    }
     if (group == NULL || group->type != GROUP_TYPE_CONSUMER ||
         change->is_whole) {
         group = stored_group_new(&change->head);

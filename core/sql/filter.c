@@ -23,7 +23,7 @@ struct filter_answer {
     void *arg;
 };
 
-/* A copy of the row whose "assignment" lacks the hidden topics. */
+/* A copy of the row whose "assignment" and "target" lack the hidden topics. */
 static struct jsontree filter_assignment(const struct jsontree *row,
                                          const struct sql_viewer *viewer,
                                          struct arena *arena)
@@ -36,7 +36,8 @@ static struct jsontree filter_assignment(const struct jsontree *row,
 
         *member = **at;
         *at = member;
-        if (!str_eq(member->name, STR_LIT("assignment"))) {
+        if (!str_eq(member->name, STR_LIT("assignment")) &&
+            !str_eq(member->name, STR_LIT("target"))) {
             continue;
         }
         for (const struct jsontree *topic = member->first; topic != NULL;
@@ -65,7 +66,8 @@ static void filter_row(void *arg, const struct jsontree *row)
     if (!row_names_are_shown(&names, answer->viewer)) {
         return;
     }
-    if (jsontree_member(row, "assignment")->first != NULL) {
+    if (jsontree_member(row, "assignment")->first != NULL ||
+        jsontree_member(row, "target")->first != NULL) {
         shown = filter_assignment(row, answer->viewer, &arena);
     }
     answer->row(answer->arg, &shown);

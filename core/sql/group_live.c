@@ -21,9 +21,10 @@ struct group_rates {
 
 struct group_facts {
     struct str id;
-    struct str state; /* null: the group has no members */
-    struct map rates; /* "3 orders" -> struct group_rates */
-    bool has_rates;   /* later rows are ignored: a query sees one state */
+    struct str state;  /* null: the group has no members */
+    struct map rates;  /* "3 orders" -> struct group_rates */
+    struct map owners; /* "3 orders" -> struct str, a member id */
+    bool has_rates;    /* later rows are ignored: a query sees one state */
 };
 
 struct group_live {
@@ -33,6 +34,7 @@ struct group_live {
     size_t rates_asked;
     bool has_all_rates;
     bool has_states;
+    bool has_owners;
     bool lacks_controller;
 };
 
@@ -64,6 +66,18 @@ static struct str group_argument(sqlite3_value *value)
                    (size_t)sqlite3_value_bytes(value));
 }
 
+struct group_key {
+    char text[300]; /* a topic's name has at most 249 bytes */
+};
+
+static struct str group_key(struct group_key *key, struct str topic,
+                            int64_t partition)
+{
+    snprintf(key->text, sizeof(key->text), "%" PRId64 " %.*s", partition,
+             STR_ARG(topic));
+    return str_of(key->text);
+}
+
 static struct group_facts *group_find_or_add(struct group_live *live,
                                              struct str id)
 {
@@ -77,7 +91,24 @@ static struct group_facts *group_find_or_add(struct group_live *live,
     return group;
 }
 
-/* ---- states ---- */
+/* ---- states and owners ---- */
+
+static void group_take_owner(struct group_live *live, struct group_facts *group,
+                             const struct jsontree *row)
+{
+    struct str *id = ARENA_NEW(&live->arena, struct str);
+    struct group_key key = {{0}};
+
+    *id = arena_str(&live->arena, jsontree_member(row, "member_id")->text);
+    for (const struct jsontree *topic =
+             jsontree_member(row, "assignment")->first;
+         topic != NULL; topic = topic->next) {
+        for (const struct jsontree *p = topic->first; p != NULL; p = p->next) {
+            (void)map_put(&group->owners,
+                          group_key(&key, topic->name, p->whole), id);
+        }
+    }
+}
 
 /* A row of live.members */
 static void group_take_member(void *arg, const struct jsontree *row)
@@ -89,6 +120,9 @@ static void group_take_member(void *arg, const struct jsontree *row)
     if (str_is_null(group->state)) {
         group->state =
             arena_str(&live->arena, jsontree_member(row, "state")->text);
+    }
+    if (live->has_owners) {
+        group_take_owner(live, group, row);
     }
 }
 
@@ -133,6 +167,35 @@ static void group_call_state(sqlite3_context *context, int count,
                           SQLITE_UTF8);
 }
 
+/* Owners take memory, so only a query that needs them keeps them. */
+static void group_call_owner(sqlite3_context *context, int count,
+                             sqlite3_value **values)
+{
+    struct group_live *live = sqlite3_user_data(context);
+    const struct group_facts *group;
+    const struct str *owner = NULL;
+    struct group_key key = {{0}};
+
+    (void)count;
+    if (!live->has_owners) {
+        live->has_owners = true;
+        live->has_states = false;
+    }
+    if (!group_ask_states(live, context)) {
+        return;
+    }
+    group = map_find(&live->groups, group_argument(values[0]));
+    if (group != NULL) {
+        owner =
+            map_find(&group->owners, group_key(&key, group_argument(values[1]),
+                                               sqlite3_value_int64(values[2])));
+    }
+    if (owner != NULL) {
+        sqlite3_result_text64(context, owner->ptr, owner->len, SQLITE_TRANSIENT,
+                              SQLITE_UTF8);
+    }
+}
+
 static void group_call_ids(sqlite3_context *context, int count,
                            sqlite3_value **values)
 {
@@ -172,18 +235,6 @@ static void group_call_assigned(sqlite3_context *context, int count,
 }
 
 /* ---- rates ---- */
-
-struct group_key {
-    char text[300]; /* a topic's name has at most 249 bytes */
-};
-
-static struct str group_key(struct group_key *key, struct str topic,
-                            int64_t partition)
-{
-    snprintf(key->text, sizeof(key->text), "%" PRId64 " %.*s", partition,
-             STR_ARG(topic));
-    return str_of(key->text);
-}
 
 /* A row of live.rates */
 static void group_take_rates(void *arg, const struct jsontree *row)
@@ -277,6 +328,7 @@ struct group_live *group_live_open(struct sqlite3 *db,
     } functions[] = {
         {"live_group_state", 1, group_call_state},
         {"live_group_ids", 0, group_call_ids},
+        {"live_owner", 3, group_call_owner},
         {"live_produced", 3, group_call_produced},
         {"live_consumed", 3, group_call_consumed},
         {"assigned_partitions", 1, group_call_assigned},
@@ -300,6 +352,7 @@ void group_live_forget(struct group_live *live)
 
     for (size_t at = 0; map_next(&live->groups, &at, &id, &group);) {
         map_fini(&((struct group_facts *)group)->rates);
+        map_fini(&((struct group_facts *)group)->owners);
     }
     map_fini(&live->groups);
     arena_reset(&live->arena);

@@ -33,7 +33,7 @@ def test_a_group_with_its_members_and_its_lag(cli, topic, raw):
                           "client_id": "tidemark-cli", "host": "127.0.0.1"}
         assert told == {
             "group": topic, "state": "Stable", "protocol_type": "consumer",
-            "protocol": "range",
+            "protocol": "range", "type": "classic",
             "last_rebalance": "a member joined" if OURS else None,
             "partitions": [
                 {"topic": topic, "partition": 0, "committed_offset": 3,
@@ -80,9 +80,9 @@ def test_groups_are_listed(cli, topic, create, raw):
     assert calls.commit(raw, topic, topic, 1) == 0
     listed = [json.loads(line) for line in cli.lines("group", "list", "--json")]
     assert {"group": topic, "state": "Empty", "protocol_type": None,
-            "members": 0, "lag": 0} in listed
+            "members": 0, "lag": 0, "type": "classic"} in listed
     assert [g["group"] for g in listed] == sorted(g["group"] for g in listed)
-    assert [topic, "Empty", "-", "0", "0"] in [
+    assert [topic, "Empty", "-", "0", "0", "classic"] in [
         line.split() for line in cli.lines("group", "list")]
 
 

@@ -142,6 +142,8 @@ TABLE = {
         "ProtocolName": "range"},
         (GROUP, READ))],
     "DescribeGroups": [row(lambda n: {"Groups": [n.group]}, (GROUP, DESCRIBE))],
+    "ConsumerGroupDescribe": [
+        row(lambda n: {"GroupIds": [n.group]}, (GROUP, DESCRIBE))],
     "ListGroups": [row(lambda n: {})],
     "CreateTopics": [row(lambda n: {"timeoutMs": 10000, "Topics": [
         {"Name": n.topic, "NumPartitions": 1, "ReplicationFactor": 1}]},

@@ -61,15 +61,17 @@ def test_assigned_partitions_without_a_commit_have_lag(start_broker):
             ("never", "a", 1, None, 0, 0, 1, 0)]
         assert select(broker, "select count(*) from lag where lag > '30'"
                       " and partition = '0'") == [(2,)]
+        assert select(broker, "select distinct owner from lag"
+                      " where group_id = 'half'") == [(half["MemberId"],)]
         metrics = Pages(broker).metrics()
         assert [value(metrics, "group_lag_records", group=group, topic=topic)
                 for group, topic in (("half", "a"), ("half", "b"),
                                      ("never", "a"))] == [10, 200, 300]
         assert [line.split() for line in cli.lines("group", "list")] == [
-            ["GROUP", "STATE", "TYPE", "MEMBERS", "LAG"],
-            ["garbled", "Stable", "consumer", "1", "-"],
-            ["half", "Stable", "consumer", "1", "210"],
-            ["never", "Stable", "consumer", "1", "300"]]
+            ["GROUP", "STATE", "TYPE", "MEMBERS", "LAG", "PROTOCOL"],
+            ["garbled", "Stable", "consumer", "1", "-", "classic"],
+            ["half", "Stable", "consumer", "1", "210", "classic"],
+            ["never", "Stable", "consumer", "1", "300", "classic"]]
         half = json.loads(cli.run("group", "describe", "half", "--json"))
         assert [(p["committed_offset"], p["lag"])
                 for p in half["partitions"]] == [(290, 10), (None, 200)]
@@ -124,7 +126,7 @@ def test_every_listed_group_has_a_state(start_broker):
             json.loads, Cli(broker.bootstrap).lines("group", "list", "--json"))]
     assert list(rows(broker.dir(), "select * from groups")[0]) == [
         "group_id", "generation", "protocol_type", "protocol", "leader",
-        "saved_at", "state"]
+        "saved_at", "state", "type"]
 
 
 def test_one_query_tells_whether_lag_grows_and_when_it_ends(start_broker):

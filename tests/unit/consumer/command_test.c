@@ -168,13 +168,23 @@ static void offsets_stay_when_the_type_changes(void **state)
         state_find_offset(&s->state, STR_LIT("g"), STR_LIT("t"), 0)->offset, 5);
 }
 
+static void a_late_leave_does_not_bring_a_deleted_group_back(void **state)
+{
+    struct store *s = *state;
+
+    store_say(s, "delta g 3 1 whole m");
+    store_say(s, "ungroup g 3");
+    store_say(s, "delta g 3 2 -m");
+    assert_int_equal(groups_count(&s->state.groups), 0);
+}
+
 static void each_group_is_refused_alone(void **state)
 {
     struct store *s = *state;
     struct command_change_groups_member bad = {STR_LIT("\0\0x")};
     struct command_change_groups_group groups[] = {
         {.group_id = STR_LIT("fenced"), .coordinator_epoch = 2},
-        {.group_id = STR_LIT("g"), .coordinator_epoch = 3},
+        {.group_id = STR_LIT("g"), .coordinator_epoch = 3, .is_whole = true},
         {STR_LIT("bad"), 3, .members = &bad, .members_count = 1}};
 
     store_groups(s, groups, 3);
@@ -206,6 +216,7 @@ int main(void)
         STORE_TEST(every_field_of_a_member_comes_back),
         STORE_TEST(a_step_of_a_large_group_writes_few_rows),
         STORE_TEST(offsets_stay_when_the_type_changes),
+        STORE_TEST(a_late_leave_does_not_bring_a_deleted_group_back),
         STORE_TEST(each_group_is_refused_alone),
         STORE_TEST(an_instance_id_is_loaded_once),
     };
