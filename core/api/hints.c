@@ -15,7 +15,7 @@ static const struct topic_partition *
 hints_find(struct directory *directory, struct api_request *r,
            const struct lookup_topic *named, int32_t partition)
 {
-    const struct topic *topic = lookup_topic(r, named);
+    const struct topic *topic = lookup_resolve(r, lookup_topic(r, named));
     const struct topic_partition *found;
     struct directory_broker *leader;
 

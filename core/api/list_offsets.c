@@ -133,7 +133,7 @@ list_offsets_look_at(struct list_offsets *list, struct str topic,
                      const struct list_offsets_request_partition *in,
                      struct list_offsets_item *item)
 {
-    struct lookup_topic named = {.name = topic};
+    struct lookup_topic named = {.name = topic, .takes_views = true};
     struct lookup_partition found;
     enum err err =
         lookup_partition(list->r, &named, in->partition_index, &found);

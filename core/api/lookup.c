@@ -13,6 +13,15 @@ const struct topic *lookup_topic(const struct api_request *r,
                         : image_find_topic(image, named->name);
 }
 
+const struct topic *lookup_resolve(const struct api_request *r,
+                                   const struct topic *topic)
+{
+    const struct topic *source =
+        image_resolve(controller_image(r->api->options.controller), topic);
+
+    return source != NULL ? source : topic;
+}
+
 enum err lookup_unknown(const struct lookup_topic *named)
 {
     return named->by_id ? ERR_UNKNOWN_TOPIC_ID : ERR_UNKNOWN_TOPIC_OR_PARTITION;
@@ -33,9 +42,17 @@ enum err lookup_replica(const struct api_request *r,
                         const struct lookup_topic *named, int32_t index,
                         struct lookup_partition *out)
 {
+    out->view = NULL;
     out->topic = lookup_topic(r, named);
     if (out->topic == NULL) {
         return lookup_unknown(named);
+    }
+    if (topic_is_view(out->topic)) {
+        if (!named->takes_views) {
+            return ERR_POLICY_VIOLATION;
+        }
+        out->view = out->topic;
+        out->topic = lookup_resolve(r, out->view);
     }
     if (index < 0 || index >= out->topic->partitions_count) {
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;

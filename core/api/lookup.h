@@ -12,18 +12,25 @@ struct lookup_topic {
     struct str name;
     struct uuid id;
     bool by_id;
+    bool
+        takes_views; /* the partitions of a view count as those of its source */
 };
 
-/* NULL: there is none; lookup_unknown() says which error that is. */
+/* A topic or a view. NULL: there is none; lookup_unknown() gives the error. */
 const struct topic *lookup_topic(const struct api_request *r,
                                  const struct lookup_topic *named);
+/* The topic with the partitions and configs; see topics_resolve(). If another
+ * loop has just deleted a view and its source, it gives the view. */
+const struct topic *lookup_resolve(const struct api_request *r,
+                                   const struct topic *topic);
 enum err lookup_unknown(const struct lookup_topic *named);
 
 /* Topic and partition as one run of bytes, for a map. */
 struct str lookup_key(struct arena *arena, struct str topic, int32_t partition);
 
 struct lookup_partition {
-    const struct topic *topic;
+    const struct topic *view;  /* that the request named; NULL: a topic */
+    const struct topic *topic; /* never a view */
     const struct topic_partition *partition;
     struct replica *replica;
 };
@@ -35,7 +42,8 @@ MUST_USE enum err lookup_replica(const struct api_request *r,
                                  int32_t index, struct lookup_partition *out);
 /* A partition that this node leads.
  * Errors: ERR_UNKNOWN_TOPIC_OR_PARTITION, ERR_UNKNOWN_TOPIC_ID,
- *         ERR_NOT_LEADER_OR_FOLLOWER. */
+ *         ERR_NOT_LEADER_OR_FOLLOWER, ERR_POLICY_VIOLATION (a view, unless
+ *         named->takes_views). */
 MUST_USE enum err lookup_partition(const struct api_request *r,
                                    const struct lookup_topic *named,
                                    int32_t index, struct lookup_partition *out);

@@ -317,14 +317,16 @@ static void metadata_answer_topic(const struct metadata *m,
                                   const struct topic *topic,
                                   struct metadata_response_topic *out)
 {
+    const struct topic *source = lookup_resolve(m->r, topic);
+
     metadata_response_topic_init(out);
     out->name = topic->name;
     out->topic_id = topic->id;
-    out->partitions_count = topic->partitions_count;
-    out->partitions = arena_array(m->r->arena, (size_t)topic->partitions_count,
+    out->partitions_count = source->partitions_count;
+    out->partitions = arena_array(m->r->arena, (size_t)source->partitions_count,
                                   sizeof(*out->partitions));
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
-        metadata_answer_partition(&m->directory, &topic->partitions[i], i,
+    for (int32_t i = 0; i < source->partitions_count; i++) {
+        metadata_answer_partition(&m->directory, &source->partitions[i], i,
                                   &out->partitions[i]);
     }
     if (m->body.include_topic_authorized_operations) {

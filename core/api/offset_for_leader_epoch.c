@@ -14,7 +14,7 @@ static void offset_for_leader_epoch_answer(
     const struct offset_for_leader_epoch_request_partition *in,
     struct offset_for_leader_epoch_response_partition *out)
 {
-    struct lookup_topic named = {.name = topic};
+    struct lookup_topic named = {.name = topic, .takes_views = true};
     struct lookup_partition found;
     enum err err = denied != ERR_NONE
                        ? denied

@@ -38,8 +38,13 @@ static struct str plugin_attach_name(const struct plugin_attach *attach)
 static bool plugin_attach_keeps(const struct plugin_attach *attach,
                                 const struct state *state)
 {
-    return attach->keeps_lineup &&
-           topics_find_lineup(&state->topics, attach->lineup->topic) != NULL;
+    if (!attach->keeps_lineup) {
+        return false;
+    }
+    return attach->lineup->view != NULL
+               ? topics_find(&state->topics, attach->lineup->topic) != NULL
+               : topics_find_lineup(&state->topics, attach->lineup->topic) !=
+                     NULL;
 }
 
 /* Moves over a dot to the name behind it. False: no dot follows. */
@@ -122,6 +127,9 @@ static enum err plugin_attach_check(const struct plugin_attach *attach,
     enum err err = ERR_NONE;
 
     if (spec == NULL) {
+        if (attach->lineup->view != NULL) {
+            err = view_set_check(state, name, attach->lineup->view, why);
+        }
         for (int32_t i = 0; i < attach->lineup->count && err == ERR_NONE; i++) {
             err = plugin_attach_allows_item(
                 name, attach->lineup->items[i].flags, why);
@@ -131,6 +139,9 @@ static enum err plugin_attach_check(const struct plugin_attach *attach,
     if (topic == NULL) {
         return why_set(why, ERR_UNKNOWN_TOPIC_OR_PARTITION,
                        "there is no topic \"%.*s\"", STR_ARG(name));
+    }
+    if (topic_is_view(topic)) {
+        return topic_check_writable(topic, why);
     }
     return str_is_null(spec->plugin)
                ? ERR_NONE
@@ -235,7 +246,7 @@ static enum err plugin_attach_internal_topics(struct plugin_attach *attach,
     const struct plugin_attach_lineup *lineup = attach->lineup;
     struct internal_topics wanted;
 
-    if (topic == NULL) {
+    if (topic == NULL || topic_is_view(topic)) {
         return plugin_attach_skip(&attach->change);
     }
     wanted = internal_topics_of(topic);
@@ -334,11 +345,33 @@ static enum err plugin_attach_items(struct plugin_attach *attach,
     return err;
 }
 
+static enum err plugin_attach_view(struct plugin_attach *attach,
+                                   const struct state *state, struct why *why)
+{
+    struct controller_change *change = &attach->change;
+    const struct view_wanted *wanted = attach->lineup->view;
+    const struct topic *now =
+        topics_find(&state->topics, attach->lineup->topic);
+    enum err err = plugin_attach_items(attach, state, why);
+
+    if (!plugin_attach_keeps(attach, state) &&
+        (now == NULL || !str_eq(now->view_definition, wanted->definition))) {
+        change->check_only = false;
+    }
+    return err != ERR_NONE ? err
+                           : view_set_wrap(state, wanted, attach->topic_id,
+                                           &change->arena, &change->command);
+}
+
 static enum err plugin_attach_attach(struct plugin_attach *attach,
                                      const struct state *state, struct why *why)
 {
-    return attach->spec != NULL ? plugin_attach_partitioner(attach, state, why)
-                                : plugin_attach_items(attach, state, why);
+    if (attach->spec != NULL) {
+        return plugin_attach_partitioner(attach, state, why);
+    }
+    return attach->lineup->view != NULL
+               ? plugin_attach_view(attach, state, why)
+               : plugin_attach_items(attach, state, why);
 }
 
 static enum err (*const plugin_attach_steps[])(struct plugin_attach *attach,
@@ -380,8 +413,9 @@ static void plugin_attach_stepped(struct controller_change *change)
 {
     struct plugin_attach *attach = plugin_attach_of(change);
     enum err err = change->err;
-    bool was_overtaken = err == ERR_EXISTS || err == ERR_TOPIC_ALREADY_EXISTS ||
-                         err == ERR_INVALID_PARTITIONS;
+    bool is_view = attach->lineup != NULL && attach->lineup->view != NULL;
+    bool was_overtaken = err == ERR_EXISTS || err == ERR_INVALID_PARTITIONS ||
+                         (err == ERR_TOPIC_ALREADY_EXISTS && !is_view);
 
     controller_change_end(change);
     if (err == ERR_NONE

@@ -3,7 +3,8 @@
  * Changes the metadata in this order, each only where it is needed:
  *   1. each plugin's source, unless some generation of it has the same text;
  *   2. the lanes and the dead letters of the topic (internal_topics.h);
- *   3. the partitioner or the lineup, unless it is the same already.
+ *   3. the partitioner or the lineup, unless it is the same already. A view is
+ *      created or changed together with its lineup.
  * A crash between them leaves nothing that works differently, and the next call
  * goes on from there. So a call that changes nothing writes nothing. */
 #ifndef ATTACH_PLUGIN_ATTACH_H
@@ -11,6 +12,7 @@
 
 #include "cluster/controller.h"
 #include "cluster/plugin_attach_core.h"
+#include "cluster/view_set_core.h"
 #include "meta/attachment_spec_core.h"
 
 /* The wanted partitioner of a topic, or its shadow. */
@@ -27,6 +29,8 @@ struct plugin_attach_lineup {
     bool has_dead_letters;
     int64_t dead_letter_retention_ms;
     struct author by;
+    /* Not NULL: `topic` names a view, which gets this definition. */
+    const struct view_wanted *view;
 };
 
 /* Caller's memory, in use until done, like all that it points to. */
@@ -35,7 +39,7 @@ struct plugin_attach {
     const struct plugin_attach_spec *spec; /* a partitioner, or NULL and ... */
     const struct plugin_attach_lineup *lineup;
     /* A lineup that was ever set stays as it is, and only gets its internal
-     * topics.
+     * topics. A view that exists stays as it is.
      */
     bool keeps_lineup;
     /* As in struct controller_change, before each of the changes. */
@@ -53,14 +57,14 @@ struct plugin_attach {
     int tries;
     int32_t item; /* whose source is stored next */
     struct env *env;
-    struct uuid topic_id; /* for a companion */
+    struct uuid topic_id; /* for a companion, or a new view */
 };
 
 /* Any loop. env: of that loop.
  * Errors (in attach->err): ERR_UNKNOWN_TOPIC_OR_PARTITION; ERR_INVALID_CONFIG
  *     (this topic cannot have this plugin; why says what to do instead);
  *     ERR_POLICY_VIOLATION (its lanes are more partitions than limits allow);
- *     those of expect() and of controller_change(). */
+ *     those of view_set_check(), of expect() and of controller_change(). */
 void plugin_attach_start(struct plugin_attach *attach, struct env *env);
 
 #endif

@@ -265,6 +265,11 @@ static void manager_look(struct plugin_manager *manager)
             manager_look_at(manager, topic, topic->serializers);
         }
     }
+    for (at = 0; topics_next_view(&state->topics, &at, &topic);) {
+        if (topic_has_plugins(topic)) {
+            manager_look_at(manager, topic, topic->serializers);
+        }
+    }
     if (state_assignors(state) != NULL) {
         manager_look_at(manager, NULL, state_assignors(state));
     }

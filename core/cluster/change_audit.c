@@ -99,6 +99,16 @@ static void change_note_topic(struct change_note *note, const struct command *c,
         change_note(note, ACL_CREATE, ACL_TOPIC, topic,
                     STR_LIT("create the topic"));
         break;
+    case COMMAND_SET_VIEW:
+        AUTHOR_COPY(&note->by, &c->set_view.by);
+        if (note->result->topic_before == NULL) {
+            change_note(note, ACL_CREATE, ACL_TOPIC, topic,
+                        STR_LIT("create the view"));
+        } else {
+            change_note(note, ACL_ALTER, ACL_TOPIC, topic,
+                        STR_LIT("change the view"));
+        }
+        break;
     case COMMAND_DELETE_TOPIC:
         AUTHOR_COPY(&note->by, &c->delete_topic.by);
         change_note(note, ACL_DELETE, ACL_TOPIC, topic,

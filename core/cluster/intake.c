@@ -60,6 +60,10 @@ static struct intake_subject intake_subject(const struct command *command)
         return (struct intake_subject){
             intake_name_id(command->set_lineup.topic), command->type};
     }
+    if (command->type == COMMAND_SET_VIEW) { /* it sets a lineup too */
+        return (struct intake_subject){intake_name_id(command->set_view.name),
+                                       COMMAND_SET_LINEUP};
+    }
     return (struct intake_subject){0};
 }
 

@@ -270,6 +270,9 @@ static enum err topic_alter_prepare(struct controller_change *change,
         return why_set(why, ERR_UNKNOWN_TOPIC_OR_PARTITION,
                        "there is no topic \"%.*s\"", STR_ARG(spec->topic));
     }
+    if (topic_is_view(topic)) {
+        return topic_check_writable(topic, why);
+    }
     change->command.type = COMMAND_ALTER_TOPIC;
     err =
         topic_alter_configs(alter, state, topic, command, &change->arena, why);

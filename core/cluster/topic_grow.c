@@ -104,6 +104,9 @@ static enum err topic_grow_prepare(struct controller_change *change,
         return why_set(why, ERR_UNKNOWN_TOPIC_OR_PARTITION,
                        "there is no topic \"%.*s\"", STR_ARG(spec->topic));
     }
+    if (topic_is_view(topic)) {
+        return topic_check_writable(topic, why);
+    }
     err = topic_grow_check(grow, topic, why);
     if (err != ERR_NONE) {
         return err;

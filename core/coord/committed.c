@@ -459,7 +459,10 @@ static enum err committed_check_partition(
         return named->by_id ? ERR_UNKNOWN_TOPIC_ID
                             : ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    if (partition->index < 0 || partition->index >= topic->partitions_count) {
+    if (partition->index < 0 ||
+        partition->index >=
+            topics_resolve(&committed_state(coordinator)->topics, topic)
+                ->partitions_count) {
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
     return partition->metadata.len > coordinator->options.offset_metadata_bytes

@@ -96,13 +96,14 @@ static void lag_add_assigned_topic(
     struct lag_walk *walk,
     const struct consumer_protocol_assignment_topic_partition *assigned)
 {
-    const struct topic *topic =
-        topics_find(&lag_state(walk)->topics, assigned->topic);
+    const struct topics *topics = &lag_state(walk)->topics;
+    const struct topic *topic = topics_find(topics, assigned->topic);
 
     for (int32_t i = 0; topic != NULL && i < assigned->partitions_count; i++) {
         int32_t index = assigned->partitions[i];
 
-        if (index >= 0 && index < topic->partitions_count) {
+        if (index >= 0 &&
+            index < topics_resolve(topics, topic)->partitions_count) {
             lag_add_place(walk, (struct lag_place){topic->id, index, true});
         }
     }
@@ -200,10 +201,13 @@ static struct lag_partition lag_take_place(struct lag_walk *walk,
     struct lag_partition p = {
         .topic = topics_find_id(&state->topics, place->topic_id),
         .offset = offsets_find(&state->offsets, walk->group_ids[walk->at - 1],
-                               place->topic_id, place->partition),
-        .replica =
-            replicas_find(walk->replicas, place->topic_id, place->partition)};
+                               place->topic_id, place->partition)};
 
+    if (p.topic != NULL) {
+        p.replica = replicas_find(walk->replicas,
+                                  topics_resolve(&state->topics, p.topic)->id,
+                                  place->partition);
+    }
     if (p.offset != NULL && offset_is_expired(p.offset, wall_ms)) {
         p.offset = NULL;
     }

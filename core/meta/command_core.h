@@ -47,6 +47,7 @@
     COMMAND(27, CHANGE_SECURITY, change_security, 8, 0, true)                  \
     COMMAND(28, CREATE_SEAL_KEY, create_seal_key, 8, 0, false)                 \
     COMMAND(29, CHANGE_TRANSACTIONS, change_transactions, 8, 0, false)         \
+    COMMAND(30, SET_VIEW, set_view, 8, 0, false)                               \
     COMMAND(31, CHANGE_GROUPS, change_groups, 8, 0, true)
 
 enum command_type {

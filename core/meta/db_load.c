@@ -354,6 +354,10 @@ static enum err db_load_topic(struct db_loader *loader, sqlite3_stmt *row)
     };
     enum err err;
 
+    if (loader->state->schema_version >= STATE_SCHEMA_OF_FEATURES &&
+        !str_is_null(db_text(row, 11))) {
+        return ERR_NONE; /* views are loaded after their sources */
+    }
     if (parts.partitions_count <= 0 || parts.partitions_count > 1000000 ||
         !uuid_parse(db_text(row, 1), &parts.id)) {
         return db_damaged(loader, "topics", parts.name);
@@ -379,6 +383,26 @@ static enum err db_load_topic(struct db_loader *loader, sqlite3_stmt *row)
     }
     arena_reset(&loader->arena);
     return err;
+}
+
+static enum err db_load_view(struct db_loader *loader, sqlite3_stmt *row)
+{
+    struct topics *topics = &loader->state->topics;
+    struct topic_parts parts = {.name = db_text(row, 0),
+                                .created_at_ms = sqlite3_column_int64(row, 2),
+                                .source = db_text(row, 3),
+                                .view_of = db_text(row, 4),
+                                .view_definition = db_text(row, 5),
+                                .defaults = &topics->defaults};
+
+    if (!uuid_parse(db_text(row, 1), &parts.id) ||
+        parts.view_definition.len == 0 ||
+        topics_check_view(topics, parts.name, parts.view_of, NULL) !=
+            ERR_NONE ||
+        topics_load(topics, topic_new(&parts)) != ERR_NONE) {
+        return db_damaged(loader, "topics", parts.name);
+    }
+    return ERR_NONE;
 }
 
 static enum err db_load_producer_ids(struct db_loader *loader,
@@ -644,6 +668,15 @@ static const struct db_table db_tables[] = {
      .children = "select * from partitions where topic = ? order by partition",
      .more_children = "select name, value from topic_configs where topic = ?",
      .each = db_load_topic},
+
+    /* the views among the topics */
+    {.writes = {{"update topics set view_of = ?, view_definition = ? "
+                 "where name = ?",
+                 ROW_TOPIC_VIEW}},
+     .read = "select name, topic_id, created_at, source, view_of, "
+             "view_definition from topics where view_of is not null",
+     .each = db_load_view,
+     .since = STATE_SCHEMA_OF_FEATURES},
 
     /* partitions */
     {.writes = {{"insert or replace into partitions (topic, partition, "

@@ -62,6 +62,14 @@ const struct topic *image_find_topic_id(const struct image *image,
                            image_id_matches, &id);
 }
 
+const struct topic *image_resolve(const struct image *image,
+                                  const struct topic *topic)
+{
+    return topic != NULL && topic_is_view(topic)
+               ? image_find_topic(image, topic->view_of)
+               : topic;
+}
+
 void image_each_topic(const struct image *image,
                       void (*each)(struct topic *topic, void *arg), void *arg)
 {
@@ -111,7 +119,8 @@ static void image_take_facts(struct image *image, const struct state *state)
     image->plugins =
         state->plugins == NULL ? NULL : plugin_sources_ref(state->plugins);
     image->auth = auth_ref(state->auth);
-    image->topics_count = (int64_t)topics_count(&state->topics);
+    image->topics_count = (int64_t)(topics_count(&state->topics) +
+                                    topics_views_count(&state->topics));
     image->partitions_count = topics_partitions_count(&state->topics);
 }
 
@@ -167,6 +176,9 @@ static struct image *image_of(const struct state *state, int32_t controller_id)
     image->controller_id = controller_id;
     image_take_facts(image, state);
     while (topics_next(&state->topics, &at, &topic)) {
+        image_put(image, topic);
+    }
+    for (at = 0; topics_next_view(&state->topics, &at, &topic);) {
         image_put(image, topic);
     }
     return image;

@@ -21,7 +21,7 @@ struct image {
     int32_t controller_id; /* the broker that leads the quorum; -1: unknown */
     int32_t feature_level; /* the state's schema version; it never falls */
     const struct brokers *brokers; /* NULL: none yet */
-    int64_t topics_count;          /* with those of lanes, ... */
+    int64_t topics_count;          /* with views, and with lanes, ... */
     int64_t partitions_count;      /* ... which no function below finds */
     struct state_coordinator coordinators[COORDINATOR_SLOTS];
     const struct plugin_sources *plugins; /* NULL: none yet */
@@ -39,7 +39,10 @@ const struct topic *image_find_topic(const struct image *image,
                                      struct str name);
 const struct topic *image_find_topic_id(const struct image *image,
                                         struct uuid id);
-/* In no order that means anything. */
+/* As topics_resolve(). */
+const struct topic *image_resolve(const struct image *image,
+                                  const struct topic *topic);
+/* Topics and views, in no order that means anything. */
 void image_each_topic(const struct image *image,
                       void (*each)(struct topic *topic, void *arg), void *arg);
 /* The source of a plugin; generation 0 is the newest. Borrowed as long as the

@@ -23,6 +23,7 @@
     KIND(TOPIC_PUT, "topics put", 5)                                           \
     KIND(TOPIC_DELETE, "topics delete", 1)                                     \
     KIND(TOPIC_GROW, "topics grow", 2)                                         \
+    KIND(TOPIC_VIEW, "topics view", 3)                                         \
     KIND(CONFIG_PUT, "topic_configs put", 3)                                   \
     KIND(CONFIG_DELETE, "topic_configs delete", 2)                             \
     KIND(PARTITION_PUT, "partitions put", 7)                                   \

@@ -207,8 +207,11 @@ static enum err state_create_topic(struct state_step *step,
                         step->rows, &topic, &step->result->why);
 
     if (err == ERR_NONE) {
+        struct author by;
+
+        AUTHOR_COPY(&by, &c->by);
         step->result->topic_after = topic_ref(topic);
-        state_note_created(step, topic, c);
+        state_note_created(step, topic, &by);
         state_settle_topic(step, c->replication_factor);
     }
     return err;
@@ -248,6 +251,7 @@ static enum err state_add_partitions(struct state_step *step,
         }
         result->lanes_before = growth.lanes_before;
         state_settle_topic(step, growth.after->replication_factor);
+        state_grow_views(step, result->topic_after);
     }
     return err;
 }
@@ -265,6 +269,9 @@ static enum err state_delete_topic(struct state_step *step,
         return why_set(&step->result->why, ERR_UNKNOWN_TOPIC_ID,
                        "no topic has this id");
     }
+    if (topics_check_deletion(topics, topic, &step->result->why) != ERR_NONE) {
+        return ERR_POLICY_VIOLATION;
+    }
     if (!has_columns) {
         own.by = (struct command_delete_topic_author){0};
     }
@@ -280,6 +287,10 @@ static enum err state_delete_topic(struct state_step *step,
                          step->rows);
     if (has_columns) {
         state_note_deleted(step, topic, c);
+    }
+    if (topic_is_view(topic)) {
+        state_detach_view(step, topic, c);
+    } else if (has_columns) {
         state_detach_deleted(step, topic);
         state_forget_codecs(step, topic, c->at_ms);
     }

@@ -59,7 +59,9 @@ correct_check_topic(const struct state_step *step, struct str group_id,
         int64_t now = state_committed(step->state, &place);
         char texts[2][32];
 
-        if (p->index < 0 || p->index >= topic->partitions_count ||
+        if (p->index < 0 ||
+            p->index >=
+                topics_resolve(&step->state->topics, topic)->partitions_count ||
             (i > 0 && p->index <= p[-1].index)) {
             return why_set(why, ERR_INVALID_REQUEST,
                            "partition %d of topic \"%.*s\" does not exist, or "

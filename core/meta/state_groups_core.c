@@ -94,15 +94,16 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
 static void state_commit_topic(struct state_commit *commit,
                                const struct command_commit_offsets_topic *from)
 {
-    const struct topic *topic =
-        topics_find_id(&commit->step->state->topics, from->topic_id);
+    const struct topics *topics = &commit->step->state->topics;
+    const struct topic *topic = topics_find_id(topics, from->topic_id);
+    const struct topic *source = topics_resolve(topics, topic);
 
     for (int32_t i = 0; i < from->partitions_count; i++, commit->entry++) {
         const struct command_commit_offsets_partition *p = &from->partitions[i];
         enum err err = commit->refused;
 
         if (err == ERR_NONE && (topic == NULL || p->index < 0 ||
-                                p->index >= topic->partitions_count)) {
+                                p->index >= source->partitions_count)) {
             err = ERR_UNKNOWN_TOPIC_OR_PARTITION;
         }
         if (err == ERR_NONE) {

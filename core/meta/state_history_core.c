@@ -20,22 +20,20 @@ static void history_topic_cells(const struct state_step *step,
     rows_i64(step->rows, (int64_t)step->result->index);
     rows_text(step->rows, topic->name);
     rows_uuid(step->rows, topic->id);
-    rows_i64(step->rows, topic->partitions_count);
+    rows_i64(step->rows,
+             topics_resolve(&step->state->topics, topic)->partitions_count);
     rows_i64(step->rows, at_ms);
     author_cells(by, step->rows);
 }
 
 void state_note_created(struct state_step *step, const struct topic *topic,
-                        const struct command_create_topic *c)
+                        const struct author *by)
 {
-    struct author by;
-
     if (!history_is_complete(step) || topic->is_lanes) {
         return;
     }
-    AUTHOR_COPY(&by, &c->by);
     rows_add(step->rows, ROW_CREATED_TOPIC_PUT);
-    history_topic_cells(step, topic, c->at_ms, &by);
+    history_topic_cells(step, topic, topic->created_at_ms, by);
     rows_text(step->rows, topic->source);
     rows_add(step->rows, ROW_CREATED_TOPICS_TRIM);
     rows_i64(step->rows, CONFIG_HISTORY_ROWS_MAX);

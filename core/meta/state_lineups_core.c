@@ -169,12 +169,14 @@ static void state_add_codec(struct state_step *step, const struct topic *topic,
     }
 }
 
-/* Puts next into the state, and drops the sources that nothing needs now. */
+/* Puts next into the state, and drops the sources that nothing needs now. An
+ * empty lineup stays only if its topic exists, or its view is being created. */
 static void state_store_lineup(struct state_step *step,
                                const struct lineup *next)
 {
     struct topics *topics = &step->state->topics;
     bool is_void = next->count == 0 && next->topic.len > 0 &&
+                   step->result->type != COMMAND_SET_VIEW &&
                    topics_find(topics, next->topic) == NULL;
     struct lineup *before = topics_put_lineup(
         topics, next->topic, is_void ? NULL : lineup_new(next));
@@ -233,8 +235,20 @@ static void state_replace_lineup(struct state_step *step,
     }
 }
 
-enum err state_set_lineup(struct state_step *step,
-                          const struct command_set_lineup *c)
+static bool state_lineup_is_same(const struct lineup *before,
+                                 const struct lineup *next)
+{
+    bool is_same = lineup_count(before) == next->count;
+
+    for (int32_t i = 0; is_same && i < next->count; i++) {
+        is_same = attachment_is_same(&before->items[i], &next->items[i]);
+    }
+    return is_same;
+}
+
+static enum err state_put_lineup(struct state_step *step,
+                                 const struct command_set_lineup *c,
+                                 bool is_of_view)
 {
     const struct lineup *before =
         topics_find_lineup(&step->state->topics, c->topic);
@@ -252,12 +266,19 @@ enum err state_set_lineup(struct state_step *step,
     if (err != ERR_NONE) {
         return err;
     }
-    if (topic_name_is_lanes(c->topic) ||
-        c->topic.len > TOPIC_LANES_OF_BYTES_MAX) {
+    codec = state_codec_of(&next);
+    if (is_of_view && (c->has_dead_letters || !str_is_null(codec.plugin))) {
+        return why_set(&step->result->why, ERR_INVALID_CONFIG,
+                       "view \"%.*s\" stores nothing, so it cannot have dead "
+                       "letters or a plugin with encode(): attach these to its "
+                       "source",
+                       STR_ARG(c->topic));
+    }
+    if (!is_of_view && (topic_name_is_lanes(c->topic) ||
+                        c->topic.len > TOPIC_LANES_OF_BYTES_MAX)) {
         return why_set(&step->result->why, ERR_INVALID_REQUEST,
                        "a topic with this name cannot have serializers");
     }
-    codec = state_codec_of(&next);
     if (next.codecs_count >= LINEUP_CODECS_MAX && !str_is_null(codec.plugin) &&
         !attachment_is_same(&old, &codec)) {
         return why_set(&step->result->why, ERR_INVALID_CONFIG,
@@ -265,9 +286,35 @@ enum err state_set_lineup(struct state_step *step,
                        "keep it, detach it, or use a new topic",
                        LINEUP_CODECS_MAX);
     }
-    state_audit_lineup(step, before, &next, c);
+    if (!is_of_view || !state_lineup_is_same(before, &next)) {
+        state_audit_lineup(step, before, &next, c);
+    }
     state_replace_lineup(step, c, &next, !attachment_is_same(&old, &codec));
     return ERR_NONE;
+}
+
+enum err state_set_lineup(struct state_step *step,
+                          const struct command_set_lineup *c)
+{
+    const struct topic *topic = topics_find(&step->state->topics, c->topic);
+
+    return state_put_lineup(step, c, topic != NULL && topic_is_view(topic));
+}
+
+enum err state_set_view_lineup(struct state_step *step,
+                               const struct command_set_lineup *c)
+{
+    return state_put_lineup(step, c, true);
+}
+
+void state_detach_view(struct state_step *step, const struct topic *view,
+                       const struct command_delete_topic *c)
+{
+    struct command_set_lineup none = {.topic = view->name, .at_ms = c->at_ms};
+
+    AUTHOR_COPY(&none.by, &c->by);
+    state_replace_lineup(step, &none, &(struct lineup){.topic = view->name},
+                         false);
 }
 
 void state_forget_codecs(struct state_step *step, const struct topic *topic,

@@ -133,6 +133,12 @@ enum err state_check_source(struct state_step *step,
 void state_attachment_cells(struct str topic, const struct attachment *a,
                             const struct author *by, struct rows *rows);
 
+/* state_views_core.c */
+enum err state_set_view(struct state_step *step,
+                        const struct command_set_view *c);
+/* The topic has grown: notes its views as changed, and updates their rows. */
+void state_grow_views(struct state_step *step, const struct topic *source);
+
 /* state_security_core.c */
 enum err state_change_security(struct state_step *step,
                                const struct command_change_security *c);
@@ -142,7 +148,7 @@ enum err state_create_seal_key(struct state_step *step,
 /* state_history_core.c */
 /* Add a row to created_topics, or to deleted_topics. */
 void state_note_created(struct state_step *step, const struct topic *topic,
-                        const struct command_create_topic *c);
+                        const struct author *by);
 void state_note_deleted(struct state_step *step, const struct topic *topic,
                         const struct command_delete_topic *c);
 /* Add rows to config_history, from feature level 8 on. before: may be NULL. */
@@ -160,6 +166,13 @@ void state_audit_lineup(struct state_step *step, const struct lineup *before,
 /* state_lineups_core.c */
 enum err state_set_lineup(struct state_step *step,
                           const struct command_set_lineup *c);
+/* The same for a view, which need not exist yet. It always has a lineup, whose
+ * index is that of the view's last change. */
+enum err state_set_view_lineup(struct state_step *step,
+                               const struct command_set_lineup *c);
+/* The view is deleted. Unlike a topic, it leaves no serializers to its name. */
+void state_detach_view(struct state_step *step, const struct topic *view,
+                       const struct command_delete_topic *c);
 /* The topic is deleted: its name keeps the serializers, without their past. */
 void state_forget_codecs(struct state_step *step, const struct topic *topic,
                          int64_t at_ms);

@@ -93,7 +93,8 @@ static const struct topic *state_txn_topic(const struct state *state,
         topics_find_id(&state->topics, partition.topic_id);
 
     return topic != NULL && partition.index >= 0 &&
-                   partition.index < topic->partitions_count
+                   partition.index <
+                       topics_resolve(&state->topics, topic)->partitions_count
                ? topic
                : NULL;
 }
@@ -113,7 +114,7 @@ static void state_txn_join(struct state_step *step,
                                           c->partitions[i].index};
         const struct topic *topic = state_txn_topic(step->state, partition);
 
-        if (topic != NULL &&
+        if (topic != NULL && !topic_is_view(topic) &&
             transactions_add_partition(&step->state->transactions, transaction,
                                        partition)) {
             added[change->partitions_count++] = partition;

@@ -40,7 +40,8 @@ static size_t topic_attachment_texts_bytes(const struct attachment *a)
 
 static size_t topic_texts_bytes(const struct topic_parts *parts)
 {
-    size_t bytes = parts->name.len + 1 + parts->source.len + 1;
+    size_t bytes = parts->name.len + 1 + parts->source.len + 1 +
+                   parts->view_of.len + 1 + parts->view_definition.len + 1;
 
     for (int32_t i = 0; i < parts->overrides_count; i++) {
         bytes += parts->overrides[i].name.len + 1;
@@ -150,6 +151,9 @@ struct topic *topic_new(const struct topic_parts *parts)
     topic->created_at_ms = parts->created_at_ms;
     topic->name = topic_keep_text(&room, parts->name);
     topic->source = topic_keep_text(&room, parts->source);
+    topic->view_of = topic_keep_text(&room, parts->view_of);
+    topic->view_definition = topic_keep_text(&room, parts->view_definition);
+    atomic_init(&topic->parsed, NULL);
     topic->partitions = room.partitions;
     topic->partitions_count = parts->partitions_count;
     for (int32_t i = 0; i < parts->partitions_count; i++) {
@@ -200,6 +204,8 @@ struct topic_parts topic_parts_of(const struct topic *topic,
                                 .serializers = topic->serializers,
                                 .lanes_id = topic->lanes_id,
                                 .defaults = defaults,
+                                .view_of = topic->view_of,
+                                .view_definition = topic->view_definition,
                                 .replication_factor =
                                     topic->replication_factor};
 }
@@ -217,9 +223,25 @@ void topic_unref(struct topic *topic)
 {
     if (topic != NULL &&
         atomic_fetch_sub_explicit(&topic->refs, 1, memory_order_acq_rel) == 1) {
+        struct topic_parsed *parsed = atomic_load(&topic->parsed);
+
+        if (parsed != NULL) {
+            arena_reset(&parsed->arena);
+            mem_free(parsed);
+        }
         lineup_unref(topic->serializers);
         mem_free(topic);
     }
+}
+
+enum err topic_check_writable(const struct topic *topic, struct why *why)
+{
+    return topic_is_view(topic)
+               ? why_set(why, ERR_POLICY_VIOLATION,
+                         "\"%s\" is a view, which is read-only: use its source "
+                         "topic instead",
+                         topic->name.ptr)
+               : ERR_NONE;
 }
 
 struct str topic_find_override(const struct topic *topic, struct str name)
@@ -314,6 +336,10 @@ uint64_t topic_fingerprint(const struct topic *topic)
     for (int32_t i = 0; i < topic->overrides_count; i++) {
         fingerprint_text(&h, topic->overrides[i].name);
         fingerprint_text(&h, topic->overrides[i].value);
+    }
+    if (topic_is_view(topic)) {
+        fingerprint_text(&h, topic->view_of);
+        fingerprint_text(&h, topic->view_definition);
     }
     if (topic->shadow != NULL) {
         h = attachment_fingerprint(h, topic->shadow);

@@ -94,6 +94,12 @@ struct topic_override {
     struct str value;
 };
 
+/* The parsed definition of a view, which view/view_read.h fills in. */
+struct topic_parsed {
+    struct arena arena;
+    const struct topic_view *view; /* in the arena; NULL: it is unreadable */
+};
+
 struct topic {
     _Atomic uint32_t refs; /* private */
     int32_t partitions_count;
@@ -115,7 +121,18 @@ struct topic {
     const struct topic_partition *partitions;
     const struct topic_override *overrides; /* sorted by name */
     struct topic_settings settings; /* defaults, overridden and settled */
+    /* Only a view has these; null otherwise. Both texts end in a NUL. */
+    struct str view_of;         /* the name of the topic that it reads */
+    struct str view_definition; /* in the form of view/view_write.h */
+    struct topic_parsed *_Atomic parsed; /* set once; freed with the topic */
 };
+
+/* A view has no partitions, configs or lanes, and its settings mean nothing.
+ * topics_resolve() and image_resolve() give the topic that has them. */
+static inline bool topic_is_view(const struct topic *topic)
+{
+    return !str_is_null(topic->view_of);
+}
 
 /* Whether produced batches go through lanes. Once true, it stays true. */
 static inline bool topic_has_lanes(const struct topic *topic)
@@ -126,7 +143,8 @@ static inline bool topic_has_lanes(const struct topic *topic)
 /* A new topic with serializers takes no records until it has lanes. */
 static inline bool topic_awaits_lanes(const struct topic *topic)
 {
-    return lineup_count(topic->serializers) > 0 && !topic_has_lanes(topic);
+    return lineup_count(topic->serializers) > 0 && !topic_has_lanes(topic) &&
+           !topic_is_view(topic);
 }
 
 static inline bool topic_has_partitioner(const struct topic *topic)
@@ -181,6 +199,8 @@ struct topic_parts {
     struct uuid lanes_id;
     const struct topic_settings *defaults;
     int16_t replication_factor;
+    struct str view_of; /* null: it is not a view */
+    struct str view_definition;
 };
 
 /* Gives a reference. An override that this version does not know, or whose
@@ -194,6 +214,12 @@ struct topic_parts topic_parts_of(const struct topic *topic,
 struct topic *topic_ref(struct topic *topic);
 /* topic: NULL is accepted. */
 void topic_unref(struct topic *topic);
+
+/* Refuses a change of the records, partitions or configs of a view.
+ * Errors: ERR_POLICY_VIOLATION. why: may be NULL; it does not name the source,
+ *         which the caller may have no right to see. */
+MUST_USE enum err topic_check_writable(const struct topic *topic,
+                                       struct why *why);
 
 /* The value that was set, null when there is none. */
 struct str topic_find_override(const struct topic *topic, struct str name);

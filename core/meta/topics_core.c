@@ -19,6 +19,9 @@ void topics_fini(struct topics *topics)
     while (topics_next(topics, &at, &topic)) {
         topic_unref(topic);
     }
+    for (at = 0; topics_next_view(topics, &at, &topic);) {
+        topic_unref(topic);
+    }
     at = 0;
     while ((lineup = topics_next_lineup(topics, &at)) != NULL) {
         lineup_unref(lineup);
@@ -27,11 +30,18 @@ void topics_fini(struct topics *topics)
     map_fini(&topics->lineups);
     map_fini(&topics->by_name);
     map_fini(&topics->by_id);
+    map_fini(&topics->views);
 }
 
 static struct str topics_id_key(const struct uuid *id)
 {
     return str_sub(id->bytes, sizeof(id->bytes));
+}
+
+static struct map *topics_ids_of(struct topics *topics,
+                                 const struct topic *topic)
+{
+    return topic_is_view(topic) ? &topics->views : &topics->by_id;
 }
 
 bool topics_config_is_set(int32_t schema_version,
@@ -59,7 +69,17 @@ struct topic *topics_find(const struct topics *topics, struct str name)
 
 struct topic *topics_find_id(const struct topics *topics, struct uuid id)
 {
-    return map_find(&topics->by_id, topics_id_key(&id));
+    struct topic *topic = map_find(&topics->by_id, topics_id_key(&id));
+
+    return topic != NULL ? topic : map_find(&topics->views, topics_id_key(&id));
+}
+
+const struct topic *topics_resolve(const struct topics *topics,
+                                   const struct topic *topic)
+{
+    return topic != NULL && topic_is_view(topic)
+               ? topics_find(topics, topic->view_of)
+               : topic;
 }
 
 size_t topics_count(const struct topics *topics)
@@ -67,21 +87,38 @@ size_t topics_count(const struct topics *topics)
     return map_count(&topics->by_id);
 }
 
+size_t topics_views_count(const struct topics *topics)
+{
+    return map_count(&topics->views);
+}
+
 int64_t topics_partitions_count(const struct topics *topics)
 {
     return topics->partitions_count;
 }
 
-bool topics_next(const struct topics *topics, size_t *at, struct topic **out)
+static bool topics_next_in(const struct map *ids, size_t *at,
+                           struct topic **out)
 {
     struct str key;
     void *value;
 
-    if (!map_next(&topics->by_id, at, &key, &value)) {
+    if (!map_next(ids, at, &key, &value)) {
         return false;
     }
     *out = value;
     return true;
+}
+
+bool topics_next(const struct topics *topics, size_t *at, struct topic **out)
+{
+    return topics_next_in(&topics->by_id, at, out);
+}
+
+bool topics_next_view(const struct topics *topics, size_t *at,
+                      struct topic **out)
+{
+    return topics_next_in(&topics->views, at, out);
 }
 
 /* The limit comes first: the rest is quadratic. */
@@ -160,32 +197,51 @@ static enum err topics_check_configs(const struct command_create_topic *command,
     return ERR_NONE;
 }
 
-enum err topics_check(const struct topics *topics,
-                      const struct command_create_topic *command,
-                      struct why *why)
+enum err topics_check_name(const struct topics *topics, struct str name,
+                           struct why *why)
 {
     struct topic *like;
-    enum err err = topic_name_check(command->name, why);
+    enum err err = topic_name_check(name, why);
 
     if (err != ERR_NONE) {
         return err;
     }
-    like = topics_find_like(topics, command->name);
-    if (like != NULL && str_eq(like->name, command->name)) {
+    like = topics_find_like(topics, name);
+    if (like != NULL && str_eq(like->name, name)) {
         return why_set(why, ERR_TOPIC_ALREADY_EXISTS,
-                       "Topic '%.*s' already exists.", STR_ARG(command->name));
+                       "Topic '%.*s' already exists.", STR_ARG(name));
     }
     if (like != NULL) {
         return why_set(why, ERR_INVALID_TOPIC_EXCEPTION,
                        "Topic '%.*s' collides with existing topic: %.*s (names "
                        "must differ in more than \".\" and \"_\")",
-                       STR_ARG(command->name), STR_ARG(like->name));
+                       STR_ARG(name), STR_ARG(like->name));
     }
-    if (uuid_is_zero(command->topic_id) ||
-        topics_find_id(topics, command->topic_id) != NULL) {
+    return ERR_NONE;
+}
+
+enum err topics_check_id(const struct topics *topics, struct str name,
+                         struct uuid id, struct why *why)
+{
+    if (uuid_is_zero(id) || topics_find_id(topics, id) != NULL) {
         return why_set(why, ERR_INVALID_REQUEST,
                        "the id of the new topic \"%.*s\" is in use or zero",
-                       STR_ARG(command->name));
+                       STR_ARG(name));
+    }
+    return ERR_NONE;
+}
+
+enum err topics_check(const struct topics *topics,
+                      const struct command_create_topic *command,
+                      struct why *why)
+{
+    enum err err = topics_check_name(topics, command->name, why);
+
+    if (err == ERR_NONE) {
+        err = topics_check_id(topics, command->name, command->topic_id, why);
+    }
+    if (err != ERR_NONE) {
+        return err;
     }
     if (command->partitions_count <= 0) {
         return why_set(why, ERR_INVALID_PARTITIONS,
@@ -209,8 +265,7 @@ enum err topics_check(const struct topics *topics,
     return err != ERR_NONE ? err : topics_check_configs(command, why);
 }
 
-/* Takes the reference. */
-static void topics_insert(struct topics *topics, struct topic *topic)
+void topics_insert(struct topics *topics, struct topic *topic)
 {
     char into[TOPIC_NAME_BYTES_MAX];
     void *before;
@@ -218,7 +273,8 @@ static void topics_insert(struct topics *topics, struct topic *topic)
     before =
         map_put(&topics->by_name, topic_name_key(topic->name, into), topic);
     must(before == NULL);
-    before = map_put(&topics->by_id, topics_id_key(&topic->id), topic);
+    before =
+        map_put(topics_ids_of(topics, topic), topics_id_key(&topic->id), topic);
     must(before == NULL);
     topics->partitions_count += topic->partitions_count;
     topics->digest += topic_fingerprint(topic);
@@ -326,6 +382,22 @@ static void topics_config_rows(struct topics *topics, uint64_t index,
     }
 }
 
+void topics_put_row(const struct topics *topics, const struct topic *topic,
+                    const struct author *by, struct rows *rows)
+{
+    rows_add(rows, ROW_TOPIC_PUT);
+    rows_text(rows, topic->name);
+    rows_uuid(rows, topic->id);
+    rows_i64(rows, topics_resolve(topics, topic)->partitions_count);
+    rows_i64(rows, topic->created_at_ms);
+    rows_text(rows, topic->source);
+    if (author_is_known(by)) {
+        rows_add(rows, ROW_TOPIC_AUTHOR);
+        author_cells(by, rows);
+        rows_text(rows, topic->name);
+    }
+}
+
 enum err topics_create(struct topics *topics, uint64_t index,
                        const struct command_create_topic *command,
                        bool counts_incarnations, struct rows *rows,
@@ -343,18 +415,8 @@ enum err topics_create(struct topics *topics, uint64_t index,
     }
     topic = topics_build(topics, command);
     topics_insert(topics, topic);
-    rows_add(rows, ROW_TOPIC_PUT);
-    rows_text(rows, topic->name);
-    rows_uuid(rows, topic->id);
-    rows_i64(rows, topic->partitions_count);
-    rows_i64(rows, topic->created_at_ms);
-    rows_text(rows, topic->source);
     AUTHOR_COPY(&by, &command->by);
-    if (author_is_known(&by)) {
-        rows_add(rows, ROW_TOPIC_AUTHOR);
-        author_cells(&by, rows);
-        rows_text(rows, topic->name);
-    }
+    topics_put_row(topics, topic, &by, rows);
     topics_partition_rows(topic, 0, rows);
     topics_config_rows(topics, index, topic, &by, rows);
     *after = topic;
@@ -388,7 +450,8 @@ struct topic *topics_replace(struct topics *topics, struct topic *after)
         map_put(&topics->by_name, topic_name_key(after->name, into), after);
 
     must(before != NULL && uuid_eq(before->id, after->id));
-    before = map_put(&topics->by_id, topics_id_key(&after->id), after);
+    before =
+        map_put(topics_ids_of(topics, after), topics_id_key(&after->id), after);
     must(before != NULL);
     topics->partitions_count +=
         after->partitions_count - before->partitions_count;
@@ -400,8 +463,7 @@ struct topic *topics_delete(struct topics *topics, uint64_t index,
                             const struct command_delete_topic *command,
                             struct rows *rows)
 {
-    struct topic *topic =
-        map_remove(&topics->by_id, topics_id_key(&command->topic_id));
+    struct topic *topic = topics_find_id(topics, command->topic_id);
     char into[TOPIC_NAME_BYTES_MAX];
     struct author by;
 
@@ -409,6 +471,7 @@ struct topic *topics_delete(struct topics *topics, uint64_t index,
         return NULL;
     }
     AUTHOR_COPY(&by, &command->by);
+    map_remove(topics_ids_of(topics, topic), topics_id_key(&topic->id));
     map_remove(&topics->by_name, topic_name_key(topic->name, into));
     topics->partitions_count -= topic->partitions_count;
     topics->digest -= topic_fingerprint(topic);

@@ -23,7 +23,8 @@ enum {
 struct topics {
     uint64_t digest;    /* the sum of their fingerprints */
     struct map by_name; /* private from here on; the name with "." as "_" */
-    struct map by_id;
+    struct map by_id;   /* without views */
+    struct map views;   /* by id */
     struct map lineups; /* by the name of the topic, which need not exist */
     struct map incarnations; /* of int64_t; likewise */
     struct topic_settings defaults;
@@ -42,17 +43,40 @@ void topics_fini(struct topics *topics);
 bool topics_config_is_set(int32_t schema_version,
                           const struct topic_override *config);
 
-/* Borrowed until the next command; NULL when there is none. */
+/* Also finds views. Borrowed until the next command; NULL: there is none. */
 struct topic *topics_find(const struct topics *topics, struct str name);
 /* The same, also where the names collide: one has "." for "_". */
 struct topic *topics_find_like(const struct topics *topics, struct str name);
 struct topic *topics_find_id(const struct topics *topics, struct uuid id);
+/* The topic that has the partitions and configs: the source of a view, or else
+ * the topic itself. NULL gives NULL. */
+const struct topic *topics_resolve(const struct topics *topics,
+                                   const struct topic *topic);
+/* Without views. */
 size_t topics_count(const struct topics *topics);
+size_t topics_views_count(const struct topics *topics);
 /* Of all topics together. */
 int64_t topics_partitions_count(const struct topics *topics);
-/* Walks in no order: start with *at = 0; false at the end. */
+/* Walks in no order, without views: start with *at = 0; false at the end. */
 MUST_USE bool topics_next(const struct topics *topics, size_t *at,
                           struct topic **out);
+/* Walks the views in the same way. */
+MUST_USE bool topics_next_view(const struct topics *topics, size_t *at,
+                               struct topic **out);
+/* The views of a topic, sorted by name. *out: in the arena. */
+size_t topics_views_of(const struct topics *topics, const struct topic *topic,
+                       struct arena *arena, struct topic ***out);
+
+/* Whether a view with this name may read this topic. It may exist already.
+ * Errors: ERR_INVALID_TOPIC_EXCEPTION, ERR_TOPIC_ALREADY_EXISTS (as a topic),
+ *         ERR_UNKNOWN_TOPIC_OR_PARTITION, ERR_INVALID_CONFIG (the source). */
+MUST_USE enum err topics_check_view(const struct topics *topics,
+                                    struct str name, struct str from,
+                                    struct why *why);
+/* Errors: ERR_POLICY_VIOLATION (the topic has views). */
+MUST_USE enum err topics_check_deletion(const struct topics *topics,
+                                        const struct topic *topic,
+                                        struct why *why);
 
 /* Whether such a topic could be made now: its name and its partitions; what a
  * proposer asks first, and what applying asks again.

@@ -30,6 +30,16 @@ void topics_forget_incarnation(struct topics *topics, struct str name,
                                struct rows *rows);
 void topics_free_incarnations(struct topics *topics);
 
+/* Whether a new topic or view may have this name, or this id. */
+enum err topics_check_name(const struct topics *topics, struct str name,
+                           struct why *why);
+enum err topics_check_id(const struct topics *topics, struct str name,
+                         struct uuid id, struct why *why);
+/* Adds a topic that has passed both checks. Takes the reference. */
+void topics_insert(struct topics *topics, struct topic *topic);
+/* Writes the row of a new topic or view. */
+void topics_put_row(const struct topics *topics, const struct topic *topic,
+                    const struct author *by, struct rows *rows);
 void topics_note(struct topics *topics, struct rows *rows,
                  const struct topics_history *h);
 /* Adds the cells that a partition has in every schema to the current row. */

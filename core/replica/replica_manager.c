@@ -75,7 +75,7 @@ static void replica_manager_note(struct replica_manager *manager,
 {
     struct local_topic *local;
 
-    if (manager->is_closing) {
+    if (manager->is_closing || topic_is_view(topic)) {
         return;
     }
     if (!manager->is_started) {

@@ -103,7 +103,8 @@ static enum stray_fate strays_judge(struct replica_manager *manager,
     }
     topic = topics_find(topics, str_sub(folder, (size_t)(dash - folder)));
     if (!strays_read_id(manager, folder, &id)) {
-        return topic != NULL ? STRAY_KEEP : STRAY_SET_ASIDE;
+        return topic != NULL && !topic_is_view(topic) ? STRAY_KEEP
+                                                      : STRAY_SET_ASIDE;
     }
     if (topic != NULL &&
         (uuid_eq(topic->id, id) || small_files_is_flipped_id(id, topic->id))) {

@@ -176,8 +176,9 @@ static void local_topic_complete(struct local_topic *local)
 
 void replica_manager_reconcile(struct local_topic *local)
 {
-    struct topic *wanted =
+    struct topic *named =
         topics_find(local_topic_wanted(local), local->topic->name);
+    struct topic *wanted = named == NULL || topic_is_view(named) ? NULL : named;
     bool exists = wanted != NULL && uuid_eq(wanted->id, local->topic->id);
     bool is_closing = local->manager->is_closing;
     bool may_lead = controller_may_lead(local->manager->controller);

@@ -1,6 +1,7 @@
 /* view_read.c - see view_read.h. */
 #include "view/view_read.h"
 
+#include "base/mem.h"
 #include "view/view_take.h"
 #include "view/view_write.h"
 
@@ -85,4 +86,28 @@ enum err view_read(struct str text, struct arena *arena, struct topic_view *out,
     arena_reset(&scratch);
     return err ? why_wrap(why, err, "cannot read the definition of the view")
                : ERR_NONE;
+}
+
+const struct topic_view *view_read_topic(const struct topic *topic)
+{
+    struct topic *shared = (struct topic *)(uintptr_t)topic;
+    struct topic_parsed *first = atomic_load(&shared->parsed);
+    struct topic_parsed *parsed;
+    struct topic_view *view;
+
+    if (first != NULL) {
+        return first->view;
+    }
+    parsed = MEM_NEW(struct topic_parsed);
+    view = ARENA_NEW(&parsed->arena, struct topic_view);
+    if (view_read(topic->view_definition, &parsed->arena, view, NULL) ==
+        ERR_NONE) {
+        parsed->view = view;
+    }
+    if (atomic_compare_exchange_strong(&shared->parsed, &first, parsed)) {
+        return parsed->view;
+    }
+    arena_reset(&parsed->arena); /* another thread was faster */
+    mem_free(parsed);
+    return first->view;
 }

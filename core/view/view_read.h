@@ -3,6 +3,7 @@
 #ifndef VIEW_VIEW_READ_H
 #define VIEW_VIEW_READ_H
 
+#include "meta/topic_core.h"
 #include "view/topic_view_core.h"
 
 /* It checks the text as it would check a config. So it refuses a key or test of
@@ -10,5 +11,9 @@
  * arena. Errors: ERR_INVALID. */
 MUST_USE enum err view_read(struct str text, struct arena *arena,
                             struct topic_view *out, struct why *why);
+
+/* The definition of a stored view. The first call parses it; the result lives
+ * as long as the topic. NULL: this version cannot read it, so show nothing. */
+const struct topic_view *view_read_topic(const struct topic *topic);
 
 #endif

@@ -32,6 +32,17 @@ alter table partitions add column awaits text;
 alter table partitions add column awaited_broker integer;
 alter table partitions add column awaited_disk integer;
 
+-- A view is a topic that shows records of the topic view_of.
+alter table topics add column view_of text;
+alter table topics add column view_definition text;
+drop view readable_topics;
+create view readable_topics as
+select name, topic_id, partitions,
+    strftime('%Y-%m-%dT%H:%M:%fZ', created_at / 1000.0, 'unixepoch')
+        as created_at,
+    source, view_of
+from topics;
+
 -- Who created each topic. Unlike the row in topics, it outlives a deletion.
 create table created_topics (
     number integer primary key,

@@ -374,6 +374,46 @@ static void many_attach_at_once(void **state)
     node_close(&node);
 }
 
+static enum err set_view(struct node *node, const char *name,
+                         const char *definition, bool *changed)
+{
+    const struct view_wanted wanted = {STR_LIT("t"), str_of(definition),
+                                       "test"};
+    const struct plugin_attach_lineup lineup = {.topic = str_of(name),
+                                                .view = &wanted};
+    struct one_attach a = {.attach = {.controller = node->controller,
+                                      .lineup = &lineup,
+                                      .done = attach_done}};
+
+    attach_wait(node, &a);
+    *changed = a.attach.changed;
+    return a.attach.err;
+}
+
+static void a_view_is_written_only_when_it_differs(void **state)
+{
+    const char *all = "{\"from\":\"t\"}";
+    const char *some = "{\"from\":\"t\",\"where\":{\"key\":[\"a\"]}}";
+    struct node node;
+    bool changed;
+
+    node_open(&node, 2);
+    assert_int_equal(set_view(&node, "v", all, &changed),
+                     ERR_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(create(&node, 0, "t", 2, NULL), ERR_NONE);
+    assert_int_equal(set_view(&node, "t", all, &changed),
+                     ERR_TOPIC_ALREADY_EXISTS);
+    assert_int_equal(set_view(&node, "v", "{\"from\":\"u\"}", &changed),
+                     ERR_INVALID_CONFIG);
+    for (int i = 0; i < 4; i++) {
+        assert_int_equal(set_view(&node, "v", i < 2 ? all : some, &changed),
+                         ERR_NONE);
+        assert_int_equal(changed, i % 2 == 0);
+    }
+    assert_int_equal(attach(&node, "v", "text", NULL), ERR_POLICY_VIOLATION);
+    node_close(&node);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -384,6 +424,7 @@ int main(void)
         cmocka_unit_test(a_start_between_two_steps_goes_on_from_there),
         cmocka_unit_test(a_word_that_is_none_writes_nothing),
         cmocka_unit_test(many_attach_at_once),
+        cmocka_unit_test(a_view_is_written_only_when_it_differs),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1421,6 +1421,144 @@ static void a_copy_replaces_all_tables_or_none(void **unused)
     node_fini(&to);
 }
 
+/* Applies a line, and gives the result. */
+static const struct state_result *node_try(struct node *n, const char *line)
+{
+    node_say(n, line);
+    return meta_result(n->meta, meta_applied(n->meta));
+}
+
+static const struct topic *node_shown(struct node *n, const char *name)
+{
+    return image_find_topic(meta_image(n->meta), str_of(name));
+}
+
+/* With the topic t, the plugin p, and t's view v. */
+static void node_begin_with_view(struct node *n)
+{
+    node_init(n, 1);
+    node_open(n);
+    node_begin(n);
+    for (int i = 2; i <= STATE_SCHEMA_OF_FEATURES; i++) {
+        node_say(n, arena_printf(&n->arena, "migrate %d", i).ptr);
+    }
+    node_say(n, "topic t A 2");
+    node_say(n, "plugin p 1 one");
+    assert_int_equal(node_try(n, "view v V t first p:1:2")->err, ERR_NONE);
+}
+
+static void node_restart_unchanged(struct node *n)
+{
+    int64_t digest = state_digest(meta_state(n->meta));
+
+    node_close(n);
+    node_open(n);
+    assert_int_equal(state_digest(meta_state(n->meta)), digest);
+}
+
+static void a_view_and_its_serializers_change_in_one_image(void **unused)
+{
+    const struct state_result *result;
+    struct node n;
+
+    node_begin_with_view(&n);
+    assert_int_equal(lineup_count(node_shown(&n, "v")->serializers), 1);
+    assert_false(topic_awaits_lanes(node_shown(&n, "v")));
+    result = node_try(&n, "view v W t second");
+    assert_int_equal(result->changes_count, 1);
+    assert_string_equal(result->topic_before->view_definition.ptr, "first");
+    assert_int_equal(lineup_count(result->topic_before->serializers), 1);
+    assert_ptr_equal(node_shown(&n, "v"), result->topic_after);
+    node_say(&n, "view bare B t third");
+    node_restart_unchanged(&n);
+    assert_true(uuid_eq(node_shown(&n, "v")->id, script_uuid(STR_LIT("V"))));
+    assert_string_equal(node_shown(&n, "v")->view_definition.ptr, "second");
+    assert_int_equal(lineup_count(node_shown(&n, "v")->serializers), 0);
+    assert_int_equal(lineup_index(node_shown(&n, "bare")->serializers),
+                     meta_applied(n.meta));
+    node_expect(&n,
+                "select old_value, new_value from config_history "
+                "where topic = 'v' and name = 'view'",
+                "|first\nfirst|second\n");
+    node_fini(&n);
+}
+
+static void a_view_has_offsets_in_the_partitions_of_its_source(void **unused)
+{
+    struct node n;
+
+    node_begin_with_view(&n);
+    assert_int_equal(node_try(&n, "commit g 1 V:1:5 V:2:6")->refusals_count, 1);
+    assert_int_equal(node_try(&n, "grow A 2 1")->changes_count, 2);
+    assert_int_equal(node_try(&n, "commit g 1 V:2:6 A:0:7")->refusals_count, 0);
+    node_restart_unchanged(&n);
+    node_expect(&n, "select name, partitions, view_of from topics",
+                "t|3|\nv|3|t\n");
+    node_expect(&n, "select count(*) from offsets where topic = 'v'", "2\n");
+    assert_int_equal(node_try(&n, "untopic V")->err, ERR_NONE);
+    node_restart_unchanged(&n);
+    node_expect(&n, "select topic from offsets", "t\n");
+    node_expect(&n, "select name from deleted_topics", "v\n");
+    node_say(&n, "topic v C 1");
+    assert_null(node_shown(&n, "v")->serializers);
+    assert_int_equal(node_try(&n, "untopic A")->err, ERR_NONE);
+    node_fini(&n);
+}
+
+static void a_view_drops_the_codec_that_a_deleted_topic_left(void **unused)
+{
+    struct node n;
+
+    node_begin_with_view(&n);
+    node_say(&n, "serializers old p:1:4");
+    assert_int_equal(node_try(&n, "view old O t text")->err, ERR_NONE);
+    node_restart_unchanged(&n);
+    assert_false(topic_has_plugins(node_shown(&n, "old")));
+    node_fini(&n);
+}
+
+static void refused_changes_of_views_leave_no_trace(void **unused)
+{
+    static const struct {
+        const char *line;
+        enum err err;
+    } cases[] = {
+        {"view t X t text", ERR_TOPIC_ALREADY_EXISTS},
+        {"view a_b X t text", ERR_INVALID_TOPIC_EXCEPTION},
+        {"view t.dlq X t text", ERR_INVALID_TOPIC_EXCEPTION},
+        {"view __lanes.t X t text", ERR_INVALID_TOPIC_EXCEPTION},
+        {"view x X missing text", ERR_UNKNOWN_TOPIC_OR_PARTITION},
+        {"view x X __lanes.a.b text", ERR_UNKNOWN_TOPIC_OR_PARTITION},
+        {"view x X v text", ERR_INVALID_CONFIG},
+        {"view x A t text", ERR_INVALID_REQUEST},
+        {"view v V a.b text", ERR_INVALID_CONFIG},
+        {"view v V t text p:1:4", ERR_INVALID_CONFIG},
+        {"view v V t text p:1:2:dead_letter", ERR_INVALID_CONFIG},
+        {"serializers v p:1:4", ERR_INVALID_CONFIG},
+        {"topic v X 1", ERR_TOPIC_ALREADY_EXISTS},
+        {"topic x V 1", ERR_INVALID_REQUEST},
+        {"topic __lanes.v X 2", ERR_INVALID_REQUEST},
+        {"alter V retention.ms=1", ERR_UNKNOWN_TOPIC_ID},
+        {"grow V 0 1", ERR_UNKNOWN_TOPIC_ID},
+        {"attach V p 1 live", ERR_INVALID_REQUEST},
+        {"untopic A", ERR_POLICY_VIOLATION},
+    };
+    struct node n;
+    int64_t digest;
+
+    node_begin_with_view(&n);
+    node_say(&n, "topic a.b B 1");
+    node_say(&n, "topic __lanes.a.b L 1");
+    digest = state_digest(meta_state(n.meta));
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        assert_string_equal(err_name(node_try(&n, cases[i].line)->err),
+                            err_name(cases[i].err));
+        assert_int_equal(state_digest(meta_state(n.meta)), digest);
+    }
+    node_restart_unchanged(&n);
+    node_fini(&n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1445,6 +1583,10 @@ int main(void)
         cmocka_unit_test(elections_and_moves_are_read_back_from_the_tables),
         cmocka_unit_test(a_group_changes_member_by_member_and_changes_its_type),
         cmocka_unit_test(a_member_of_a_cluster_refuses_edited_tables),
+        cmocka_unit_test(a_view_and_its_serializers_change_in_one_image),
+        cmocka_unit_test(a_view_has_offsets_in_the_partitions_of_its_source),
+        cmocka_unit_test(a_view_drops_the_codec_that_a_deleted_topic_left),
+        cmocka_unit_test(refused_changes_of_views_leave_no_trace),
         cmocka_unit_test(the_wal_does_not_grow_without_end),
         cmocka_unit_test(a_hundred_thousand_offsets_are_written_and_read_back),
         cmocka_unit_test(it_works_on_real_threads_too),

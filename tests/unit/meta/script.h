@@ -19,6 +19,7 @@
  *   attach LETTER NAME GENERATION MODE  detach LETTER
  *   serializers TOPIC [NAME:GENERATION:FLAGS[:ON_ERROR]]...
  *   assignors [PATTERN[:NAME:GENERATION]]...
+ *   view NAME LETTER FROM DEFINITION [NAME:GENERATION:FLAGS[:ON_ERROR]]...
  *   failed TOPIC COUNT                  COUNT errors of plugin "p"
  *
  * A letter is a topic id of 16 times that letter. Times are a thousand times
@@ -193,6 +194,30 @@ static inline void script_lineup(const struct script_words *w,
             l->dead_letter_retention_ms = at_ms;
         }
     }
+}
+
+static inline void script_view(const struct script_words *w,
+                               struct arena *arena, int64_t at_ms,
+                               struct command *c)
+{
+    struct script_words items = {.words = {w->words[0], w->words[1]},
+                                 .count = 2};
+    struct command lineup = {0};
+
+    for (int i = 5; i < w->count; i++) {
+        items.words[items.count++] = w->words[i];
+    }
+    script_lineup(&items, arena, at_ms, &lineup);
+    c->type = COMMAND_SET_VIEW;
+    c->set_view =
+        (struct command_set_view){.name = w->words[1],
+                                  .topic_id = script_uuid(w->words[2]),
+                                  .from = w->words[3],
+                                  .definition = w->words[4],
+                                  .at_ms = at_ms,
+                                  .source = STR_LIT("test")};
+    must(command_encode(&lineup, STATE_SCHEMA_VERSION, arena,
+                        &c->set_view.serializers) == ERR_NONE);
 }
 
 static inline void script_failed(const struct script_words *w,
@@ -600,6 +625,8 @@ static inline struct str script_encode(const char *line, int64_t at_ms,
         script_attach(&w, at_ms, &c);
     } else if (script_is(&w, "serializers") || script_is(&w, "assignors")) {
         script_lineup(&w, arena, at_ms, &c);
+    } else if (script_is(&w, "view")) {
+        script_view(&w, arena, at_ms, &c);
     } else if (script_is(&w, "alter")) {
         script_alter(&w, arena, at_ms, &c);
     } else if (script_is(&w, "grow")) {
