@@ -96,6 +96,16 @@ topics = {
 --   serializers = { { "redact", mask = { "email" }, on = "fetch" } },
 -- }
 
+-- A view is a read-only topic that shows some records and fields of another
+-- topic, with its own offsets and rights. See core/docs/views.md.
+-- views = {
+--   ["users.west"] = {
+--     from = "users",
+--     where = { ["value.address.country"] = { "DE", "FR" } },
+--     select = { "name", "born", "address.country" },
+--   },
+-- }
+
 -- Assignors decide which member of a consumer group reads which partitions.
 -- groups = { ["billing*"] = { assignor = "lag-aware" } }
 

@@ -4,6 +4,8 @@
 #include "admin/steps_read.h"
 
 #include "admin/members.h"
+#include "view/view_read.h"
+#include "view/view_write.h"
 
 /* can_be_null: a step before this one may create the topic. */
 static struct uuid read_id(struct members *members, bool can_be_null)
@@ -212,6 +214,26 @@ static void read_lineup(struct members *members, struct step *step)
     }
 }
 
+static void read_view(struct members *members, struct step *step)
+{
+    struct str definition = members_text(members, "definition");
+    struct topic_view view;
+    struct why why;
+
+    read_lineup(members, step);
+    if (members->err != ERR_NONE) {
+        return;
+    }
+    if (view_read(definition, members->arena, &view, &why) != ERR_NONE) {
+        members_refuse(
+            members, "definition",
+            arena_printf(members->arena, "a view (%s)", why.text).ptr);
+        return;
+    }
+    step_add_view(step, view.from, view_write(&view, members->arena),
+                  members->arena);
+}
+
 static void read_delete(struct members *members, struct step *step)
 {
     step->topic_id = read_id(members, false);
@@ -229,6 +251,7 @@ static const struct read_verb {
     {"plugin.attach", STEP_ATTACH, read_attach},
     {"plugin.shadow", STEP_ATTACH, read_shadow},
     {"plugin.lineup", STEP_LINEUP, read_lineup},
+    {"view.set", STEP_LINEUP, read_view},
     {"topic.delete", STEP_DELETE, read_delete},
 };
 
@@ -251,8 +274,8 @@ static enum err read_step(struct members *members, struct step *step)
             members, "do",
             "\"topic.create\", \"topic.configs\", "
             "\"topic.partitions\", \"topic.copies\", "
-            "\"plugin.attach\", \"plugin.shadow\", \"plugin.lineup\" or "
-            "\"topic.delete\"");
+            "\"plugin.attach\", \"plugin.shadow\", \"plugin.lineup\", "
+            "\"view.set\" or \"topic.delete\"");
         return members->err;
     }
     step->kind = verb->kind;

@@ -4,7 +4,7 @@
  *   SIGHUP: reload_start -> reload_read -> reload_take -> controller_catch_up
  *           -> declared_file_note -> reconcile -> reload_finish
  *   apply:  reload_note -> reload_read -> declared_file_note -> reload_noted
- *   level:  reload_on_level -> reconcile_policy_start -> reload_secured
+ *   level:  reload_on_level -> reconcile -> reload_secured
  *   client: reload_prepare_auto_create or reload_on_applied -> reconcile
  *
  * Each ends in reload_end(), and reload_next() begins an occasion that waits.
@@ -48,7 +48,7 @@ struct reload {
     size_t waiting; /* settings that wait for a restart */
 
     int64_t auth_version; /* when the config was last noted */
-    bool awaits_level;    /* its security waits for the feature level */
+    bool awaits_level;    /* views or security wait for the feature level */
     bool is_wanted;       /* a SIGHUP waits */
     struct map created;   /* names of auto-created topics that wait */
     struct list waiters;
@@ -225,7 +225,7 @@ static void reload_finish(void *arg, const struct reconcile_result *result)
 {
     struct reload *reload = arg;
     char waiting[64];
-    char more[160] = "";
+    char more[240] = "";
 
     if (result->is_refused) {
         reload->errors = result->errors;
@@ -236,6 +236,11 @@ static void reload_finish(void *arg, const struct reconcile_result *result)
         snprintf(more, sizeof(more),
                  ", %zu list%s of serializers or assignors changed",
                  result->lineups, result->lineups == 1 ? "" : "s");
+    }
+    if (result->views > 0) {
+        snprintf(more + strlen(more), sizeof(more) - strlen(more),
+                 ", %zu view%s created or changed", result->views,
+                 result->views == 1 ? "" : "s");
     }
     if (result->rights > 0) {
         snprintf(more + strlen(more), sizeof(more) - strlen(more),
@@ -451,7 +456,8 @@ static void reload_secure(struct reload *reload)
 
     reload->is_running = true;
     reload->awaits_level = false;
-    reconcile_policy_start(&options, &(struct reconcile_result){0});
+    options.only_views = true;
+    reconcile_start(&options);
 }
 
 /* --- auto-created topics --- */
@@ -472,7 +478,13 @@ bool reload_prepare_auto_create(struct reload *reload, struct str topic)
     const struct state *state = controller_state(reload->options.controller);
     const struct settings_topic *wanted =
         settings_find_topic(reload_applied(reload), topic);
+    const struct settings_topic *view =
+        settings_find_view(reload_applied(reload), topic);
 
+    /* A reader that comes early must not take the name of a view. */
+    if (view != NULL) {
+        return view->absent;
+    }
     if (wanted == NULL || wanted->absent || wanted->serializers == NULL ||
         wanted->serializers->count == 0 ||
         topics_find_lineup(&state->topics, topic) != NULL) {

@@ -41,7 +41,8 @@ void reload_note(struct reload *reload, void (*done)(void *arg), void *arg);
 const struct settings *reload_applied(const struct reload *reload);
 /* Whether a client may auto-create the topic now. False: its declared
  * serializers are not stored, as after an apply has deleted the topic. This
- * call then starts to store them. */
+ * call then starts to store them. Also false for the name of a declared view.
+ */
 bool reload_prepare_auto_create(struct reload *reload, struct str topic);
 /* Returns the call when this broker has attached the declared partitioner of an
  * auto-created topic, or has failed to; perhaps at once. */

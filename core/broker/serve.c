@@ -145,12 +145,17 @@ static int serve_check(const struct args *args)
     }
     settings_warn(settings, NULL, stderr);
     printf(
-        "%s: %zu listener%s, %zu topic%s, data in %s\n",
+        "%s: %zu listener%s, %zu topic%s%s, data in %s\n",
         settings->config_path == NULL
             ? "good, without a config.lua"
             : arena_printf(args->arena, "%s: good", settings->config_path).ptr,
         settings->listener_count, settings->listener_count == 1 ? "" : "s",
         settings->topic_count, settings->topic_count == 1 ? "" : "s",
+        settings->view_count == 0
+            ? ""
+            : arena_printf(args->arena, ", %zu view%s", settings->view_count,
+                           settings->view_count == 1 ? "" : "s")
+                  .ptr,
         settings->node.data_dir);
     settings_free(settings);
     return ARGS_DONE;

@@ -82,9 +82,10 @@ static void apply_print_error(const struct apply *apply,
         (void)cli_failed(&why);
         return;
     }
-    (void)why_set(&why, ERR_INVALID, "%s:%d: topic %.*s%s%s: %.*s",
+    (void)why_set(&why, ERR_INVALID, "%s:%d: %s %.*s%s%s: %.*s",
                   wanted->file == NULL ? "--set" : wanted->file, wanted->line,
-                  STR_ARG(item->topic), item->part == NULL ? "" : " ",
+                  plan_item_noun(item), STR_ARG(item->topic),
+                  item->part == NULL ? "" : " ",
                   item->part == NULL ? "" : item->part, STR_ARG(error));
     (void)cli_failed(&why);
 }

@@ -17,6 +17,7 @@
 #include "policy/policy_json.h"
 #include "settings/settings_warnings.h"
 #include "sql/remote_disk.h"
+#include "view/topic_view_core.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -237,6 +238,7 @@ bool planned_open(const struct args *args, struct planned *out)
 /* Settings that declare only the deletions of a saved plan. */
 static struct settings *planned_declare_deletions(const struct plan *saved)
 {
+    static const struct topic_view any_view;
     struct settings *settings;
     char *report;
 
@@ -245,10 +247,17 @@ static struct settings *planned_declare_deletions(const struct plan *saved)
     mem_free(report);
     settings->topics = arena_array(&settings->arena, saved->kinds[PLAN_DELETE],
                                    sizeof(settings->topics[0]));
+    settings->views = arena_array(&settings->arena, saved->kinds[PLAN_DELETE],
+                                  sizeof(settings->views[0]));
     for (size_t i = 0; i < saved->count; i++) {
-        if (saved->items[i].kind == PLAN_DELETE) {
-            settings->topics[settings->topic_count++] = (struct settings_topic){
-                .name = saved->items[i].topic.ptr, .absent = true};
+        const struct plan_item *item = &saved->items[i];
+        struct settings_topic gone = {.name = item->topic.ptr, .absent = true};
+
+        if (item->kind == PLAN_DELETE && plan_item_is_view(item)) {
+            gone.view = &any_view;
+            settings->views[settings->view_count++] = gone;
+        } else if (item->kind == PLAN_DELETE) {
+            settings->topics[settings->topic_count++] = gone;
         }
     }
     return settings;
@@ -259,12 +268,12 @@ static enum err planned_check_deletions(const struct plan *now, struct why *why)
 {
     for (size_t i = 0; i < now->count; i++) {
         if (now->items[i].kind == PLAN_DELETE && now->items[i].needs != NULL) {
-            return why_set(
-                why, ERR_INVALID,
-                "the saved plan is stale: it deletes topic \"%.*s\", "
-                "which may have been read since; run `tidemark plan "
-                "--out` again",
-                STR_ARG(now->items[i].topic));
+            return why_set(why, ERR_INVALID,
+                           "the saved plan is stale: it deletes %s \"%.*s\", "
+                           "which may have been read since; run `tidemark plan "
+                           "--out` again",
+                           plan_item_noun(&now->items[i]),
+                           STR_ARG(now->items[i].topic));
         }
     }
     return ERR_NONE;

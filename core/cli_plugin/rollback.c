@@ -3,6 +3,7 @@
 
 #include "base/must.h"
 #include "cli/print.h"
+#include "view/view_read.h"
 
 #include <inttypes.h>
 
@@ -159,7 +160,26 @@ static enum err rollback_take_topic(struct rollback *rollback,
     return ERR_NONE;
 }
 
-/* Gives stored->settings the topics and assignors that go back. */
+/* A view keeps its definition, and gets earlier serializers. */
+static void rollback_declare_topic(struct stored_plugin *stored,
+                                   struct settings_topic topic)
+{
+    struct settings *settings = stored->settings;
+    const struct topic *now =
+        topics_find(&stored->look.state.topics, str_of(topic.name));
+
+    if (now == NULL || !topic_is_view(now)) {
+        settings->topics[settings->topic_count++] = topic;
+        return;
+    }
+    topic.view = view_read_topic(now);
+    topic.definition = now->view_definition;
+    if (topic.view != NULL) {
+        settings->views[settings->view_count++] = topic;
+    }
+}
+
+/* Gives stored->settings the topics, views and assignors that go back. */
 static enum err rollback_declare_all(struct rollback *rollback, struct why *why)
 {
     struct stored_plugin *stored = rollback->stored;
@@ -169,6 +189,8 @@ static enum err rollback_declare_all(struct rollback *rollback, struct why *why)
 
     settings->topics = arena_array(&stored->arena, stored->uses_count + 1,
                                    sizeof(*settings->topics));
+    settings->views = arena_array(&stored->arena, stored->uses_count + 1,
+                                  sizeof(*settings->views));
     for (size_t first = 0; first < stored->uses_count && !err; first = end) {
         struct str name = stored->uses[first].topic;
         struct settings_topic topic = {
@@ -185,7 +207,7 @@ static enum err rollback_declare_all(struct rollback *rollback, struct why *why)
             settings->assignors = topic.serializers;
         } else if (settings_has_partitioners(&topic) ||
                    topic.serializers != NULL) {
-            settings->topics[settings->topic_count++] = topic;
+            rollback_declare_topic(stored, topic);
         }
     }
     return err;
@@ -240,7 +262,7 @@ enum err rollback_plan(struct rollback *rollback, struct why *why)
     for (size_t i = 0; i < rollback->whole->count; i++) {
         const struct plan_item *item = &rollback->whole->items[i];
 
-        if (plan_item_is_partitioner(item) || item->kind == PLAN_LINEUP) {
+        if (plan_item_is_partitioner(item) || plan_item_has_lineup(item)) {
             items[rollback->plan.count++] = *item;
             rollback->plan.kinds[item->kind]++;
         }

@@ -1,5 +1,5 @@
-/* export.h - the topics, plugins and security of a cluster, as a config
- * declares them.
+/* export.h - the topics, views, plugins and security of a cluster, as a
+ * config declares them.
  *
  * Start with a zeroed struct export, fill it from one source, and write it.
  * Blocks; for the command line. */
@@ -30,6 +30,7 @@ struct export_topic {
     const struct attachment *partitioner; /* NULL: none */
     const struct attachment *shadow;      /* NULL: none */
     const struct lineup *serializers;     /* NULL: none */
+    struct str view;   /* the definition, if it is a view; else null */
     struct str unread; /* names of plugins that Kafka's protocol cannot read */
 };
 

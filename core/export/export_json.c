@@ -2,6 +2,7 @@
  *
  *   {"topic":"a","partitions":3,"replication_factor":1,"configs":{...},
  *    "unsupported_configs":{...},"partitioner":{...},"serializers":[...]}
+ *   {"view":"a.eu","definition":{"from":"a",...},"serializers":[...]}
  *   {"groups":"billing*","assignor":{"plugin":"lag-aware","options":{},...}} */
 #include "export/export.h"
 
@@ -54,6 +55,17 @@ static void json_plugin(FILE *out, const struct attachment *attached)
     fputc('}', out);
 }
 
+static void json_end_with_serializers(FILE *out,
+                                      const struct export_topic *topic)
+{
+    fputs(",\"serializers\":[", out);
+    for (int32_t i = 0; i < lineup_count(topic->serializers); i++) {
+        fputs(i == 0 ? "" : ",", out);
+        json_plugin(out, &topic->serializers->items[i]);
+    }
+    fputs("]}\n", out);
+}
+
 static void json_topic(FILE *out, const struct export_topic *topic)
 {
     fputs("{\"topic\":", out);
@@ -70,12 +82,15 @@ static void json_topic(FILE *out, const struct export_topic *topic)
     json_plugin(out, topic->partitioner);
     fputs(",\"shadow_partitioner\":", out);
     json_plugin(out, topic->shadow);
-    fputs(",\"serializers\":[", out);
-    for (int32_t i = 0; i < lineup_count(topic->serializers); i++) {
-        fputs(i == 0 ? "" : ",", out);
-        json_plugin(out, &topic->serializers->items[i]);
-    }
-    fputs("]}\n", out);
+    json_end_with_serializers(out, topic);
+}
+
+static void json_view(FILE *out, const struct export_topic *view)
+{
+    fputs("{\"view\":", out);
+    jsonwrite_text(out, view->name);
+    fprintf(out, ",\"definition\":%.*s", STR_ARG(view->view));
+    json_end_with_serializers(out, view);
 }
 
 void export_write_json(const struct export *export, FILE *out)
@@ -83,7 +98,11 @@ void export_write_json(const struct export *export, FILE *out)
     const struct lineup *assignors = export_assignors(export);
 
     for (size_t i = 0; i < export->count; i++) {
-        json_topic(out, &export->topics[i]);
+        if (str_is_null(export->topics[i].view)) {
+            json_topic(out, &export->topics[i]);
+        } else {
+            json_view(out, &export->topics[i]);
+        }
     }
     for (int32_t i = 0; i < lineup_count(assignors); i++) {
         fputs("{\"groups\":", out);

@@ -1,8 +1,8 @@
 /* export_lua.c - writes a cluster as a config file.
  *
- * The file has a comment, large options, `topics`, `groups`, `security`, and
- * the sources of plugins. The topics decide what the other parts hold, so each
- * part is first written to memory. */
+ * The file has a comment, large options, `topics`, `views`, `groups`,
+ * `security`, and the sources of plugins. The topics decide what the other
+ * parts hold, so each part is first written to memory. */
 #include "export/export.h"
 
 #include "base/escape.h"
@@ -164,6 +164,48 @@ static void file_write_topic(struct file_writer *w,
     fputs("  },\n", w->out);
 }
 
+/* The stored definition has the keys of the config. */
+static void file_write_view(struct file_writer *w,
+                            const struct export_topic *view)
+{
+    struct jsonscan members = literal_members(view->view);
+    struct jsonscan_value key;
+    struct jsonscan_value value;
+
+    fputs("  ", w->out);
+    literal_key(w->out, view->name);
+    fputs("{\n", w->out);
+    while (jsonscan_next(&members, &key, &value)) {
+        bool is_default = value.kind == JSONSCAN_FALSE ||
+                          (str_eq(key.text, STR_LIT("on_error")) &&
+                           str_eq(value.text, STR_LIT("skip")));
+
+        if (!is_default) {
+            fputs("    ", w->out);
+            literal_key(w->out, key.text);
+            literal_json(w->out, &value, 4, &w->arena);
+            fputs(",\n", w->out);
+        }
+    }
+    if (view->serializers != NULL) {
+        file_write_serializers(w, view);
+    }
+    fputs("  },\n", w->out);
+}
+
+static void file_write_views(struct file_writer *w, const struct export *export)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < export->count; i++) {
+        if (!str_is_null(export->topics[i].view)) {
+            fputs(count++ == 0 ? "\nviews = {\n" : "", w->out);
+            file_write_view(w, &export->topics[i]);
+        }
+    }
+    fputs(count > 0 ? "}\n" : "", w->out);
+}
+
 static void file_write_groups(struct file_writer *w,
                               const struct lineup *lineup)
 {
@@ -241,9 +283,12 @@ void export_write_lua(const struct export *export, FILE *out)
                                         .options = options.out};
     fputs("topics = {\n", w.out);
     for (size_t i = 0; i < export->count; i++) {
-        file_write_topic(&w, &export->topics[i]);
+        if (str_is_null(export->topics[i].view)) {
+            file_write_topic(&w, &export->topics[i]);
+        }
     }
     fputs("}\n", w.out);
+    file_write_views(&w, export);
     file_write_groups(&w, export_assignors(export));
     export_write_security_lua(export, w.out);
     file_write_part(&options,

@@ -48,8 +48,10 @@ secrets_describe(struct secrets *secrets, struct str topic,
     *plugin = settings_stored_plugin(attached, source, &export->arena);
     if (secrets_may_be_declared(source) &&
         settings_stored_describe(
-            plugin, topics_find(&export->state->topics, topic), memory_bytes,
-            &export->arena, NULL) != ERR_NONE) {
+            plugin,
+            topics_resolve(&export->state->topics,
+                           topics_find(&export->state->topics, topic)),
+            memory_bytes, &export->arena, NULL) != ERR_NONE) {
         return NULL;
     }
     (void)map_put(&secrets->described, id, plugin);

@@ -90,6 +90,17 @@ static void export_take_topic(struct export *export, const struct topic *topic)
     }
 }
 
+static void export_take_view(struct export *export, const struct topic *view)
+{
+    if (export_selects(export, view->name)) {
+        export->topics[export->count++] = (struct export_topic){
+            .name = view->name,
+            .view = view->view_definition,
+            .serializers =
+                lineup_count(view->serializers) > 0 ? view->serializers : NULL};
+    }
+}
+
 void export_read_state(struct export *export, const struct state *state)
 {
     struct topic *topic;
@@ -97,6 +108,9 @@ void export_read_state(struct export *export, const struct state *state)
     size_t at = 0;
 
     while (topics_next(&state->topics, &at, &topic)) {
+        count++;
+    }
+    for (at = 0; topics_next_view(&state->topics, &at, &topic);) {
         count++;
     }
     export->state = state;
@@ -107,6 +121,9 @@ void export_read_state(struct export *export, const struct state *state)
     at = 0;
     while (topics_next(&state->topics, &at, &topic)) {
         export_take_topic(export, topic);
+    }
+    for (at = 0; topics_next_view(&state->topics, &at, &topic);) {
+        export_take_view(export, topic);
     }
     export_sort(export);
 }

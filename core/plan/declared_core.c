@@ -164,10 +164,12 @@ static void declared_hash_settings(uint64_t *hash,
     }
 }
 
-/* Adds the part and its source. lineup: NULL if the settings have none. */
+/* Adds the part and its source. lineup: NULL if the settings have none.
+ * definition: null, except for a view. */
 static void declared_add_plugins(struct declared_builder *builder,
                                  struct str topic, enum declared_part part,
-                                 const struct settings_lineup *lineup)
+                                 const struct settings_lineup *lineup,
+                                 struct str definition)
 {
     uint64_t settings = 0;
     uint64_t source = 0;
@@ -186,6 +188,9 @@ static void declared_add_plugins(struct declared_builder *builder,
             if (part == DECLARED_LINEUP) {
                 declared_add(builder, topic, declared_item_source(i), code);
             }
+        }
+        if (!str_is_null(definition)) {
+            fingerprint_text(&settings, definition);
         }
     } else if (map_find(&builder->skipped, topic) == NULL) {
         return;
@@ -218,10 +223,28 @@ static void declared_add_topic(struct declared_builder *builder,
     }
     declared_add(builder, name, DECLARED_TOPIC, hash);
     declared_add_plugins(builder, name, DECLARED_PARTITIONER,
-                         topic->partitioner == NULL ? NULL : &partitioner);
+                         topic->partitioner == NULL ? NULL : &partitioner,
+                         STR_NULL);
     declared_add_plugins(builder, name, DECLARED_SHADOW,
-                         topic->shadow == NULL ? NULL : &shadow);
-    declared_add_plugins(builder, name, DECLARED_LINEUP, topic->serializers);
+                         topic->shadow == NULL ? NULL : &shadow, STR_NULL);
+    declared_add_plugins(builder, name, DECLARED_LINEUP, topic->serializers,
+                         STR_NULL);
+}
+
+static void declared_add_view(struct declared_builder *builder,
+                              const struct settings_topic *view)
+{
+    struct str name = str_of(view->name);
+    uint64_t hash = 0;
+
+    if (view->absent) {
+        declared_add(builder, name, DECLARED_TOPIC, DECLARED_ABSENT);
+        return;
+    }
+    fingerprint_text(&hash, view->definition);
+    declared_add(builder, name, DECLARED_TOPIC, hash);
+    declared_add_plugins(builder, name, DECLARED_LINEUP, view->serializers,
+                         view->definition);
 }
 
 static void declared_add_policy(struct declared_builder *builder,
@@ -335,8 +358,11 @@ struct declared declared_next(const struct declared *before,
     for (size_t i = 0; i < settings->topic_count; i++) {
         declared_add_topic(&builder, &settings->topics[i]);
     }
+    for (size_t i = 0; i < settings->view_count; i++) {
+        declared_add_view(&builder, &settings->views[i]);
+    }
     declared_add_plugins(&builder, STR_LIT(""), DECLARED_LINEUP,
-                         settings->assignors);
+                         settings->assignors, STR_NULL);
     for (size_t i = 0; wanted != NULL && i < wanted->count; i++) {
         declared_add_policy(&builder, &wanted->items[i]);
     }

@@ -2,11 +2,11 @@
  * config.
  *
  * A declaration is a topic (partitions, replication factor and configs), its
- * partitioner, its shadow, its serializers, the assignors of all groups, or one
- * item of security. Leaving the file is an edit too, if it revokes a right.
- * Each has a fingerprint, and the index of the metadata at which the broker
- * first read it with that fingerprint. A change with a higher index is newer
- * than the file. Pure; any thread. */
+ * partitioner, its shadow, its serializers, a view with its serializers, the
+ * assignors of all groups, or one item of security. Leaving the file is an edit
+ * too, if it revokes a right. Each has a fingerprint, and the index of the
+ * metadata at which the broker first read it with that fingerprint. A change
+ * with a higher index is newer than the file. Pure; any thread. */
 #ifndef PLAN_DECLARED_CORE_H
 #define PLAN_DECLARED_CORE_H
 

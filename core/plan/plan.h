@@ -23,7 +23,8 @@ enum plan_kind {
     PLAN_PLUGIN,     /* attach, change or detach */
     PLAN_LINEUP, /* serializers or assignors; of a new topic: first of all */
     PLAN_SHADOW, /* as PLAN_PLUGIN, for the shadow_partitioner */
-    PLAN_DELETE,
+    PLAN_VIEW,   /* create or change; it has the fields of PLAN_LINEUP */
+    PLAN_DELETE, /* views before topics */
     /* Apply does nothing about these. */
     PLAN_ERROR,     /* the file asks for something that is not possible */
     PLAN_UNMANAGED, /* a topic, or a part of one, that the file leaves out */
@@ -85,12 +86,22 @@ struct plan_setting {
     struct plan_setting *next;
 };
 
+/* The latest records of a view's source. */
+struct plan_matches {
+    int32_t records;
+    int32_t shown;      /* by the view as it is declared */
+    int32_t failed;     /* a plugin or `select` fails for them */
+    struct str unknown; /* why they were not counted; null: they were */
+};
+
 struct plan_item {
     enum plan_kind kind;
     struct str topic;     /* empty: the item is about the assignors */
     struct uuid topic_id; /* zero: the topic does not exist */
     /* What the file declares; NULL: it does not mention the topic. */
     const struct settings_topic *wanted;
+    struct str view_of; /* the source; null: the item is not about a view */
+    struct str definition_now; /* of a view; null: it does not exist */
     /* Which part of the topic it is about: "partitions", "partitioner",
      * "serializers", "assignors", "config", "replication factor"; NULL: the
      * whole topic. */
@@ -129,7 +140,10 @@ struct plan_item {
     int32_t keys_moved;   /* ... and those that would change partitions */
     int32_t keys_failed;  /* ... or for which only the new plugin fails */
     bool has_unkeyed;     /* plugins place records without a key too */
-    const struct plan_loss *loss; /* NULL: it deletes no records */
+    const struct plan_loss *loss;       /* NULL: it deletes no records */
+    const struct plan_matches *matches; /* NULL: the source has no records */
+    const struct str *warnings;         /* about a view */
+    size_t warnings_count;
 
     /* Apply leaves the item out until these flags are given; NULL: it does not.
      */
@@ -137,6 +151,22 @@ struct plan_item {
     struct str saved_step; /* its JSON, if it comes from a saved plan */
     struct str why; /* the cause of an error and its remedy; may be empty */
 };
+
+static inline bool plan_item_is_view(const struct plan_item *item)
+{
+    return !str_is_null(item->view_of);
+}
+
+/* The subject of the item in messages. */
+static inline const char *plan_item_noun(const struct plan_item *item)
+{
+    return plan_item_is_view(item) ? "view" : "topic";
+}
+
+static inline bool plan_item_has_lineup(const struct plan_item *item)
+{
+    return item->kind == PLAN_LINEUP || item->kind == PLAN_VIEW;
+}
 
 /* Whether the item changes a partitioner or a shadow. */
 static inline bool plan_item_is_partitioner(const struct plan_item *item)

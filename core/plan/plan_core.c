@@ -1,12 +1,13 @@
 /* plan_core.c - compares the declared topics with the cluster.
  *
  *  1. Two walks: over the topics of the settings, and over those of the cluster
- *     that the settings do not mention.
+ *     that the settings do not mention. Then the same for views.
  *  2. input->look() fills in what the state does not tell.
  *  3. plan_guard() holds back what needs a flag. */
 #include "plan/plan_core.h"
 
 #include "plan/plan_private.h"
+#include "view/topic_view_core.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -40,6 +41,12 @@ struct plan_item *plan_add(struct plan_work *work, enum plan_kind kind,
     if (topic != NULL) {
         item->topic = topic->name;
         item->topic_id = topic->id;
+    }
+    if (topic != NULL && topic_is_view(topic)) {
+        item->view_of = topic->view_of;
+        item->definition_now = topic->view_definition;
+    } else if (wanted != NULL && wanted->view != NULL) {
+        item->view_of = wanted->view->from;
     }
     return item;
 }
@@ -219,7 +226,13 @@ static void plan_compare_topic(struct plan_work *work,
         topics_find(&work->input->state->topics, str_of(wanted->name));
     struct topic_settings after;
 
-    if (topic == NULL && !wanted->absent) {
+    if (topic != NULL && topic_is_view(topic)) {
+        if (!wanted->absent) {
+            plan_add(work, PLAN_ERROR, wanted, NULL, NULL)->why =
+                STR_LIT("a view has this name: rename the topic, or first "
+                        "delete the view with state = \"absent\" in views");
+        }
+    } else if (topic == NULL && !wanted->absent) {
         plan_create(work, wanted);
     } else if (topic == NULL) {
         plan_compare_lineup(work, wanted, NULL);
@@ -273,7 +286,8 @@ static void plan_find_unmanaged(struct plan_work *work)
     while ((lineup = topics_next_lineup(topics, &at)) != NULL) {
         if (lineup->topic.len > 0 &&
             topics_find(topics, lineup->topic) == NULL &&
-            settings_find_topic(settings, lineup->topic) == NULL) {
+            settings_find_topic(settings, lineup->topic) == NULL &&
+            settings_find_view(settings, lineup->topic) == NULL) {
             plan_add(work, PLAN_UNMANAGED, NULL, NULL, "serializers")->topic =
                 lineup->topic;
         }
@@ -286,6 +300,9 @@ static int plan_rank(const struct plan_item *item)
     if (item->kind == PLAN_LINEUP && item->wanted != NULL &&
         uuid_is_zero(item->topic_id)) {
         return -1;
+    }
+    if (item->kind == PLAN_DELETE && plan_item_is_view(item)) {
+        return 2 * PLAN_DELETE - 1;
     }
     return item->is_early ? 2 * PLAN_CONFIGS - 1 : 2 * (int)item->kind;
 }
@@ -338,7 +355,7 @@ static void plan_guard(const struct plan_input *input, struct plan_item *item)
     if (item->kind != PLAN_DELETE) {
         return;
     }
-    if (!is_read && item->bytes != 0 &&
+    if (!is_read && item->bytes != 0 && !plan_item_is_view(item) &&
         plan_has_forgotten(input,
                            topics_find(&input->state->topics, item->topic))) {
         is_read = true;
@@ -361,6 +378,22 @@ static bool plan_is_stray(const struct plan_input *input,
            !uuid_is_zero(item->topic_id);
 }
 
+/* A topic stays as long as one of its views does. kept: a blocked deletion of a
+ * view, by the name of its source. */
+static void plan_guard_source(struct map *kept, struct plan_item *item)
+{
+    const struct plan_item *view = map_find(kept, item->topic);
+
+    if (item->kind != PLAN_DELETE) {
+        return;
+    }
+    if (plan_item_is_view(item) && item->needs != NULL) {
+        (void)map_put(kept, item->view_of, item);
+    } else if (view != NULL && item->needs == NULL) {
+        item->needs = view->needs;
+    }
+}
+
 void plan_compare(const struct plan_input *input,
                   const struct topic_settings *defaults, struct plan *plan)
 {
@@ -369,11 +402,13 @@ void plan_compare(const struct plan_input *input,
         .arena = &plan->arena,
         .defaults = *defaults,
         .partitions = topics_partitions_count(&input->state->topics)};
+    struct map kept = {0};
 
     for (size_t i = 0; i < input->settings->topic_count; i++) {
         plan_compare_topic(&work, &input->settings->topics[i]);
     }
     plan_compare_lineup(&work, NULL, NULL);
+    plan_compare_views(&work);
     if (!input->is_for_broker) {
         plan_find_unmanaged(&work);
     }
@@ -386,6 +421,7 @@ void plan_compare(const struct plan_input *input,
     }
     for (size_t i = 0; i < work.count; i++) {
         plan_guard(input, &work.items[i]);
+        plan_guard_source(&kept, &work.items[i]);
         if (work.items[i].needs != NULL) {
             plan->blocked++;
             plan->blocked_losses += work.items[i].loss != NULL;
@@ -396,6 +432,7 @@ void plan_compare(const struct plan_input *input,
         }
         plan->strays += plan_is_stray(input, &work.items[i]);
     }
+    map_fini(&kept);
     plan->items = work.items;
     plan->count = work.count;
 }

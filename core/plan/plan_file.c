@@ -1,6 +1,6 @@
 /* plan_file.c - a line with the format and a checksum, then one JSON object:
  *
- *   tidemark plan 1 SHA256
+ *   tidemark plan 2 SHA256
  *   {"cluster":"...","text":"...","json":"...","blocked":0,"blocked_losses":0,
  *    "blocked_deletions":0,"force":false,"blocked_users":0,
  *    "seen":{"TOPIC":"SHA256"},
@@ -27,14 +27,14 @@
 #include <sys/stat.h>
 
 #define FILE_MARK   "tidemark plan "
-#define FILE_FORMAT FILE_MARK "1 "
+#define FILE_FORMAT FILE_MARK "2 "
 
 enum {
     FILE_BYTES_MAX = 256 << 20,
     FILE_HASH_BYTES = 2 * DIGEST_SHA256_BYTES + 1,
 };
 
-static_assert(PLAN_DELETE == 7, "the file stores kinds: raise FILE_FORMAT");
+static_assert(PLAN_DELETE == 8, "the file stores kinds: raise FILE_FORMAT");
 
 static void file_hash(struct str text, char hash[FILE_HASH_BYTES])
 {
@@ -145,16 +145,26 @@ static void file_write_printed(FILE *out, const struct plan *plan,
     arena_reset(&arena);
 }
 
+/* Counts the topics, the views, then the assignors. */
+static const char *file_declared_at(const struct settings *settings, size_t i)
+{
+    if (i < settings->topic_count) {
+        return settings->topics[i].name;
+    }
+    i -= settings->topic_count;
+    return i < settings->view_count ? settings->views[i].name : "";
+}
+
 static void file_write_seen(FILE *out, const struct plan_input *input)
 {
     const struct settings *settings = input->settings;
-    size_t count = settings->topic_count + (settings->assignors != NULL);
+    size_t count = settings->topic_count + settings->view_count +
+                   (settings->assignors != NULL);
     char hash[FILE_HASH_BYTES];
 
     fputs(",\n\"seen\":{", out);
     for (size_t i = 0; i < count; i++) {
-        struct str name =
-            str_of(i < settings->topic_count ? settings->topics[i].name : "");
+        struct str name = str_of(file_declared_at(settings, i));
 
         file_hash_topic(input->state, name, hash);
         fputs(i == 0 ? "\n" : ",\n", out);
@@ -180,6 +190,8 @@ static void file_write_steps(FILE *out, const struct plan *plan)
         }
         fprintf(out, "%s\n{\"kind\":%d,\"topic\":", comma, (int)item->kind);
         jsonwrite_text(out, item->topic);
+        fputs(",\"view_of\":", out);
+        jsonwrite_text(out, item->view_of);
         fputs(",\"part\":", out);
         jsonwrite_text(out, str_of(item->part));
         fputs(",\"file\":", out);
@@ -298,6 +310,8 @@ static void file_write_excerpt_of_step(FILE *out, const struct plan_item *item)
     }
     fprintf(out, "{\"kind\":%d,\"file\":\"\",\"topic\":", (int)item->kind);
     jsonwrite_text(out, item->topic);
+    fputs(",\"view_of\":", out);
+    jsonwrite_text(out, item->view_of);
     if (item->loss != NULL) {
         fprintf(out, ",\"deletes\":%" PRId64, item->loss->records);
     }
@@ -356,6 +370,7 @@ static bool file_read_step(const struct jsontree *step, struct arena *arena,
     *out = (struct plan_item){
         .kind = (enum plan_kind)kind,
         .topic = arena_str(arena, jsontree_member(step, "topic")->text),
+        .view_of = jsontree_member(step, "view_of")->text,
         .part = arena_str(arena, jsontree_member(step, "part")->text).ptr,
         .saved_step = jsontree_member(step, "step")->text,
         .lineup = lineup};

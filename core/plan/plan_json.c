@@ -114,6 +114,28 @@ static void json_loss(FILE *out, const struct plan_loss *loss)
     fputs("]}", out);
 }
 
+/* Definitions are JSON already. */
+static void json_view(FILE *out, const struct plan_item *item)
+{
+    const struct plan_matches *matches = item->matches;
+
+    if (!str_is_null(item->definition_now)) {
+        fprintf(out, ",\"before\":%.*s", STR_ARG(item->definition_now));
+    }
+    fprintf(out, ",\"after\":%.*s", STR_ARG(item->wanted->definition));
+    if (matches != NULL && str_is_null(matches->unknown)) {
+        fprintf(out, ",\"records\":%d,\"matches\":%d,\"failed\":%d",
+                matches->records, matches->shown, matches->failed);
+    } else if (matches != NULL) {
+        json_text(out, "uncounted", matches->unknown);
+    }
+    for (size_t i = 0; i < item->warnings_count; i++) {
+        fputs(i == 0 ? ",\"warnings\":[" : ",", out);
+        jsonwrite_text(out, item->warnings[i]);
+    }
+    fputs(item->warnings_count > 0 ? "]" : "", out);
+}
+
 void plan_json_write_setting(const struct plan_setting *setting, FILE *out)
 {
     fputs("{\"kind\":\"setting\"", out);
@@ -136,24 +158,34 @@ void plan_json_write_setting(const struct plan_setting *setting, FILE *out)
 void plan_json_write(const struct plan_item *item, FILE *out)
 {
     static const char *const kinds[PLAN_KINDS] = {
-        [PLAN_CREATE] = "create",         [PLAN_CONFIGS] = "configs",
-        [PLAN_PARTITIONS] = "partitions", [PLAN_PLUGIN] = "plugin",
-        [PLAN_DELETE] = "delete",         [PLAN_ERROR] = "error",
-        [PLAN_COPIES] = "copies",         [PLAN_UNMANAGED] = "unmanaged",
-        [PLAN_LINEUP] = "plugin",         [PLAN_SHADOW] = "plugin"};
+        [PLAN_CREATE] = "create",
+        [PLAN_CONFIGS] = "configs",
+        [PLAN_PARTITIONS] = "partitions",
+        [PLAN_PLUGIN] = "plugin",
+        [PLAN_DELETE] = "delete",
+        [PLAN_ERROR] = "error",
+        [PLAN_COPIES] = "copies",
+        [PLAN_UNMANAGED] = "unmanaged",
+        [PLAN_LINEUP] = "plugin",
+        [PLAN_SHADOW] = "plugin",
+        [PLAN_VIEW] = "view"};
     struct arena arena = {0};
 
     fprintf(out, "{\"kind\":\"%s\"", kinds[item->kind]);
     json_text(out, "topic", item->topic);
+    json_text(out, "view_of", item->view_of);
     json_text(out, "part", str_of(item->part));
     if (item->kind == PLAN_CREATE) {
         json_wanted_configs(out, &item->wanted->configs);
+    } else if (item->kind == PLAN_VIEW) {
+        json_view(out, item);
     } else if (item->configs != NULL) {
         json_configs(out, item);
     }
     json_numbers(out, item);
     json_loss(out, item->loss);
-    if (plan_item_is_partitioner(item) || item->kind == PLAN_LINEUP) {
+    if (plan_item_is_partitioner(item) || item->kind == PLAN_LINEUP ||
+        (item->kind == PLAN_VIEW && item->plugins_count > 0)) {
         json_text(out, "plugin", plan_plugin_text(item, &arena));
         plan_details_write(item, out);
     } else if (item->attached != NULL) {

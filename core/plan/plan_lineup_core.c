@@ -105,6 +105,7 @@ void plan_compare_lineup(struct plan_work *work,
         topics_find_lineup(&work->input->state->topics,
                            str_of(wanted == NULL ? "" : wanted->name));
     const struct settings_lineup *lineup = work->input->settings->assignors;
+    bool is_view = wanted != NULL && wanted->view != NULL;
     struct plan_plugin *plugins;
     struct plan_item *item;
     struct str failure = STR_NULL;
@@ -128,12 +129,15 @@ void plan_compare_lineup(struct plan_work *work,
                                       lineup_stage(now->topic), work->arena);
     }
     if (count == 0 && str_is_null(failure) &&
+        (!is_view || (topic != NULL &&
+                      str_eq(topic->view_definition, wanted->definition))) &&
         (now == NULL ||
          (now->has_dead_letters == lineup->has_dead_letters &&
           now->dead_letter_retention_ms == lineup->dead_letter_retention_ms))) {
         return;
     }
-    item = plan_add(work, PLAN_LINEUP, wanted, topic, part);
+    item = plan_add(work, is_view ? PLAN_VIEW : PLAN_LINEUP, wanted, topic,
+                    is_view ? NULL : part);
     item->failure = failure;
     item->lineup = lineup;
     item->lineup_now = now;

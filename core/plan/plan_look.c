@@ -60,7 +60,9 @@ void plan_look_close(struct plan_look *look)
 static void look_try_plugin(const struct plan_look *look,
                             struct plan_item *item, struct arena *arena)
 {
-    const struct topic *topic = topics_find(&look->state.topics, item->topic);
+    const struct topic *topic =
+        topics_find(&look->state.topics,
+                    plan_item_is_view(item) ? item->view_of : item->topic);
     const struct settings_lineup *lineup = item->lineup;
     struct why why = {{0}};
 
@@ -83,7 +85,7 @@ void plan_look_at(void *arg, struct plan_item *items, size_t count,
 
     for (size_t i = 0; i < count; i++) {
         if (plan_item_is_partitioner(&items[i]) ||
-            items[i].kind == PLAN_LINEUP) {
+            plan_item_has_lineup(&items[i])) {
             look_try_plugin(look, &items[i], arena);
         }
     }

@@ -2,7 +2,10 @@
 #ifndef PLAN_PLAN_LOOK_PRIVATE_H
 #define PLAN_PLAN_LOOK_PRIVATE_H
 
+#include "inspect/peek.h"
 #include "plan/plan_look.h"
+#include "plugin/chain.h"
+#include "security/authorizer_core.h"
 
 /* A partition as its leader describes it. */
 struct look_partition {
@@ -26,6 +29,28 @@ struct look_topic {
     struct plan_item *partitioner;
     struct plan_item *cleanup;   /* makes retention or compaction stricter */
     struct topic_settings after; /* of cleanup */
+};
+
+/* A plugin that runs in this process. */
+struct look_plugin {
+    struct plugin_program *program;
+    struct plugin *state; /* NULL: there is none, or it cannot be loaded */
+    struct attachment_words words;
+};
+
+/* The latest records of a topic, while they are read. */
+struct look_sample {
+    const struct plan_look *look;
+    const struct look_topic *used;
+    int64_t records; /* of the whole topic */
+    struct plugin_context context;
+    int32_t partition; /* that is being read */
+    struct peek peek;
+    bool is_over;
+    struct why why;           /* of a plugin that could not be loaded or run */
+    struct look_plugin codec; /* private from here on */
+    int32_t codec_place;      /* in the topic's codecs; -1: none is loaded */
+    int64_t end_ms;           /* of the thread's CPU time */
 };
 
 /* The folder of a partition, for its disk. In the arena. */
@@ -63,5 +88,50 @@ void plan_loss_count(const struct plan_look *look,
 void plan_keys_count(const struct plan_look *look,
                      const struct look_topic *used, size_t topics,
                      struct arena *arena);
+
+/* plan_matches.c: sets item->matches of a view of used->topic. So many views
+ * share the limits of reading. */
+void plan_matches_count(const struct plan_look *look,
+                        const struct principal *caller,
+                        const struct look_topic *used, size_t views,
+                        struct plan_item *item, struct arena *arena);
+
+/* plan_policy.c: the user that has asked for the plan, in the arena. It has no
+ * rights if the broker does not answer. */
+struct principal plan_policy_caller(const struct plan_look *look,
+                                    struct arena *arena);
+
+/* plan_sample.c: ends with plan_sample_end(). In between, plugins log only
+ * errors. */
+struct look_sample plan_sample_begin(const struct plan_look *look,
+                                     const struct look_topic *used);
+void plan_sample_end(struct look_sample *sample);
+/* A stored plugin as if it were declared. False: see sample->why. */
+bool plan_sample_declare(struct look_sample *sample,
+                         const struct attachment *stored, struct arena *arena,
+                         struct settings_plugin *out);
+/* Load a plugin as if the topic had so many partitions. out: ends with
+ * plan_sample_close(), also after a failure. False: see sample->why. */
+bool plan_sample_open(struct look_sample *sample,
+                      const struct settings_plugin *plugin, int32_t partitions,
+                      struct look_plugin *out);
+bool plan_sample_open_stored(struct look_sample *sample,
+                             const struct attachment *stored,
+                             int32_t partitions, struct look_plugin *out);
+void plan_sample_close(struct look_plugin *plugin);
+/* Calls each_batch, which returns plan_sample_goes_on(). So many samples share
+ * the limits of records, bytes and time. */
+void plan_sample_read(struct look_sample *sample, size_t samples,
+                      bool (*each_batch)(void *arg,
+                                         const struct batch_header *batch,
+                                         struct str payload),
+                      void *arg);
+bool plan_sample_goes_on(struct look_sample *sample);
+/* Runs the batch's decode(), then the members. members: has room for one more.
+ * batch: comes with its header and payload, and stays as it is if no plugin
+ * runs. False: the sample is over; see sample->why. */
+bool plan_sample_render(struct look_sample *sample,
+                        struct chain_member *members, int32_t count,
+                        struct arena *arena, struct chain_result *batch);
 
 #endif

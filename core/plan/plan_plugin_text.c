@@ -295,7 +295,7 @@ struct str plan_plugin_text(const struct plan_item *item, struct arena *arena)
                                .source = item->source,
                                .digest = item->digest};
 
-    if (item->kind == PLAN_LINEUP) {
+    if (plan_item_has_lineup(item)) {
         return plan_lineup_text(item, arena);
     }
     pair.wanted = plan_item_partitioner(item);

@@ -1,13 +1,16 @@
 /* plan_policy.c - adds the declared security to a plan, and warns of the
- * clients that it would harm. */
+ * clients that it would harm, and of views that would hide nothing. */
 #include "plan/plan_look_private.h"
 
 #include "policy/policy_loss_core.h"
 #include "policy/policy_text.h"
-#include "security/authorizer_core.h"
+#include "policy/policy_views_core.h"
+#include "view/topic_view_core.h"
 
 /* Each client costs a pass over all ACLs. */
 enum { POLICY_CLIENTS_MAX = 2000 };
+/* ACLs and users, times the views whose readers are checked. */
+enum { POLICY_VIEW_CHECKS_MAX = 2000000 };
 
 struct policy_look {
     struct plan *plan;
@@ -96,14 +99,41 @@ static void policy_take_client(void *arg, const struct jsontree *row)
     arena_reset(&arena);
 }
 
+struct policy_caller {
+    struct principal principal;
+    struct arena *arena;
+};
+
 /* The row of security.caller. */
 static void policy_take_caller(void *arg, const struct jsontree *row)
 {
-    struct policy_look *look = arg;
-    struct arena arena = {0};
-    struct principal caller = policy_read_principal(row, &arena);
+    struct policy_caller *caller = arg;
+    struct principal told = policy_read_principal(row, caller->arena);
 
-    if (policy_loss_locks_out(&look->loss, &caller)) {
+    caller->principal = principal_copy(&told, caller->arena);
+}
+
+struct principal plan_policy_caller(const struct plan_look *look,
+                                    struct arena *arena)
+{
+    struct policy_caller caller = {
+        {.name = STR_LIT(""), .is_admin_socket = true}, arena};
+    struct why why = {""};
+
+    if (look->asker->ask(look, STR_LIT("{\"verb\":\"security.caller\"}"),
+                         policy_take_caller, &caller, &why) != ERR_NONE) {
+        return (struct principal){.name = STR_LIT("")};
+    }
+    return caller.principal;
+}
+
+static void policy_check_caller(struct policy_look *look,
+                                const struct plan_look *cluster)
+{
+    struct arena arena = {0};
+    struct principal caller = plan_policy_caller(cluster, &arena);
+
+    if (caller.name.len > 0 && policy_loss_locks_out(&look->loss, &caller)) {
         (void)policy_warn(
             look, arena_printf(&arena,
                                "this locks you out: %.*s would lose its login "
@@ -122,8 +152,7 @@ static void policy_warn_of_losses(struct policy_look *own,
     struct why why = {""};
 
     own->loss = policy_loss_open(look->state.auth, &own->plan->policy);
-    (void)!look->asker->ask(look, STR_LIT("{\"verb\":\"security.caller\"}"),
-                            policy_take_caller, own, &why);
+    policy_check_caller(own, look);
     if (look->asker->ask(
             look, STR_LIT("{\"verb\":\"live.connections\",\"broker\":\"all\"}"),
             policy_take_client, own, &why) != ERR_NONE) {
@@ -139,6 +168,72 @@ static void policy_warn_of_losses(struct policy_look *own,
     }
     policy_loss_close(&own->loss);
     map_fini(&own->clients);
+}
+
+/* is_changed: the plan creates or changes the view. Otherwise only new readers
+ * of both get a warning. */
+static void policy_warn_of_view(struct policy_look *own, struct str name,
+                                const struct topic_view *view, bool is_changed)
+{
+    struct arena *arena = &own->plan->arena;
+    struct str readers;
+
+    if (authorizer_mode(own->loss.after) != AUTH_MODE_ENFORCE) {
+        if (is_changed && view->where.needs_reader) {
+            (void)policy_warn(
+                own,
+                arena_printf(arena,
+                             "ACLs are not enforced, so each reader of the "
+                             "view %.*s may also read its source %.*s",
+                             STR_ARG(name), STR_ARG(view->from)));
+        }
+        return;
+    }
+    readers = policy_views_bypassers(own->loss.after, name, view->from, arena);
+    if (readers.len > 0 &&
+        (is_changed ||
+         !str_eq(readers, policy_views_bypassers(own->loss.before, name,
+                                                 view->from, arena)))) {
+        (void)policy_warn(
+            own, arena_printf(arena,
+                              "%s may read the view %.*s and also its source "
+                              "%.*s, so the view hides nothing from them",
+                              readers.ptr, STR_ARG(name), STR_ARG(view->from)));
+    }
+}
+
+static void policy_warn_of_views(struct policy_look *own,
+                                 const struct plan_look *look)
+{
+    const struct plan *plan = own->plan;
+    bool changes_rights = policy_count_changes(&plan->policy) > 0;
+    struct map changed = {0};
+    int64_t checks = 0;
+
+    own->loss = policy_loss_open(look->state.auth, &plan->policy);
+    for (size_t i = 0; i < plan->count; i++) {
+        if (plan->items[i].kind == PLAN_VIEW) {
+            (void)map_put(&changed, plan->items[i].topic, own);
+        }
+    }
+    for (size_t i = 0; i < look->settings->view_count; i++) {
+        const struct settings_topic *view = &look->settings->views[i];
+        bool is_changed = map_find(&changed, str_of(view->name)) != NULL;
+
+        if (view->absent || (!is_changed && !changes_rights)) {
+            continue;
+        }
+        checks += auth_count(own->loss.after, AUTH_ACLS) +
+                  auth_count(own->loss.after, AUTH_USERS);
+        if (checks > POLICY_VIEW_CHECKS_MAX) {
+            (void)policy_warn(own, STR_LIT("the readers of further views were "
+                                           "not checked"));
+            break;
+        }
+        policy_warn_of_view(own, str_of(view->name), view->view, is_changed);
+    }
+    map_fini(&changed);
+    policy_loss_close(&own->loss);
 }
 
 /* Whether the plan adds an ACL that no broker would look at. */
@@ -209,5 +304,8 @@ void plan_look_at_policy(const struct plan_look *look, bool allow_delete,
     }
     if (policy_may_take_rights(policy)) {
         policy_warn_of_losses(&own, look);
+    }
+    if (settings->view_count > 0) {
+        policy_warn_of_views(&own, look);
     }
 }

@@ -44,10 +44,13 @@ void plan_compare_plugin(struct plan_work *work,
 bool plan_plugin_is_same(struct plan_work *work, struct plan_plugin *plugin);
 
 /* plan_lineup_core.c: differences in the serializers of a topic, which may not
- * exist. wanted NULL: in the assignors. */
+ * exist. wanted NULL: in the assignors. Of a view, also in its definition. */
 void plan_compare_lineup(struct plan_work *work,
                          const struct settings_topic *wanted,
                          const struct topic *topic);
+
+/* plan_view_core.c: differences in the views; after those of the topics. */
+void plan_compare_views(struct plan_work *work);
 
 /* plan_text.c: " (drift: set by User:alice at ...)"; empty where it says
  * nothing new. In the arena. */
@@ -62,7 +65,7 @@ static inline bool plan_adds_to_new_topic(const struct plan_item *item)
            lineup_count(item->lineup_now) == 0;
 }
 
-/* plan_plugin_text.c: of a PLAN_PLUGIN or a PLAN_LINEUP. In the arena. */
+/* plan_plugin_text.c: of an item with plugins. In the arena. */
 struct str plan_plugin_text(const struct plan_item *item, struct arena *arena);
 
 /* plan_details.c: the changed keys and lines of the item's plugins, as indented
@@ -72,7 +75,7 @@ void plan_details_write(const struct plan_item *item, FILE *out);
 /* Whether the option must not be shown. The pair has both plugins. */
 bool plan_option_is_secret(const struct plan_plugin *pair, struct str name);
 
-/* plan_options_core.c: a member of a JSON object. False: it has none of this
+/* plan_plugin_core.c: a member of a JSON object. False: it has none of this
  * name. */
 bool plan_option_find(struct str options, struct str name,
                       struct jsonscan_value *out);

@@ -169,6 +169,10 @@ bool plan_step_write(const struct plan_item *item, FILE *out)
         plan_step_lineup(item, out);
         plan_step_end(item->lineup->file, item->lineup->line, out);
         return true;
+    } else if (item->kind == PLAN_VIEW) {
+        plan_step_begin(item, "view.set", out);
+        plan_step_text(out, "definition", wanted->definition);
+        plan_step_lineup(item, out);
     } else if (plan_item_is_partitioner(item)) {
         const struct author *by = &plan_item_partitioner(item)->spec.by;
 

@@ -19,7 +19,9 @@
  *    "plugin":"redact","kind":"serializer","version":"","options":"{}",
  *    "mode":"live","on_error":"reject","on_fetch_error":"null","flags":1,
  *    "files":[...]}]}   topic "": the assignors; from: the old lineup's index
- *   {"do":"topic.delete","topic":"a","topic_id":"..."}
+ *   {"do":"view.set","definition":"{...}",...}   as plugin.lineup, with the
+ *    text of view_write(); it creates the view if topic_id is null
+ *   {"do":"topic.delete","topic":"a","topic_id":"..."}   also a view
  *
  * Each also has "file" (a full path) and "line", where the topic is declared;
  * file null: by a --set, line 0: not known. topic_id is null where a step

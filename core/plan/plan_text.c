@@ -6,6 +6,7 @@
 #include "plan/plan_private.h"
 #include "run/file.h"
 #include "script/value.h"
+#include "view/view_describe.h"
 
 #include <inttypes.h>
 #include <time.h>
@@ -28,8 +29,9 @@ static void plan_say(const struct plan_teller *to, char mark, struct str text)
     bool has_part = item->part != NULL && item->configs == NULL;
     struct plan_line line = {
         .mark = mark,
-        .what = arena_printf(to->arena, "topic %.*s%s%s", STR_ARG(item->topic),
-                             has_part ? " " : "", has_part ? item->part : ""),
+        .what = arena_printf(to->arena, "%s %.*s%s%s", plan_item_noun(item),
+                             STR_ARG(item->topic), has_part ? " " : "",
+                             has_part ? item->part : ""),
         .text = text,
         .note = str_of(note == NULL ? "" : note)};
 
@@ -214,6 +216,53 @@ static void plan_tell_plugins(const struct plan_teller *to)
                           plan_keys_text(item, arena)));
 }
 
+/* "; shows 2 of the last 3 records"; empty if the source has none. */
+static const char *plan_matches_text(const struct plan_matches *matches,
+                                     struct arena *arena)
+{
+    if (matches == NULL) {
+        return "";
+    }
+    if (!str_is_null(matches->unknown)) {
+        return arena_printf(arena, "; matches were not counted: %s",
+                            value_escape(arena, matches->unknown).ptr)
+            .ptr;
+    }
+    return arena_printf(
+               arena, "; shows %d of the last %d record%s%s", matches->shown,
+               matches->records, matches->records == 1 ? "" : "s",
+               matches->failed == 0
+                   ? ""
+                   : arena_printf(arena,
+                                  "; warning: a plugin or select fails for %d",
+                                  matches->failed)
+                         .ptr)
+        .ptr;
+}
+
+static void plan_tell_view(const struct plan_teller *to)
+{
+    const struct plan_item *item = to->item;
+    struct arena *arena = to->arena;
+    struct str text =
+        value_escape(arena, view_describe(item->definition_now,
+                                          item->wanted->definition, arena));
+
+    if (item->plugins_count > 0 || text.len == 0) {
+        text = arena_printf(arena, "%s%sserializers %s", text.ptr,
+                            text.len > 0 ? ", " : "",
+                            plan_plugin_text(item, arena).ptr);
+    }
+    plan_say(to, str_is_null(item->definition_now) ? '+' : '~',
+             arena_printf(arena, "%s%s", text.ptr,
+                          plan_matches_text(item->matches, arena)));
+    for (size_t i = 0; i < item->warnings_count; i++) {
+        plan_say(to, '-',
+                 arena_printf(arena, "warning: %s",
+                              value_escape(arena, item->warnings[i]).ptr));
+    }
+}
+
 /* "; not read by the groups billing (100), audit (7)" */
 static const char *plan_unread_text(const struct plan_loss *loss,
                                     struct arena *arena)
@@ -350,6 +399,9 @@ static void plan_tell_change(const struct plan_teller *to)
     case PLAN_SHADOW:
         plan_tell_plugins(to);
         return;
+    case PLAN_VIEW:
+        plan_tell_view(to);
+        return;
     case PLAN_DELETE:
         plan_tell_delete(to);
         return;
@@ -427,18 +479,30 @@ const char *plan_title(const struct state *state, const char *file,
         .ptr;
 }
 
+static size_t plan_count_new_views(const struct plan *plan)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < plan->count; i++) {
+        count += plan->items[i].kind == PLAN_VIEW &&
+                 str_is_null(plan->items[i].definition_now);
+    }
+    return count;
+}
+
 struct str plan_summary(const struct plan *plan, struct arena *arena)
 {
+    size_t new_views = plan_count_new_views(plan);
     const size_t *kinds = plan->kinds;
     const size_t *policy = plan->policy.counts;
     const struct {
         size_t count;
         const char *text;
     } parts[] = {
-        {kinds[PLAN_CREATE] + policy[POLICY_ADD], "to create"},
+        {kinds[PLAN_CREATE] + new_views + policy[POLICY_ADD], "to create"},
         {kinds[PLAN_CONFIGS] + kinds[PLAN_PARTITIONS] + kinds[PLAN_COPIES] +
              kinds[PLAN_PLUGIN] + kinds[PLAN_LINEUP] + kinds[PLAN_SHADOW] +
-             policy[POLICY_CHANGE],
+             kinds[PLAN_VIEW] - new_views + policy[POLICY_CHANGE],
          "to change"},
         {kinds[PLAN_DELETE] + policy[POLICY_REMOVE], "to delete"},
         {kinds[PLAN_ERROR], "refused"},

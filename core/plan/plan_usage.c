@@ -1,8 +1,8 @@
 /* plan_usage.c - the records and the readers that the items would affect.
  *
- * Finds the topics that would go, lose records or move keys, and asks the
- * brokers about their partitions and groups. plan_loss.c and plan_keys.c then
- * read the records. */
+ * Finds the topics that would go, lose records, move keys or get views, and
+ * asks the brokers about their partitions and groups. plan_loss.c, plan_keys.c
+ * and plan_matches.c then read the records. */
 #include "plan/plan_look_private.h"
 
 #include "base/mem.h"
@@ -12,6 +12,7 @@ struct usage {
     struct plan_look *look;
     struct map topics; /* struct look_topic, by name */
     struct map disks;  /* of other brokers, by id */
+    size_t views;      /* items whose matches are counted */
     struct arena arena;
 };
 
@@ -81,7 +82,8 @@ static void usage_add_dead_letters(struct usage *usage, struct plan_item *item)
 static void usage_add_item(struct usage *usage, struct plan_item *item)
 {
     const struct topic *topic =
-        topics_find(&usage->look->state.topics, item->topic);
+        topics_find(&usage->look->state.topics,
+                    item->kind == PLAN_VIEW ? item->view_of : item->topic);
 
     if (topic == NULL) {
         return;
@@ -96,6 +98,9 @@ static void usage_add_item(struct usage *usage, struct plan_item *item)
         usage_add_configs(usage, item, topic);
     } else if (item->kind == PLAN_LINEUP) {
         usage_add_dead_letters(usage, item);
+    } else if (item->kind == PLAN_VIEW) {
+        (void)usage_add(usage, topic);
+        usage->views++;
     }
 }
 
@@ -272,6 +277,24 @@ static void usage_read_records(struct usage *usage, struct arena *arena)
     }
 }
 
+static void usage_count_matches(struct usage *usage, struct plan_item *items,
+                                size_t count, struct arena *arena)
+{
+    struct principal caller = plan_policy_caller(usage->look, &usage->arena);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct look_topic *source =
+            items[i].kind == PLAN_VIEW
+                ? map_find(&usage->topics, items[i].view_of)
+                : NULL;
+
+        if (source != NULL) {
+            plan_matches_count(usage->look, &caller, source, usage->views,
+                               &items[i], arena);
+        }
+    }
+}
+
 void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
                         size_t count, struct arena *arena)
 {
@@ -284,6 +307,9 @@ void plan_look_at_usage(struct plan_look *look, struct plan_item *items,
         usage_ask_partitions(&usage);
         usage_find_committers(&usage);
         usage_read_records(&usage, arena);
+    }
+    if (usage.views > 0) {
+        usage_count_matches(&usage, items, count, arena);
     }
     map_fini(&usage.topics);
     map_fini(&usage.disks);

@@ -50,16 +50,22 @@ static bool reconcile_lacks_topic(const struct plan_item *item)
 static enum reconcile_action reconcile_judge(const struct reconcile *reconcile,
                                              const struct plan_item *item)
 {
-    bool stays_deleted = reconcile_lacks_topic(item) &&
+    bool stays_deleted = item->kind != PLAN_ERROR &&
+                         reconcile_lacks_topic(item) &&
                          reconcile_stays_deleted(reconcile, item->topic);
+    bool creates = item->kind == PLAN_CREATE ||
+                   (item->kind == PLAN_VIEW && reconcile_lacks_topic(item));
     enum reconcile_age age =
         stays_deleted ? RECONCILE_OUTDATED : RECONCILE_UNSET;
 
     if (map_find(&reconcile->finished[item->kind], item->topic) != NULL ||
-        (stays_deleted && item->kind != PLAN_CREATE)) {
+        (stays_deleted && !creates) ||
+        (plan_item_is_view(item) ? reconcile->result.awaits_level
+                                 : reconcile->options.only_views)) {
         return RECONCILE_IGNORE;
     }
-    if (plan_item_is_partitioner(item) || item->kind == PLAN_LINEUP) {
+    if (!creates &&
+        (plan_item_is_partitioner(item) || plan_item_has_lineup(item))) {
         age = reconcile_plugin_age(item, reconcile_state(reconcile),
                                    reconcile->options.declared);
     }
@@ -75,6 +81,9 @@ reconcile_phase_of(const struct reconcile *reconcile,
 {
     if (item->kind == PLAN_CREATE) {
         return RECONCILE_TOPICS;
+    }
+    if (item->kind == PLAN_VIEW && reconcile_lacks_topic(item)) {
+        return RECONCILE_VIEWS;
     }
     if (reconcile_lacks_topic(item)) {
         return item->kind == PLAN_LINEUP ? RECONCILE_SERIALIZERS
@@ -92,7 +101,8 @@ static void reconcile_add(struct reconcile *reconcile,
     struct steps_queue *queue = &reconcile->queue;
     struct reconcile_change *change = &reconcile->changes[queue->count];
     const struct topic *topic =
-        topics_find(&reconcile_state(reconcile)->topics, item->topic);
+        topics_find(&reconcile_state(reconcile)->topics,
+                    plan_item_is_view(item) ? item->view_of : item->topic);
     const struct reconcile_topic *missing =
         map_find(&reconcile->topics, item->topic);
     const struct attachment *before = item->attached;
@@ -101,7 +111,7 @@ static void reconcile_add(struct reconcile *reconcile,
     *change->step = step_of_item(item, &reconcile->round);
     change->wanted = item->wanted;
     change->partitions = topic == NULL ? 0 : topic->partitions_count;
-    if (item->kind == PLAN_LINEUP) {
+    if (plan_item_has_lineup(item)) {
         change->plugins = item->lineup->items;
         change->plugins_count = item->lineup->count;
         change->before_count = lineup_count(item->lineup_now);
@@ -122,6 +132,30 @@ static void reconcile_add(struct reconcile *reconcile,
     }
 }
 
+/* A new view must not show fields that its source is declared to mask. */
+static void reconcile_guard_views(struct reconcile *reconcile,
+                                  const struct plan *plan)
+{
+    struct map unguarded = {0};
+
+    for (size_t i = 0; i < plan->count; i++) {
+        if (plan->items[i].kind == PLAN_LINEUP) {
+            (void)map_put(&unguarded, plan->items[i].topic, reconcile);
+        }
+    }
+    for (size_t i = 0; i < reconcile->queue.count; i++) {
+        struct step *step = &reconcile->queue.steps[i];
+
+        if (map_find(&unguarded, step->view_of) != NULL) {
+            step->err = ERR_INVALID;
+            step->error = STR_LIT(
+                "was not created, because the serializers of its source "
+                "differ from the file: run `tidemark apply`");
+        }
+    }
+    map_fini(&unguarded);
+}
+
 /* Makes the steps of the earliest phase that has selected items. The first call
  * also warns about the items that are not selected. */
 static void reconcile_pick(struct reconcile *reconcile, const struct plan *plan)
@@ -133,7 +167,7 @@ static void reconcile_pick(struct reconcile *reconcile, const struct plan *plan)
     size_t warnings = 0;
     size_t count;
 
-    reconcile->phase = RECONCILE_PLUGINS;
+    reconcile->phase = RECONCILE_VIEWS;
     for (size_t i = 0; i < plan->count; i++) {
         const struct plan_item *item = &plan->items[i];
         enum reconcile_action action = reconcile_judge(reconcile, item);
@@ -158,6 +192,9 @@ static void reconcile_pick(struct reconcile *reconcile, const struct plan *plan)
         if (phases[i] == reconcile->phase) {
             reconcile_add(reconcile, &plan->items[i]);
         }
+    }
+    if (reconcile->phase == RECONCILE_VIEWS) {
+        reconcile_guard_views(reconcile, plan);
     }
 }
 
@@ -241,7 +278,7 @@ static void reconcile_fail_plugins(struct reconcile *reconcile,
 
     reconcile->result.errors++;
     reconcile_log_error(change);
-    if (step->kind != STEP_LINEUP) {
+    if (step->kind != STEP_LINEUP || step_sets_view(step)) {
         return;
     }
     if (missing != NULL) {
@@ -265,11 +302,12 @@ static void reconcile_finish(struct reconcile *reconcile,
                                            [STEP_ATTACH] = PLAN_PLUGIN,
                                            [STEP_LINEUP] = PLAN_LINEUP};
     const struct step *step = change->step;
+    enum plan_kind kind = step_is_shadow(step)   ? PLAN_SHADOW
+                          : step_sets_view(step) ? PLAN_VIEW
+                                                 : kinds[step->kind];
     struct reconcile_result *result = &reconcile->result;
 
-    map_put(&reconcile->finished[step_is_shadow(step) ? PLAN_SHADOW
-                                                      : kinds[step->kind]],
-            step->topic, reconcile);
+    map_put(&reconcile->finished[kind], step->topic, reconcile);
     if (step->kind == STEP_CREATE) {
         /* The step also fails if only the topic's dead letters are missing. */
         if (step->err != ERR_NONE &&
@@ -284,8 +322,9 @@ static void reconcile_finish(struct reconcile *reconcile,
         reconcile_fail_plugins(reconcile, change);
     } else if (step->kind != STEP_CREATE) {
         result->partitioners += step->kind == STEP_ATTACH;
-        result->lineups += step->kind == STEP_LINEUP &&
-                           reconcile->phase != RECONCILE_SERIALIZERS;
+        result->views += kind == PLAN_VIEW;
+        result->lineups +=
+            kind == PLAN_LINEUP && reconcile->phase != RECONCILE_SERIALIZERS;
         reconcile_log_change(change);
     }
 }
@@ -327,9 +366,9 @@ static void reconcile_ran(struct steps_queue *queue)
             reconcile_finish(reconcile, &reconcile->changes[i]);
         }
     }
-    result->is_refused = reconcile->phase == RECONCILE_FIRST &&
-                         result->errors > 0 &&
-                         result->partitioners + result->lineups == 0;
+    result->is_refused =
+        reconcile->phase == RECONCILE_FIRST && result->errors > 0 &&
+        result->partitioners + result->lineups + result->views == 0;
     if (result->is_refused) {
         reconcile_end(reconcile);
     } else if (has_conflict) {
@@ -421,6 +460,7 @@ static void reconcile_round(struct reconcile *reconcile)
 void reconcile_start(const struct reconcile_options *options)
 {
     struct reconcile *reconcile = MEM_NEW(struct reconcile);
+    int level = (int)controller_state(options->controller)->schema_version;
 
     reconcile->options = *options;
     reconcile->env = loop_env(controller_loop(options->controller));
@@ -432,5 +472,10 @@ void reconcile_start(const struct reconcile_options *options)
                         settings_create_defaults(options->settings)},
         .arena = &reconcile->round,
         .done = reconcile_ran};
+    if (options->occasion != RECONCILE_AUTO_CREATE &&
+        options->settings->view_count > 0 && level < STATE_SCHEMA_OF_FEATURES) {
+        reconcile_log_level(options->settings, level);
+        reconcile->result.awaits_level = true;
+    }
     reconcile_find_missing(reconcile, reconcile_round);
 }

@@ -14,15 +14,17 @@ struct reconcile_result {
     size_t topics;       /* that were created */
     size_t partitioners; /* that have changed */
     size_t lineups;      /* likewise, without the serializers of new topics */
+    size_t views;        /* that were created or have changed */
     size_t rights;       /* items of security that have changed */
-    bool awaits_level;   /* the feature level is too low for security */
-    size_t errors;       /* about plugins */
-    bool is_refused;     /* a reload has changed nothing because of them */
+    bool awaits_level; /* the feature level is too low for security or views */
+    size_t errors;     /* about plugins */
+    bool is_refused;   /* a reload has changed nothing because of them */
 };
 
 /* All pointers are borrowed until done. */
 struct reconcile_options {
     enum reconcile_occasion occasion;
+    bool only_views; /* and security: the feature level has risen */
     const struct settings *settings;
     const struct declared *declared;
     int64_t auth_version; /* of the state, just before `declared` was noted */
@@ -43,9 +45,5 @@ struct reconcile_options {
 
 /* options: copied. */
 void reconcile_start(const struct reconcile_options *options);
-/* The last part of reconcile_start(), alone: the security. so_far: is added to.
- * done: perhaps at once. */
-void reconcile_policy_start(const struct reconcile_options *options,
-                            const struct reconcile_result *so_far);
 
 #endif

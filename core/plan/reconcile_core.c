@@ -5,9 +5,9 @@
 
 /* Each age is the highest that the occasion carries out; 0: none. */
 static const struct reconcile_rule {
-    enum reconcile_age create;
-    enum reconcile_age partitioner;     /* of an existing topic */
-    enum reconcile_age lineup;          /* likewise; assignors; security */
+    enum reconcile_age create;      /* a topic or a view */
+    enum reconcile_age partitioner; /* of an existing topic */
+    enum reconcile_age lineup;      /* likewise; views; assignors; security */
     enum reconcile_age new_partitioner; /* of a new topic */
     enum reconcile_age new_lineup;
     enum reconcile_action otherwise;
@@ -44,7 +44,8 @@ enum reconcile_action reconcile_select(enum reconcile_occasion occasion,
         [PLAN_CREATE] = rule->create,
         [PLAN_PLUGIN] = is_new ? rule->new_partitioner : rule->partitioner,
         [PLAN_SHADOW] = is_new ? rule->new_partitioner : rule->partitioner,
-        [PLAN_LINEUP] = is_new ? rule->new_lineup : rule->lineup};
+        [PLAN_LINEUP] = is_new ? rule->new_lineup : rule->lineup,
+        [PLAN_VIEW] = is_new ? rule->create : rule->lineup};
 
     if (kind == PLAN_UNMANAGED) {
         return RECONCILE_IGNORE;
@@ -78,7 +79,8 @@ static bool reconcile_may_replace(const struct plan_item *item,
     /* After an upgrade, an edit cannot be told from a later apply. To append a
      * serializer is then safer than to leave out a new mask. */
     if (pair->attached == NULL) {
-        return declared->is_first && item->wanted != NULL && now->count > 0;
+        return declared->is_first && item->kind == PLAN_LINEUP &&
+               item->wanted != NULL && now->count > 0;
     }
     source =
         declared_item_source((int32_t)(pair->wanted - item->lineup->items));
@@ -95,6 +97,10 @@ static bool reconcile_lineup_is_edited(const struct plan_item *item,
 
     if (declared_since(declared, item->topic, DECLARED_LINEUP) >= now->index) {
         return true;
+    }
+    if (item->kind == PLAN_VIEW &&
+        !str_eq(item->definition_now, item->wanted->definition)) {
+        return false;
     }
     for (size_t i = 0; i < item->plugins_count; i++) {
         if (!reconcile_may_replace(item, &item->plugins[i], declared)) {
@@ -138,7 +144,7 @@ enum reconcile_age reconcile_plugin_age(const struct plan_item *item,
                                    plan_item_partitioner(item)->spec.stage);
     bool is_edited;
 
-    if (item->kind == PLAN_LINEUP && item->lineup_now != NULL) {
+    if (plan_item_has_lineup(item) && item->lineup_now != NULL) {
         is_edited = reconcile_lineup_is_edited(item, declared);
     } else if (now != NULL) {
         is_edited = reconcile_partitioner_is_edited(item, declared, now);

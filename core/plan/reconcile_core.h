@@ -28,7 +28,7 @@ enum reconcile_action reconcile_select(enum reconcile_occasion occasion,
                                        enum plan_kind kind, bool is_new,
                                        enum reconcile_age age);
 
-/* The age of a PLAN_PLUGIN or a PLAN_LINEUP of a plan for this state. */
+/* The age of an item with plugins, or of a view, in a plan for this state. */
 enum reconcile_age reconcile_plugin_age(const struct plan_item *item,
                                         const struct state *state,
                                         const struct declared *declared);

@@ -3,6 +3,8 @@
 
 #include "base/trace.h"
 #include "plan/plan_text.h"
+#include "script/value.h"
+#include "view/view_describe.h"
 
 enum { RECONCILE_WARNINGS_MAX = 20 }; /* further differences are only counted */
 
@@ -36,9 +38,21 @@ static void reconcile_log_removal(const struct reconcile_change *change,
               stays ? "changed the options of" : "removed",
               attachment_stage_name(old->stage), old->plugin.ptr,
               stays ? "of" : "from",
-              change->wanted == NULL ? "groups" : "topic",
+              change->wanted == NULL ? "groups" : step_noun(change->step),
               change->wanted == NULL ? old->pattern.ptr : change->wanted->name);
     }
+}
+
+static void reconcile_log_view(const struct step *step)
+{
+    struct arena arena = {0};
+    struct str text =
+        view_describe(STR_NULL, step->to.lineup.view->definition, &arena);
+
+    trace(TRACE_INFO, "%s the view \"%s\": %s",
+          uuid_is_zero(step->topic_id) ? "created" : "changed", step->topic.ptr,
+          value_escape(&arena, text).ptr);
+    arena_reset(&arena);
 }
 
 void reconcile_log_change(const struct reconcile_change *change)
@@ -48,7 +62,9 @@ void reconcile_log_change(const struct reconcile_change *change)
     for (int32_t i = 0; i < change->before_count; i++) {
         reconcile_log_removal(change, &change->before[i]);
     }
-    if (change->plugins_count == 0 && change->wanted == NULL) {
+    if (step_sets_view(change->step)) {
+        reconcile_log_view(change->step);
+    } else if (change->plugins_count == 0 && change->wanted == NULL) {
         trace(TRACE_INFO, "no group has an assignor any more");
     } else if (change->plugins_count == 0) {
         trace(TRACE_INFO, "topic \"%s\" has no serializers any more", name);
@@ -65,7 +81,8 @@ void reconcile_log_change(const struct reconcile_change *change)
             trace(TRACE_INFO, "topic \"%s\" has no %s any more", name,
                   attachment_stage_name(spec->stage));
         } else {
-            trace(TRACE_INFO, "topic \"%s\" has the %s %s, mode %s", name,
+            trace(TRACE_INFO, "%s \"%s\" has the %s %s, mode %s",
+                  step_noun(change->step), name,
                   attachment_stage_name(spec->stage), plugin,
                   spec->words.mode.ptr);
         }
@@ -80,6 +97,9 @@ void reconcile_log_error(const struct reconcile_change *change)
     if (change->wanted == NULL) {
         trace(TRACE_ERROR, "%s:%d: groups: %s", file, step->by.line,
               step->error.ptr);
+    } else if (step_sets_view(step)) {
+        trace(TRACE_ERROR, "%s:%d: views.%s: %s", file, step->by.line,
+              change->wanted->name, step->error.ptr);
     } else {
         trace(TRACE_ERROR, "%s:%d: topics.%s.%s: %s", file, step->by.line,
               change->wanted->name,
@@ -104,16 +124,26 @@ void reconcile_log_difference(const struct plan_item *item, size_t *lines)
 {
     struct arena arena = {0};
 
-    if (item->kind != PLAN_CREATE) {
+    if (item->kind != PLAN_CREATE &&
+        (item->kind != PLAN_VIEW || !uuid_is_zero(item->topic_id))) {
         plan_tell(item, &arena, reconcile_log_line, lines);
         arena_reset(&arena);
     } else if ((*lines)++ < RECONCILE_WARNINGS_MAX) {
         trace(TRACE_WARN,
-              "topic \"%s\" was not created, because that could undo its "
+              "%s \"%s\" was not created, because that could undo its "
               "deletion: remove it from the config, or create it with "
               "`tidemark apply`",
-              item->wanted->name);
+              plan_item_noun(item), item->wanted->name);
     }
+}
+
+void reconcile_log_level(const struct settings *settings, int level)
+{
+    trace(TRACE_WARN,
+          "the views of %s need feature level %d, and the cluster is at %d: "
+          "they are created when all brokers are upgraded, and "
+          "cluster.max_feature_level allows it",
+          reconcile_log_path(settings), STATE_SCHEMA_OF_FEATURES, level);
 }
 
 void reconcile_log_remedy(const struct settings *settings, size_t lines)

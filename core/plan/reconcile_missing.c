@@ -1,6 +1,7 @@
-/* reconcile_missing.c - finds the declared topics that do not exist, and asks
- * meta.db whether an apply has deleted them. The state in memory does not know
- * deleted topics, but every broker has the table, also one that joined later.
+/* reconcile_missing.c - finds the declared topics and views that do not exist,
+ * and asks meta.db whether an apply has deleted them. The state in memory does
+ * not know deleted topics, but every broker has the table, also one that joined
+ * later.
  */
 #include "plan/reconcile_private.h"
 
@@ -112,6 +113,14 @@ void reconcile_find_missing(struct reconcile *reconcile,
             (is_auto ? map_find(options->created, name) != NULL
                      : topics_find(&state->topics, name) == NULL)) {
             missing_add(reconcile, name);
+        }
+    }
+    for (size_t i = 0; !is_auto && i < options->settings->view_count; i++) {
+        const struct settings_topic *wanted = &options->settings->views[i];
+
+        if (!wanted->absent &&
+            topics_find(&state->topics, str_of(wanted->name)) == NULL) {
+            missing_add(reconcile, str_of(wanted->name));
         }
     }
     if (is_auto || is_first_run || map_count(&reconcile->topics) == 0) {

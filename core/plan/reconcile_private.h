@@ -5,7 +5,7 @@
 #include "plan/reconcile.h"
 #include "plan/steps_queue.h"
 
-/* A declared topic that was missing at first, or that a client auto-created. */
+/* A declared topic or view that was missing at first, or was auto-created. */
 struct reconcile_topic {
     /* The index at which an apply deleted it, or may have; 0: never. */
     uint64_t deleted_at;
@@ -30,6 +30,7 @@ enum reconcile_phase {
     RECONCILE_SERIALIZERS, /* of topics that do not exist yet */
     RECONCILE_TOPICS,
     RECONCILE_PLUGINS,
+    RECONCILE_VIEWS, /* that do not exist yet */
     RECONCILE_PHASES,
 };
 
@@ -59,12 +60,19 @@ struct reconcile {
 void reconcile_find_missing(struct reconcile *reconcile,
                             void (*done)(struct reconcile *reconcile));
 
+/* reconcile_policy.c: the last part, the security. so_far: is added to.
+ * options->done: perhaps at once. */
+void reconcile_policy_start(const struct reconcile_options *options,
+                            const struct reconcile_result *so_far);
+
 /* reconcile_log.c: logs the plugins that a step has attached and removed. */
 void reconcile_log_change(const struct reconcile_change *change);
 /* Logs why the plugins of a step could not be attached. */
 void reconcile_log_error(const struct reconcile_change *change);
 /* Warns about an item that is not carried out. lines: counts the warnings. */
 void reconcile_log_difference(const struct plan_item *item, size_t *lines);
+/* Warns that the views wait for a higher feature level. */
+void reconcile_log_level(const struct settings *settings, int level);
 /* Ends these warnings with the remedy. */
 void reconcile_log_remedy(const struct settings *settings, size_t lines);
 /* The name of the config in messages. */

@@ -19,6 +19,9 @@ enum step_kind {
 struct step {
     enum step_kind kind;
     struct str topic;
+    /* The source, if the step is about a view; else null. A STEP_LINEUP then
+     * sets the whole view. Of a deletion, steps_queue_start() sets it. */
+    struct str view_of;
     struct author by;
     /* A step before this one that gives the topic its plugin; NULL: none does.
      * The caller's to set. */
@@ -56,6 +59,30 @@ struct step {
     enum err err;
     struct str error; /* null: it succeeded */
 };
+
+static inline bool step_sets_view(const struct step *step)
+{
+    return step->kind == STEP_LINEUP && step->to.lineup.view != NULL;
+}
+
+/* Makes a STEP_LINEUP set a view. Copies the texts. */
+static inline void step_add_view(struct step *step, struct str from,
+                                 struct str definition, struct arena *arena)
+{
+    struct view_wanted *view = ARENA_NEW(arena, struct view_wanted);
+
+    *view = (struct view_wanted){.from = arena_str(arena, from),
+                                 .definition = arena_str(arena, definition),
+                                 .source = "config.lua"};
+    step->view_of = view->from;
+    step->to.lineup.view = view;
+}
+
+/* The subject of the step in messages. */
+static inline const char *step_noun(const struct step *step)
+{
+    return str_is_null(step->view_of) ? "topic" : "view";
+}
 
 /* Whether the step attaches or detaches a shadow_partitioner. */
 static inline bool step_is_shadow(const struct step *step)

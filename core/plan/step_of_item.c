@@ -3,6 +3,7 @@
 
 #include "run/file.h"
 #include "settings/settings_create.h"
+#include "view/topic_view_core.h"
 
 /* The metadata gets the full path; log lines keep the name that was given. */
 static struct author step_stored_author(const struct step *step,
@@ -78,6 +79,10 @@ struct step step_of_item(const struct plan_item *item, struct arena *arena)
         step_of_partitioner(item, arena, &step);
     } else {
         step_of_lineup(item, arena, &step);
+    }
+    if (item->kind == PLAN_VIEW) {
+        step_add_view(&step, item->wanted->view->from, item->wanted->definition,
+                      arena);
     }
     if (item->wanted != NULL) { /* assignors have no topic */
         step.declared_partitions = item->wanted->partitions;

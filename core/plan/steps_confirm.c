@@ -98,6 +98,10 @@ void steps_confirm_prepare(struct steps_confirm *confirm)
         if (step->kind == STEP_LINEUP) {
             confirm_keep_lineup(
                 confirm, topics_find_lineup(&state->topics, step->topic), undo);
+            if (topic != NULL && topic_is_view(topic)) {
+                step_add_view(undo, topic->view_of, topic->view_definition,
+                              queue->arena);
+            }
         } else if (topic != NULL) {
             confirm_keep_partitioner(confirm, topic,
                                      step->to.attach.wanted.stage, undo);

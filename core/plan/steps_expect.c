@@ -5,9 +5,9 @@ static enum err expect_refuse(const struct step *step, struct str found,
                               struct why *why)
 {
     return why_set(why, ERR_INVALID_REQUEST,
-                   "topic \"%.*s\" has changed since the plan: %.*s; run "
+                   "%s \"%.*s\" has changed since the plan: %.*s; run "
                    "`tidemark apply` again",
-                   STR_ARG(step->topic), STR_ARG(found));
+                   step_noun(step), STR_ARG(step->topic), STR_ARG(found));
 }
 
 static struct str expect_value(struct arena *arena, struct str value)
@@ -106,6 +106,10 @@ enum err steps_expect(void *arg, const struct state *state, struct why *why)
     if (step->kind == STEP_LINEUP &&
         step->from.lineup !=
             lineup_index(topics_find_lineup(&state->topics, step->topic))) {
+        if (step_sets_view(step)) {
+            return expect_refuse(step, STR_LIT("another change came first"),
+                                 why);
+        }
         return why_set(
             why, ERR_INVALID_REQUEST,
             "the %ss have changed since the plan; run `tidemark apply` again",

@@ -5,6 +5,7 @@
 
 #include "base/trace.h"
 #include "script/value.h"
+#include "view/view_describe.h"
 
 enum { STEPS_LOG_PLUGINS_MAX = 8 }; /* further assignors are only counted */
 
@@ -75,6 +76,15 @@ static struct str log_lineup(const struct step *step, struct arena *arena)
                               lineup->count - STEPS_LOG_PLUGINS_MAX);
 }
 
+static struct str log_view(const struct step *step, struct arena *arena)
+{
+    return arena_printf(
+        arena, "%s: %s; %s",
+        uuid_is_zero(step->topic_id) ? "created" : "changed",
+        view_describe(STR_NULL, step->to.lineup.view->definition, arena).ptr,
+        log_lineup(step, arena).ptr);
+}
+
 static struct str log_change(const struct step *step, struct arena *arena)
 {
     switch (step->kind) {
@@ -91,7 +101,8 @@ static struct str log_change(const struct step *step, struct arena *arena)
     case STEP_ATTACH:
         return log_partitioner(step, arena);
     case STEP_LINEUP:
-        return log_lineup(step, arena);
+        return step_sets_view(step) ? log_view(step, arena)
+                                    : log_lineup(step, arena);
     case STEP_DELETE:
         break;
     }
@@ -118,7 +129,8 @@ void steps_log(const struct step *step)
     struct str subject =
         step->topic.len == 0
             ? STR_LIT("groups")
-            : arena_printf(&arena, "topic \"%.*s\"", STR_ARG(step->topic));
+            : arena_printf(&arena, "%s \"%.*s\"", step_noun(step),
+                           STR_ARG(step->topic));
     struct str change = log_change(step, &arena);
     struct str author = log_author(&step->by, &arena);
     struct str line = value_escape(

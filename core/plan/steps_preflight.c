@@ -72,7 +72,12 @@ static struct preflight_topic *preflight_topic(struct preflight *preflight,
     topic = topics_find(&preflight_state(preflight)->topics, step->topic);
     found = ARENA_NEW(&preflight->arena, struct preflight_topic);
     found->exists = topic != NULL;
-    if (topic != NULL) {
+    if (step_sets_view(step)) {
+        struct step source = {.topic = step->view_of,
+                              .declared_partitions = step->declared_partitions};
+
+        found->partitions = preflight_topic(preflight, &source)->partitions;
+    } else if (topic != NULL) {
         found->partitions = topic->partitions_count;
     } else if (step->declared_partitions > 0) {
         found->partitions = step->declared_partitions;

@@ -1,7 +1,8 @@
 /* steps_queue.c - orders the steps, and begins some of them in each turn.
  *
  * Of the steps that attach the same plugin, the first runs alone: it stores the
- * source, which the others find.
+ * source, which the others find. A view is set after all steps of its source,
+ * and deleted before them.
  *
  * Invariant: a change may be answered within the call that starts it, so
  * steps_changed() starts nothing. It leaves that to the next steps_turn(). */
@@ -12,11 +13,15 @@ enum { STEPS_RUNNING_MAX = 256 };
 struct steps_item {
     struct steps_queue *queue;
     struct step *step;
-    struct list node;             /* in the list of steps that may begin */
-    uint32_t waits;               /* for so many steps */
-    struct steps_item *next;      /* of the same topic */
-    struct steps_item *followers; /* other steps that wait for it */
-    struct steps_item *next_follower;
+    struct list node;                 /* in the list of steps that may begin */
+    uint32_t waits;                   /* for so many steps */
+    struct steps_item *next;          /* of the same topic */
+    struct steps_follower *followers; /* other steps that wait for it */
+};
+
+struct steps_follower {
+    struct steps_item *item;
+    struct steps_follower *next;
 };
 
 static void steps_release(struct steps_item *item)
@@ -41,9 +46,17 @@ static void steps_changed(void *arg, enum err err, struct str error)
             err != ERR_NONE && item->next->step->err == ERR_NONE;
         steps_release(item->next);
     }
-    for (struct steps_item *follower = item->followers; follower != NULL;
-         follower = follower->next_follower) {
-        steps_release(follower);
+    for (struct steps_follower *at = item->followers; at; at = at->next) {
+        struct step *step = at->item->step;
+
+        /* The view would show fields that the source was meant to mask. */
+        if (err != ERR_NONE && step->err == ERR_NONE && step_sets_view(step) &&
+            str_eq(step->view_of, item->step->topic)) {
+            step->err = ERR_INVALID;
+            step->error =
+                STR_LIT("left out, because a step of its source failed");
+        }
+        steps_release(at->item);
     }
     env_soon(queue->env, &queue->turn);
 }
@@ -106,12 +119,14 @@ static struct steps_item *steps_find_first(struct steps_item *item,
     return first;
 }
 
-/* Makes the item wait for a step of another topic; at most once for each item.
- */
+/* Makes the item wait for a step of another topic. */
 static void steps_follow(struct steps_item *item, struct steps_item *first)
 {
-    item->next_follower = first->followers;
-    first->followers = item;
+    struct steps_follower *follower =
+        ARENA_NEW(item->queue->arena, struct steps_follower);
+
+    *follower = (struct steps_follower){item, first->followers};
+    first->followers = follower;
     item->waits++;
 }
 
@@ -157,6 +172,32 @@ static void steps_order_dead_letters(struct steps_item *items, size_t count)
     map_fini(&by_owner);
 }
 
+/* topics: the last item of each topic. Only a later step waits for an earlier
+ * one, so they cannot wait in a circle. */
+static void steps_order_view(struct steps_item *item, const struct map *topics)
+{
+    struct steps_queue *queue = item->queue;
+    struct step *step = item->step;
+    const struct topic *stored = topics_find(
+        &controller_state(queue->options.controller)->topics, step->topic);
+    struct steps_item *source;
+
+    if (step->kind == STEP_DELETE && stored != NULL && topic_is_view(stored)) {
+        step->view_of = arena_str(queue->arena, stored->view_of);
+    }
+    source =
+        str_is_null(step->view_of) ? NULL : map_find(topics, step->view_of);
+    if (source == NULL) {
+        return;
+    }
+    if (step->kind == STEP_DELETE && source->step->kind == STEP_DELETE &&
+        item < source) {
+        steps_follow(source, item);
+    } else if (step->kind != STEP_DELETE && source < item) {
+        steps_follow(item, source);
+    }
+}
+
 void steps_queue_start(struct steps_queue *queue)
 {
     struct steps_item *items =
@@ -172,6 +213,9 @@ void steps_queue_start(struct steps_queue *queue)
         steps_order_one(&items[i], &topics, &plugins);
     }
     steps_order_dead_letters(items, queue->count);
+    for (size_t i = 0; i < queue->count; i++) {
+        steps_order_view(&items[i], &topics);
+    }
     for (size_t i = 0; i < queue->count; i++) {
         steps_release(&items[i]);
     }

@@ -19,6 +19,7 @@
 #include <stdio.h>
 
 struct auth_wanted;
+struct topic_view;
 
 enum settings_auto_create {
     AUTO_CREATE_LOOPBACK, /* for clients on this machine only */
@@ -114,6 +115,8 @@ struct settings_skipped {
     const struct settings_skipped *next;
 };
 
+/* A topic or a view. A view has only serializers, and the partitions that are
+ * declared for its source. */
 struct settings_topic {
     const char *name;
     const char *file;           /* that declares it; NULL: a --set does */
@@ -128,6 +131,10 @@ struct settings_topic {
     const struct settings_plugin *shadow;
     const struct settings_lineup *serializers; /* NULL: likewise */
     bool absent; /* state = "absent": not created at start */
+    /* NULL: it is a topic. The serializers of a present view are NULL only if
+     * they were skipped. */
+    const struct topic_view *view;
+    struct str definition; /* of a present view: see view/view_write.h */
 };
 
 /* Whether it declares a partitioner or a shadow, also as false. */
@@ -272,6 +279,8 @@ struct settings {
 
     struct settings_topic *topics; /* sorted by name */
     size_t topic_count;
+    struct settings_topic *views; /* likewise */
+    size_t view_count;
     const struct settings_lineup *assignors; /* NULL: they stay as they are */
     const struct settings_secret *plugin_secrets;
     const struct settings_skipped *skipped;
@@ -298,9 +307,9 @@ struct settings_input {
     /* Reads the files of plugins without running them. Such settings can be
      * compared, but their plugins must not be attached. */
     bool skips_plugin_checks;
-    /* For commands that only look for the broker: ignores topics, groups,
-     * plugins, security, and missing variables that neither `node` nor the
-     * peers need. */
+    /* For commands that only look for the broker: ignores topics, views,
+     * groups, plugins, security, and missing variables that neither `node` nor
+     * the peers need. */
     bool only_finds_broker;
     /* Only a broker and `config check` read secrets, so other commands work
      * without access to them. */
@@ -375,6 +384,9 @@ settings_find_origin(const struct settings *settings, struct str name);
 /* NULL: the settings do not mention the topic. */
 const struct settings_topic *
 settings_find_topic(const struct settings *settings, struct str name);
+/* NULL: the settings do not mention the view. */
+const struct settings_topic *settings_find_view(const struct settings *settings,
+                                                struct str name);
 
 /* NULL: the list lacks the config. */
 const struct settings_config *

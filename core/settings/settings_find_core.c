@@ -1,4 +1,4 @@
-/* settings_find_core.c - finds a declared topic by its name. */
+/* settings_find_core.c - finds a declared topic or view by its name. */
 #include "settings/settings.h"
 
 #include <stdlib.h>
@@ -9,13 +9,25 @@ static int settings_order_name(const void *name, const void *topic)
                    str_of(((const struct settings_topic *)topic)->name));
 }
 
+static const struct settings_topic *
+settings_search(const struct settings_topic *sorted, size_t count,
+                struct str name)
+{
+    return count == 0 ? NULL
+                      : bsearch(&name, sorted, count, sizeof(*sorted),
+                                settings_order_name);
+}
+
 const struct settings_topic *
 settings_find_topic(const struct settings *settings, struct str name)
 {
-    return settings->topic_count == 0
-               ? NULL
-               : bsearch(&name, settings->topics, settings->topic_count,
-                         sizeof(settings->topics[0]), settings_order_name);
+    return settings_search(settings->topics, settings->topic_count, name);
+}
+
+const struct settings_topic *settings_find_view(const struct settings *settings,
+                                                struct str name)
+{
+    return settings_search(settings->views, settings->view_count, name);
 }
 
 const struct settings_config *

@@ -1,4 +1,5 @@
-/* settings_lineups.c - the serializers of a topic, and the assignors of groups.
+/* settings_lineups.c - the serializers of a topic or a view, and the assignors
+ * of groups.
  *
  *   serializers = { "msgpack", { "json-schema", on_error = "dead_letter" } }
  *   dead_letter = { retention = "30d" }
@@ -114,6 +115,24 @@ static void lineups_check_codec(const struct lineups_taken *l,
     }
 }
 
+/* A view only reads, and its own on_error decides about failures. */
+static void lineups_check_in_view(struct plugin_taken *p)
+{
+    const struct attachment_spec *spec = &p->out->spec;
+
+    if (p->is_wrong || p->work->input->skips_plugin_checks) {
+        return;
+    }
+    if ((spec->flags & ATTACHMENT_HAS_ON_FETCH) == 0) {
+        settings_refuse_plugin(
+            p, "a view needs a plugin with on_fetch(): add that function, or "
+               "an option that turns it on, such as on = \"fetch\" of redact");
+    } else if ((spec->flags & ATTACHMENT_HAS_CODEC) != 0) {
+        settings_refuse_plugin(p, "a view stores nothing: attach a plugin with "
+                                  "encode() to its source");
+    }
+}
+
 static void lineups_add_serializer(struct lineups_taken *l,
                                    const struct setting_given *given,
                                    const struct settings_topic *topic)
@@ -131,6 +150,11 @@ static void lineups_add_serializer(struct lineups_taken *l,
 
     p.out->spec.stage = ATTACHMENT_SERIALIZER;
     settings_take_plugin(&p);
+    if (topic->view != NULL) {
+        lineups_check_in_view(&p);
+        l->is_wrong |= p.is_wrong;
+        return;
+    }
     if (plugin_attach_allows_item(str_of(topic->name), p.out->spec.flags,
                                   &why)) {
         settings_refuse_plugin(&p, why.text);
@@ -178,8 +202,9 @@ static void lineups_add_serializers(struct lineups_taken *l,
         lineups_add_serializer(l, given, topic);
     } else if (value->table.count > LINEUP_SERIALIZERS_MAX) {
         complaint_add(complaints, value->place, given->path,
-                      "a topic can have %d serializers, not %zu: merge some "
+                      "a %s can have %d serializers, not %zu: merge some "
                       "into one plugin",
+                      topic->view == NULL ? "topic" : "view",
                       LINEUP_SERIALIZERS_MAX, value->table.count);
     } else {
         for (size_t i = 0; i < value->table.count; i++) {
@@ -240,6 +265,20 @@ void settings_check_serializers(struct settings_work *work,
     lineups_add_serializers(&l, list, out);
     if (letters->source != SETTING_NOT_GIVEN) {
         lineups_take_dead_letter(&l, letters);
+    }
+    out->serializers = lineups_end(&l, out->name);
+}
+
+void settings_check_view_serializers(struct settings_work *work,
+                                     const struct setting_given *list,
+                                     struct settings_topic *out)
+{
+    struct lineups_taken l = lineups_begin(
+        work, (struct value_place){out->file, out->line},
+        list->source == SETTING_NOT_GIVEN ? 0 : LINEUP_SERIALIZERS_MAX);
+
+    if (list->source != SETTING_NOT_GIVEN) {
+        lineups_add_serializers(&l, list, out);
     }
     out->serializers = lineups_end(&l, out->name);
 }

@@ -476,6 +476,10 @@ void settings_list(FILE *out, bool is_markdown, int columns)
         "fit into the config: `partitioner = inline [[ return "
         "function(key, all) ... end ]]`.");
     list_lineups(list);
+    list_fields(list, settings_of_view, VIEW_FIELDS, "Views",
+                "In the table of each of the `views`: `views = { "
+                "[\"orders.eu\"] = { from = \"orders\" } }`. [Views](views.md) "
+                "explains them.");
     list_security(list);
     list_topic_configs(list);
     arena_reset(&list->arena);

@@ -172,6 +172,11 @@ static void plugin_take_table(struct plugin_taken *p, const struct value *table)
 
         if (str_eq(key, STR_LIT("1"))) {
             p->plugin = taken.value;
+        } else if (slot != NULL && p->topic != NULL && p->topic->view != NULL) {
+            p->is_wrong = true;
+            complaint_add(&p->work->complaints, taken.value->place, taken.path,
+                          "is only for the plugins of a topic: remove it; "
+                          "on_error of the view decides about failures");
         } else if (slot != NULL) {
             take_give(p->work, slot, &taken);
         } else if (!str_is_null(p->out->spec.keep) &&

@@ -100,6 +100,7 @@ enum {
     TOPIC_SERIALIZERS,
     TOPIC_DEAD_LETTER,
     TOPIC_FIELDS,
+    VIEW_FIELDS = 7,
     PARTITIONER_MODE = 0,
     PARTITIONER_ON_ERROR,
     PARTITIONER_APPLY_TO,
@@ -194,6 +195,7 @@ struct settings_work {
     size_t topic_count;
     bool has_security;               /* the file has that table */
     bool is_incomplete;              /* it includes a missing folder */
+    const struct value *views;       /* NULL: not given */
     const struct value *groups;      /* NULL: not given */
     struct settings_source *sources; /* of the plugins that were read */
 };
@@ -203,6 +205,7 @@ extern const struct setting settings_scalars[];
 extern const size_t settings_scalar_count;
 extern const struct setting settings_of_listener[LISTENER_FIELDS];
 extern const struct setting settings_of_topic[TOPIC_FIELDS];
+extern const struct setting settings_of_view[VIEW_FIELDS];
 extern const struct setting settings_of_partitioner[PARTITIONER_FIELDS];
 extern const struct setting settings_of_serializer[SERIALIZER_FIELDS];
 extern const struct setting settings_of_assignor[ASSIGNOR_FIELDS];
@@ -286,7 +289,7 @@ struct str settings_secret_read(struct settings_work *work,
 /* settings_security.c: the table `security`; after the listeners. */
 void settings_check_security(struct settings_work *work);
 /* evaluate_input's is_final: replacing these tables would silently drop a
- * denial, a quota or the deletion of a user. */
+ * denial, a quota, a view or the deletion of a user. */
 bool settings_is_final(const char *path, size_t depth);
 /* Whether the setting is stored in the metadata, and not kept by a broker. */
 bool settings_is_metadata(const struct setting *setting);
@@ -370,6 +373,10 @@ void settings_load_plugin(struct plugin_taken *p);
 void settings_check_serializers(struct settings_work *work,
                                 const struct topic_given *given,
                                 struct settings_topic *out);
+/* The same for a view, which has none unless they are given. */
+void settings_check_view_serializers(struct settings_work *work,
+                                     const struct setting_given *list,
+                                     struct settings_topic *out);
 /* Checks declared topics that are the dead letters of others; after sorting. */
 void settings_check_dead_letters(struct settings_work *work);
 void settings_check_groups(struct settings_work *work);
@@ -385,5 +392,9 @@ uint32_t settings_default_mechanisms(const struct settings *settings,
 /* settings_listeners.c, settings_topics.c */
 void settings_check_listeners(struct settings_work *work);
 void settings_check_topics(struct settings_work *work);
+void settings_sort_topics(struct settings_topic *topics, size_t count);
+
+/* settings_views.c; after the topics. */
+void settings_check_views(struct settings_work *work);
 
 #endif

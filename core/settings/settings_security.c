@@ -29,6 +29,7 @@ bool settings_is_final(const char *path, size_t depth)
     return strcmp(path, "security.acls") == 0 ||
            strcmp(path, "security.quotas") == 0 ||
            strcmp(path, "security.superusers") == 0 ||
+           (depth == 2 && security_starts(path, "views.")) ||
            (depth == 3 && security_starts(path, "security.users."));
 }
 

@@ -473,6 +473,50 @@ const struct setting settings_of_topic[TOPIC_FIELDS] = {
                   "tm.dead_letter. It never deletes it."},
 };
 
+/* Only for the list of settings: view/view_take.c checks them. */
+const struct setting settings_of_view[VIEW_FIELDS] = {
+    {.path = "from",
+     .type = SETTING_TEXT,
+     .example = "orders",
+     .about = "The source: a declared or existing topic, not a view."},
+    {.path = "where",
+     .type = SETTING_TABLE,
+     .example = "{ [\"value.country\"] = { \"DE\", \"FR\" } }",
+     .about = "Conditions on key, header.NAME or value.PATH, which must all "
+              "hold. Without it, all records match."},
+    {.path = "serializers",
+     .type = SETTING_PLUGINS,
+     .example = "{ \"large\" }",
+     .about = "Up to 8 plugins with on_fetch, which change or drop the "
+              "matching records. Each is a name, or a table of a name and "
+              "options."},
+    {.path = "select",
+     .type = SETTING_TEXTS,
+     .example = "{ \"id\", \"country\" }",
+     .about = "The JSON paths that readers get. Without it, they get the whole "
+              "value."},
+    {.path = "on_error",
+     .type = SETTING_WORD,
+     .initial = "skip",
+     .words = (const char *const[]){"skip", "stop", NULL},
+     .example = "stop",
+     .about = "What happens to a record for which a plugin or select fails. "
+              "\"skip\": it is left out and counted; \"stop\": readers get "
+              "nothing behind it."},
+    {.path = "tombstones",
+     .type = SETTING_FLAG,
+     .initial = "false",
+     .example = "true",
+     .about = "Shows records without a value if they meet the conditions on "
+              "key and headers."},
+    {.path = "state",
+     .type = SETTING_WORD,
+     .initial = "present",
+     .words = settings_state_words,
+     .example = "absent",
+     .about = "As for a topic. Deleting a view deletes no records."},
+};
+
 const struct setting settings_of_partitioner[PARTITIONER_FIELDS] = {
     [PARTITIONER_MODE] =
         WORD("mode", struct plugin_words, mode, "live", settings_mode_words,
@@ -613,7 +657,7 @@ const struct setting settings_of_quota[QUOTA_FIELDS] = {
 const char *const settings_roots[] = {
     "node",        "listeners", "storage",     "defaults",       "limits",
     "coordinator", "topics",    "auto_create", "allow_insecure", "plugins",
-    "cluster",     "groups",    "strict",      "security",
+    "cluster",     "groups",    "strict",      "security",       "views",
 };
 const size_t settings_root_count = ARRAY_COUNT(settings_roots);
 
@@ -639,7 +683,6 @@ static const char *const settings_later[] = {
     "topics.*.partitioner.transactions",
     "topics.*.routes",
     "topics.*.serializers.*.limits",
-    "topics.*.views",
 };
 
 static bool settings_is_below(const char *path, const char *pattern)

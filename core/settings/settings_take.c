@@ -201,6 +201,11 @@ static void take_topic(struct settings_work *work, struct topic_given *topic,
 
         if (slot != NULL) {
             take_give(work, slot, &taken);
+        } else if (str_eq(key, STR_LIT("views"))) {
+            complaint_add(&work->complaints, taken.value->place, path,
+                          "views have a table of their own: write views = { "
+                          "NAME = { from = \"%s\" } }",
+                          topic->name);
         } else if (str_eq(key, STR_LIT("config"))) {
             take_configs(work, taken.value, path, &topic->configs);
         } else if (!take_is_later(work, &taken, path)) {
@@ -255,6 +260,8 @@ void settings_take_file(struct settings_work *work, const struct value *root)
             take_listeners(work, taken.value);
         } else if (strcmp(path, "topics") == 0) {
             take_topics(work, taken.value);
+        } else if (strcmp(path, "views") == 0) {
+            work->views = taken.value;
         } else if (strcmp(path, "groups") == 0) {
             work->groups = taken.value;
         } else if (!take_is_later(work, &taken, path)) {

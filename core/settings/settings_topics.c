@@ -85,6 +85,13 @@ static int topic_compare(const void *a, const void *b)
                   ((const struct settings_topic *)b)->name);
 }
 
+void settings_sort_topics(struct settings_topic *topics, size_t count)
+{
+    if (count > 0) {
+        qsort(topics, count, sizeof(*topics), topic_compare);
+    }
+}
+
 void settings_check_topics(struct settings_work *work)
 {
     struct settings *out = work->out;
@@ -106,9 +113,6 @@ void settings_check_topics(struct settings_work *work)
                               &out->topics[out->topic_count++]);
     }
     map_fini(&keys);
-    if (out->topic_count > 0) {
-        qsort(out->topics, out->topic_count, sizeof(*out->topics),
-              topic_compare);
-    }
+    settings_sort_topics(out->topics, out->topic_count);
     settings_check_dead_letters(work);
 }

@@ -2,6 +2,7 @@
 #include "settings/settings_warnings.h"
 
 #include "meta/topic_config_core.h"
+#include "view/topic_view_core.h"
 
 static bool warnings_is_live(const struct settings_plugin *plugin)
 {
@@ -119,7 +120,7 @@ static int32_t warnings_count_replicas(const struct settings *settings,
     if (wanted->replication_factor > 0) {
         return wanted->replication_factor;
     }
-    if (topic != NULL) {
+    if (topic != NULL && !topic_is_view(topic)) {
         return topic_partition_target_count(&topic->partitions[0]);
     }
     return settings->defaults.replication_factor > 0
@@ -173,12 +174,29 @@ static void warnings_check_single(const struct settings *settings, FILE *out)
     }
 }
 
+/* Only the cluster knows whether the name is a typo. */
+static void warnings_check_sources(const struct settings *settings, FILE *out)
+{
+    for (size_t i = 0; i < settings->view_count; i++) {
+        const struct settings_topic *view = &settings->views[i];
+
+        if (!view->absent &&
+            settings_find_topic(settings, view->view->from) == NULL) {
+            fprintf(out,
+                    "%s:%d: note: views.%s: its source \"%s\" is not declared, "
+                    "so it must exist: `tidemark plan` checks that\n",
+                    view->file, view->line, view->name, view->view->from.ptr);
+        }
+    }
+}
+
 void settings_warn(const struct settings *settings, const struct state *state,
                    FILE *out)
 {
     fputs(settings->warnings, out);
     if (state == NULL) {
         warnings_check_single(settings, out);
+        warnings_check_sources(settings, out);
     }
     for (size_t i = 0; i < settings->topic_count; i++) {
         warnings_check_dead_letters(settings, &settings->topics[i], out);

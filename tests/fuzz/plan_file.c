@@ -60,7 +60,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 
     read_plan(body);
     digest_sha256(body, digest);
-    fputs("tidemark plan 1 ", memtext_open(&whole));
+    fputs("tidemark plan 2 ", memtext_open(&whole));
     for (size_t i = 0; i < sizeof(digest); i++) {
         fprintf(whole.out, "%02x", digest[i]);
     }

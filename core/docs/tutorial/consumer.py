@@ -1,4 +1,7 @@
-"""Prints the topic "users" until Ctrl-C: python consumer.py [GROUP]"""
+"""Prints the topic "users" until Ctrl-C: python consumer.py [GROUP]
+
+The environment variable TOPIC names another topic, or a view.
+"""
 import json
 import os
 import sys
@@ -17,13 +20,14 @@ def print_users(consumer: KafkaConsumer) -> None:
 
 
 def main(group: str | None) -> None:
+    topic = os.environ.get("TOPIC", "users")
     consumer = KafkaConsumer(
-        "users",
+        topic,
         bootstrap_servers=os.environ.get("BROKER", "localhost:9092"),
         group_id=group,
         auto_offset_reset="earliest",
         session_timeout_ms=10000)
-    consumer.partitions_for_topic("users")  # waits for the topic's metadata
+    consumer.partitions_for_topic(topic)  # waits for the topic's metadata
     try:
         while True:
             try:

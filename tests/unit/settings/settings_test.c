@@ -330,9 +330,9 @@ static void what_comes_later_is_not_supported_yet(void **state)
             "plugins = { on_bad_plugin = 'refuse' }\n"
             "topics = { orders = { routes = {} } }\n"
             "drift = {}\n",
-            SETS("storage.sqlite=x", "topics.a.b.views=x"),
+            SETS("storage.sqlite=x", "topics.a.b.routes=x"),
             "--set: storage.sqlite: is not supported yet\n"
-            "--set: topics.a.b.views: is not supported yet\n"
+            "--set: topics.a.b.routes: is not supported yet\n"
             "config.lua:1: cluster.name: is not supported yet\n"
             "config.lua:2: config_mode: is not supported yet\n"
             "config.lua:3: storage.sqlite: is not supported yet\n"

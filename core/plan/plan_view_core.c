@@ -1,0 +1,193 @@
+/* plan_view_core.c - compares the declared views with the cluster.
+ *
+ * A view changes as a whole, so one item has its definition and its
+ * serializers. */
+#include "plan/plan_private.h"
+
+#include "cluster/view_set_core.h"
+#include "view/topic_view_core.h"
+
+/* False, with an item that says why: the cluster would refuse the view. */
+static bool plan_check_view(struct plan_work *work,
+                            const struct settings_topic *wanted,
+                            const struct topic *view)
+{
+    struct view_wanted asked = {.from = wanted->view->from,
+                                .definition = wanted->definition};
+    struct why why = {""};
+    enum err err =
+        view_set_check(work->input->state, str_of(wanted->name), &asked, &why);
+
+    if (err == ERR_NONE ||
+        (err == ERR_UNKNOWN_TOPIC_OR_PARTITION &&
+         settings_find_topic(work->input->settings, asked.from) != NULL)) {
+        return true;
+    }
+    plan_add(work, PLAN_ERROR, wanted, view, NULL)->why =
+        arena_str(work->arena, str_of(why.text));
+    return false;
+}
+
+/* Whether the source is compacted after the plan. */
+static bool plan_source_is_compacted(const struct plan_work *work,
+                                     struct str name)
+{
+    const struct settings_topic *wanted =
+        settings_find_topic(work->input->settings, name);
+    const struct topic *topic = topics_find(&work->input->state->topics, name);
+    struct topic_settings after =
+        topic == NULL ? work->defaults : topic->settings;
+    const struct settings_config *policy =
+        wanted == NULL
+            ? NULL
+            : settings_find_config(&wanted->configs, STR_LIT("cleanup.policy"));
+
+    if (policy != NULL) {
+        /* The settings have checked the value. */
+        (void)!topic_config_set(&after, str_of(policy->name),
+                                str_of(policy->value), NULL);
+    }
+    return (after.cleanup_policy & TOPIC_CLEANUP_COMPACT) != 0;
+}
+
+/* Notes the ids of the topics in which groups have offsets. */
+static void plan_find_readers(const struct state *state, struct map *readers)
+{
+    const struct offsets_group *group;
+    size_t at = 0;
+
+    while (offsets_next(&state->offsets, &at, &group)) {
+        for (int32_t i = 0; i < group->count; i++) {
+            const struct uuid *id = &group->topics[i].topic_id;
+
+            (void)map_put(readers, str_sub(id->bytes, sizeof(id->bytes)),
+                          readers);
+        }
+    }
+}
+
+/* Classic groups do not tell the broker their patterns. So a view gets this
+ * warning if its name begins like that of a topic that groups read. */
+static bool plan_may_match_pattern(const struct plan_work *work,
+                                   const struct map *readers,
+                                   const struct plan_item *item)
+{
+    const struct topic *source =
+        topics_find(&work->input->state->topics, item->view_of);
+
+    return source != NULL && item->topic.len > source->name.len &&
+           memcmp(item->topic.ptr, source->name.ptr, source->name.len) == 0 &&
+           map_find(readers, str_sub(source->id.bytes,
+                                     sizeof(source->id.bytes))) != NULL;
+}
+
+static void plan_warn_of_view(const struct plan_work *work,
+                              const struct map *readers, struct plan_item *item)
+{
+    enum { WARNINGS_MAX = 2 };
+    struct str *warnings =
+        arena_array(work->arena, WARNINGS_MAX, sizeof(*warnings));
+    bool is_new = str_is_null(item->definition_now);
+
+    item->warnings = warnings;
+    if (is_new && plan_may_match_pattern(work, readers, item)) {
+        warnings[item->warnings_count++] =
+            arena_printf(work->arena,
+                         "if a group subscribes to a pattern such as "
+                         "\"%.*s.*\", it gets this "
+                         "view too, and reads these records twice",
+                         STR_ARG(item->view_of));
+    } else if (!is_new &&
+               (item->plugins_count > 0 ||
+                !str_eq(item->definition_now, item->wanted->definition))) {
+        warnings[item->warnings_count++] =
+            STR_LIT("the change applies to old offsets too, but a group does "
+                    "not go back for records that it has passed");
+    }
+    if (!item->wanted->view->has_tombstones &&
+        plan_source_is_compacted(work, item->view_of)) {
+        warnings[item->warnings_count++] =
+            STR_LIT("the source is compacted, and readers do not learn of "
+                    "deleted keys: tombstones = true shows them");
+    }
+}
+
+static void plan_warn_of_views(struct plan_work *work, size_t first)
+{
+    struct map readers = {0};
+
+    if (first < work->count) {
+        plan_find_readers(work->input->state, &readers);
+    }
+    for (size_t i = first; i < work->count; i++) {
+        if (work->items[i].kind == PLAN_VIEW) {
+            plan_warn_of_view(work, &readers, &work->items[i]);
+        }
+    }
+    map_fini(&readers);
+}
+
+static void plan_compare_view(struct plan_work *work,
+                              const struct settings_topic *wanted)
+{
+    const struct topic *stored =
+        topics_find(&work->input->state->topics, str_of(wanted->name));
+    const struct topic *view =
+        stored != NULL && topic_is_view(stored) ? stored : NULL;
+
+    if (wanted->absent && view != NULL) {
+        plan_add(work, PLAN_DELETE, wanted, view, NULL);
+    } else if (!wanted->absent && wanted->serializers != NULL &&
+               plan_check_view(work, wanted, view)) {
+        plan_compare_lineup(work, wanted, view);
+    }
+}
+
+/* The controller refuses to delete a topic that has views. */
+static void plan_keep_sources(struct plan_work *work)
+{
+    const struct settings *settings = work->input->settings;
+    struct map kept = {0}; /* a view that stays, by the name of its source */
+    struct topic *view;
+    size_t at = 0;
+
+    while (topics_next_view(&work->input->state->topics, &at, &view)) {
+        const struct settings_topic *wanted =
+            settings_find_view(settings, view->name);
+
+        if (wanted == NULL || !wanted->absent) {
+            (void)map_put(&kept, view->view_of, view);
+        }
+        if (wanted == NULL) {
+            plan_add(work, PLAN_UNMANAGED, NULL, view, NULL);
+        }
+    }
+    for (size_t i = 0; i < work->count; i++) {
+        struct plan_item *item = &work->items[i];
+
+        view = item->kind == PLAN_DELETE ? map_find(&kept, item->topic) : NULL;
+        if (view != NULL) {
+            item->kind = PLAN_ERROR;
+            item->why = arena_printf(work->arena,
+                                     "cannot be deleted, because the view "
+                                     "\"%.*s\" reads it: declare "
+                                     "that view with state = \"absent\" too",
+                                     STR_ARG(view->name));
+        }
+    }
+    map_fini(&kept);
+}
+
+void plan_compare_views(struct plan_work *work)
+{
+    const struct settings *settings = work->input->settings;
+    size_t first = work->count;
+
+    for (size_t i = 0; i < settings->view_count; i++) {
+        plan_compare_view(work, &settings->views[i]);
+    }
+    if (!work->input->is_for_broker) {
+        plan_warn_of_views(work, first);
+        plan_keep_sources(work);
+    }
+}
