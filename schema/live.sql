@@ -167,14 +167,14 @@ from (
         select group_id, topic, partition, "offset", committed_at
         from main.offsets
         union all
-        select distinct g.group_id, p.topic, p.partition,
+        select distinct g.group_id, p.name, cast(i.value as integer),
             cast(null as integer), cast(null as integer)
         from main.groups g
         cross join main.group_members m on m.group_id = g.group_id
         cross join json_each(assigned_partitions(m.assignment)) t
         cross join json_each(t.value) i
-        cross join main.partitions p
-            on p.topic = t.key and p.partition = i.value
+        cross join main.topics p
+            on p.name = t.key and i.value between 0 and p.partitions - 1
         where g.protocol_type = 'consumer' and not exists (
             select 1 from main.offsets o where o.group_id = g.group_id
                 and o.topic = t.key and o.partition = i.value)));

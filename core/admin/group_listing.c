@@ -21,8 +21,9 @@ static struct group_listed *listing_add(struct group_listing *o,
                                         const struct topic *topic,
                                         struct str name, int32_t partition)
 {
-    struct replica *replica =
-        replicas_find(o->call->options->replicas, topic->id, partition);
+    struct replica *replica = replicas_find(
+        o->call->options->replicas,
+        topics_resolve(&listing_state(o)->topics, topic)->id, partition);
     const struct offset *committed = offsets_find(
         &listing_state(o)->offsets, o->group_id, topic->id, partition);
     struct group_listed *item = &o->items[o->count];
@@ -121,7 +122,7 @@ static bool listing_fill_topics(struct group_listing *o,
                        STR_ARG(at->text));
             return false;
         }
-        count += (size_t)topic->partitions_count;
+        count += (size_t)topics_resolve(topics, topic)->partitions_count;
     }
     if (!listing_reserve(o, count)) {
         return false;
@@ -129,7 +130,8 @@ static bool listing_fill_topics(struct group_listing *o,
     for (const struct jsontree *at = names; at != NULL; at = at->next) {
         const struct topic *topic = topics_find(topics, at->text);
 
-        for (int32_t i = 0; i < topic->partitions_count; i++) {
+        for (int32_t i = 0; i < topics_resolve(topics, topic)->partitions_count;
+             i++) {
             (void)listing_add(o, topic, at->text, i);
         }
     }

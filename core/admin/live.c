@@ -92,7 +92,8 @@ const struct admin_verb admin_live_verbs[] = {
      live_sync, ADMIN_HERE, ADMIN_LOGIN},
     {"live.partitions",
      "Lists partitions with their offsets, size and times; \"topic\": a text "
-     "or an array of texts, all topics without it.",
+     "or an array of texts, all topics without it; \"views\": true adds views, "
+     "with the offsets of their sources.",
      live_partitions, ADMIN_REACHABLE, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},
     {"live.members",
      "Lists the members of consumer groups, with their partitions.",

@@ -10,19 +10,21 @@
 struct live_topics {
     const struct topic **items;
     size_t count;
+    const struct image *image; /* that has them */
+    bool has_views;
 };
 
 /* Finds the topics that the member "topic" names, a text or an array of texts,
- * or all topics where it is not there; unknown ones are left out. Calls next in
- * a later turn, or fails the call. */
-void live_find_topics(struct admin_call *call,
+ * or all topics where it is not there; unknown ones are left out, and so are
+ * views unless has_views. Calls next in a later turn, or fails the call. */
+void live_find_topics(struct admin_call *call, bool has_views,
                       void (*next)(struct admin_call *call,
                                    const struct live_topics *topics));
 /* The same on any thread. names: the member "topic"; NULL: all topics. The
  * topics are the image's, the list is in the arena. */
 struct live_topics live_sort_topics(const struct image *image,
                                     const struct jsontree *names,
-                                    struct arena *arena);
+                                    bool has_views, struct arena *arena);
 
 struct tls_server_state;
 

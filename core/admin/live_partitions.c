@@ -34,6 +34,10 @@ static void live_partitions_write(struct admin_call *call,
         return; /* the asking broker lists every partition */
     }
     live_text(call, "{\"topic\":", topic->name);
+    if (topic_is_view(topic)) {
+        live_text(call, ",\"view_of\":", topic->view_of);
+        stats.bytes = -1;
+    }
     live_number(call, ",\"partition\":", partition);
     live_number(call, ",\"log_start\":", stats.log_start);
     live_number(call, ",\"high_watermark\":", stats.high_watermark);
@@ -59,20 +63,23 @@ static bool live_partitions_row(struct admin_call *call)
     struct live_partitions *p = call->own;
     const struct replicas *replicas = call->options->replicas;
     const struct topic *topic;
+    const struct topic *source;
 
     if (p->at == p->topics->count) {
         return false;
     }
     topic = p->topics->items[p->at];
+    source = image_resolve(p->topics->image, topic);
     if (image_find_topic_id(controller_image(call->options->controller),
                             topic->id) != NULL) {
-        live_partitions_write(call, topic, p->partition,
-                              replicas_find(replicas, topic->id, p->partition));
+        live_partitions_write(
+            call, topic, p->partition,
+            replicas_find(replicas, source->id, p->partition));
         p->partition++;
     } else {
-        p->partition = topic->partitions_count;
+        p->partition = source->partitions_count;
     }
-    if (p->partition == topic->partitions_count) {
+    if (p->partition == source->partitions_count) {
         p->partition = 0;
         p->at++;
     }
@@ -91,5 +98,6 @@ static void live_partitions_begin(struct admin_call *call,
 
 void live_partitions(struct admin_call *call)
 {
-    live_find_topics(call, live_partitions_begin);
+    live_find_topics(call, jsontree_member(call->request, "views")->whole != 0,
+                     live_partitions_begin);
 }

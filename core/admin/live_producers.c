@@ -252,5 +252,5 @@ static void live_producers_begin(struct admin_call *call,
 
 void live_producers(struct admin_call *call)
 {
-    live_find_topics(call, live_producers_begin);
+    live_find_topics(call, false, live_producers_begin);
 }

@@ -16,22 +16,18 @@ struct live_search {
     struct work work;
 };
 
-static void live_search_add(struct topic *topic, void *arg)
+/* topic: may be NULL. */
+static void live_search_keep(struct live_topics *topics,
+                             const struct topic *topic)
 {
-    struct live_topics *topics = arg;
-
-    topics->items[topics->count++] = topic;
-}
-
-static void live_search_add_named(const struct image *image,
-                                  struct live_topics *topics,
-                                  const struct jsontree *name)
-{
-    const struct topic *topic = image_find_topic(image, name->text);
-
-    if (topic != NULL) {
+    if (topic != NULL && (topics->has_views || !topic_is_view(topic))) {
         topics->items[topics->count++] = topic;
     }
+}
+
+static void live_search_add(struct topic *topic, void *arg)
+{
+    live_search_keep(arg, topic);
 }
 
 static int live_search_compare(const void *a, const void *b)
@@ -75,20 +71,22 @@ static size_t live_search_room(const struct image *image,
 
 struct live_topics live_sort_topics(const struct image *image,
                                     const struct jsontree *names,
-                                    struct arena *arena)
+                                    bool has_views, struct arena *arena)
 {
     struct live_topics topics = {
+        .image = image,
+        .has_views = has_views,
         .items = (const struct topic **)arena_array(
             arena, live_search_room(image, names), sizeof(topics.items[0]))};
 
     if (names == NULL) {
         image_each_topic(image, live_search_add, &topics);
     } else if (names->kind == JSONTREE_TEXT) {
-        live_search_add_named(image, &topics, names);
+        live_search_keep(&topics, image_find_topic(image, names->text));
     } else {
         for (const struct jsontree *at = names->first; at != NULL;
              at = at->next) {
-            live_search_add_named(image, &topics, at);
+            live_search_keep(&topics, image_find_topic(image, at->text));
         }
     }
     live_search_sort(&topics);
@@ -101,7 +99,8 @@ static void live_search_run(struct work *work)
     struct live_search *search = container_of(work, struct live_search, work);
 
     search->topics =
-        live_sort_topics(search->image, search->names, &search->call->arena);
+        live_sort_topics(search->image, search->names, search->topics.has_views,
+                         &search->call->arena);
 }
 
 static void live_search_done(struct work *work)
@@ -130,7 +129,7 @@ static bool live_search_accepts(const struct jsontree *names)
     return true;
 }
 
-void live_find_topics(struct admin_call *call,
+void live_find_topics(struct admin_call *call, bool has_views,
                       void (*next)(struct admin_call *call,
                                    const struct live_topics *topics))
 {
@@ -145,6 +144,7 @@ void live_find_topics(struct admin_call *call,
     search = ARENA_NEW(&call->arena, struct live_search);
     search->call = call;
     search->names = names;
+    search->topics.has_views = has_views;
     search->next = next;
     search->image = image_ref(controller_image(controller));
     search->cleanup.run = live_search_free;

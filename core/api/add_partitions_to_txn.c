@@ -84,6 +84,9 @@ static enum err add_partitions_look_up(struct add_partitions *add)
             }
             add->errs[at] =
                 denied != ERR_NONE ? denied : ERR_UNKNOWN_TOPIC_OR_PARTITION;
+            if (topic != NULL && topic_is_view(topic)) {
+                add->errs[at] = ERR_POLICY_VIOLATION;
+            }
             err = ERR_OPERATION_NOT_ATTEMPTED;
         }
     }

@@ -67,6 +67,9 @@ static void reassign_add_partition(struct reassign *a,
         partition_change_answer(&a->all, result, a->all.denied);
         return;
     }
+    if (partition_change_refuses_view(&a->all, result, topic)) {
+        return;
+    }
     if (topic == NULL || entry.index < 0 ||
         entry.index >= topic->partitions_count) {
         partition_change_answer(&a->all, result,

@@ -289,12 +289,24 @@ static void configs_show_config(const struct api *api,
     }
 }
 
+/* It counts as a default, so that tools do not copy it. */
+static void configs_show_extra(const struct topic_override *extra,
+                               struct describe_configs_response_resource *out)
+{
+    describe_configs_response_resource_init(out);
+    out->name = extra->name;
+    out->value = extra->value;
+    out->read_only = true;
+    out->config_type = TOPIC_CONFIG_STRING;
+    out->config_source = CONFIGS_FROM_DEFAULT;
+}
+
 int32_t configs_show_topic(const struct api *api,
                            const struct configs_topic *topic,
                            const struct configs_ask *ask, struct arena *arena,
                            struct describe_configs_response_resource **out)
 {
-    size_t most = topic_config_count() + (size_t)topic->overrides_count;
+    size_t most = topic_config_count() + (size_t)topic->overrides_count + 1;
     int32_t count = 0;
 
     *out = arena_array(arena, most, sizeof(**out));
@@ -321,6 +333,10 @@ int32_t configs_show_topic(const struct api *api,
                             .name = name, .source = CONFIGS_FROM_TOPIC},
                         config);
         }
+    }
+    if (!str_is_null(topic->extra.name) &&
+        configs_wants(ask, topic->extra.name)) {
+        configs_show_extra(&topic->extra, &(*out)[count++]);
     }
     return count;
 }

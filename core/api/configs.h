@@ -74,6 +74,8 @@ struct configs_topic {
     const struct topic_override *overrides;
     int32_t overrides_count;
     const struct topic *topic; /* for its plugins; NULL: it has none */
+    /* One more read-only config, about views. Null name: there is none. */
+    struct topic_override extra;
 };
 
 /* The configs of a topic, in the arena; gives how many. A config that

@@ -221,6 +221,31 @@ static void delete_topics_start(struct delete_topics *d,
     controller_change(&item->change);
 }
 
+/* Views go first, so that one request can delete a topic and its views. */
+static void delete_topics_start_all(struct delete_topics *d)
+{
+    struct delete_topics_response_topic *all = d->response.responses;
+    int32_t count = d->response.responses_count;
+    bool *is_topic = arena_array(d->r->arena, (size_t)count, sizeof(bool));
+
+    for (int32_t i = 0; i < count; i++) {
+        const struct topic *topic = lookup_topic(
+            d->r, &(struct lookup_topic){.name = all[i].name,
+                                         .id = all[i].topic_id,
+                                         .by_id = str_is_null(all[i].name)});
+
+        is_topic[i] = topic == NULL || !topic_is_view(topic);
+        if (all[i].error_code == 0 && !is_topic[i]) {
+            delete_topics_start(d, &all[i]);
+        }
+    }
+    for (int32_t i = 0; i < count; i++) {
+        if (is_topic[i] && all[i].error_code == 0) {
+            delete_topics_start(d, &all[i]);
+        }
+    }
+}
+
 static enum flow_verdict delete_topics_change(struct flow *flow)
 {
     struct delete_topics *d = api_own(flow);
@@ -236,11 +261,7 @@ static enum flow_verdict delete_topics_change(struct flow *flow)
     }
     map_fini(&by_key);
     d->pending = 1; /* this step's own */
-    for (int32_t i = 0; i < d->response.responses_count; i++) {
-        if (d->response.responses[i].error_code == 0) {
-            delete_topics_start(d, &d->response.responses[i]);
-        }
-    }
+    delete_topics_start_all(d);
     return --d->pending == 0 ? FLOW_NEXT : FLOW_WAIT;
 }
 

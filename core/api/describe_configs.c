@@ -10,6 +10,7 @@
 #include "api/configs.h"
 #include "api/dispatch.h"
 #include "api/lookup.h"
+#include "api/view_configs.h"
 
 static void
 describe_configs_refuse(struct describe_configs_response_result *out,
@@ -19,12 +20,14 @@ describe_configs_refuse(struct describe_configs_response_result *out,
     out->error_message = text;
 }
 
-static void describe_configs_topic(struct api_request *r,
+static void describe_configs_topic(struct view_configs *views,
                                    const struct configs_ask *ask,
                                    struct describe_configs_response_result *out)
 {
+    struct api_request *r = views->r;
     const struct lookup_topic named = {.name = out->resource_name};
     const struct topic *topic = lookup_topic(r, &named);
+    const struct topic *source = lookup_resolve(r, topic);
     struct configs_topic shown;
     struct why why;
     enum err err = topic_name_check(out->resource_name, &why);
@@ -41,10 +44,12 @@ static void describe_configs_topic(struct api_request *r,
                                              STR_ARG(out->resource_name)));
         return;
     }
-    shown = (struct configs_topic){.settings = &topic->settings,
-                                   .overrides = topic->overrides,
-                                   .overrides_count = topic->overrides_count,
-                                   .topic = topic};
+    shown =
+        (struct configs_topic){.settings = &source->settings,
+                               .overrides = source->overrides,
+                               .overrides_count = source->overrides_count,
+                               .topic = topic,
+                               .extra = view_configs_find(views, topic, ask)};
     out->configs_count =
         configs_show_topic(r->api, &shown, ask, r->arena, &out->configs);
 }
@@ -86,11 +91,12 @@ describe_configs_broker(struct api_request *r, const struct configs_ask *ask,
 }
 
 static void
-describe_configs_answer(struct api_request *r,
+describe_configs_answer(struct view_configs *views,
                         const struct describe_configs_request *body,
                         const struct describe_configs_request_resource *in,
                         struct describe_configs_response_result *out)
 {
+    struct api_request *r = views->r;
     const struct configs_ask ask = {
         .names = in->configuration_keys,
         .names_count = in->configuration_keys_count,
@@ -108,7 +114,7 @@ describe_configs_answer(struct api_request *r,
         return;
     }
     if (in->resource_type == CONFIGS_OF_TOPIC) {
-        describe_configs_topic(r, &ask, out);
+        describe_configs_topic(views, &ask, out);
     } else if (in->resource_type == CONFIGS_OF_BROKER) {
         describe_configs_broker(r, &ask, out);
     } else if (in->resource_type != CONFIGS_OF_GROUP &&
@@ -132,6 +138,7 @@ void handle_describe_configs(struct api_request *r)
 {
     struct describe_configs_request body;
     struct describe_configs_response response;
+    struct view_configs views = {.r = r};
     struct map seen = {0};
 
     describe_configs_request_init(&body);
@@ -150,10 +157,11 @@ void handle_describe_configs(struct api_request *r)
 
         if (map_put(&seen, key, r) == NULL) {
             describe_configs_answer(
-                r, &body, in, &response.results[response.results_count++]);
+                &views, &body, in, &response.results[response.results_count++]);
         }
     }
     map_fini(&seen);
+    view_configs_fini(&views);
     describe_configs_response_encode(api_answer_begin(r, 8192), r->version,
                                      &response);
     api_answer_end(r);

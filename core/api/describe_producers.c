@@ -122,7 +122,7 @@ static void
 describe_producers_start(struct describe_producers *d, struct str topic,
                          struct describe_producers_response_partition *out)
 {
-    struct lookup_topic named = {.name = topic};
+    struct lookup_topic named = {.name = topic, .takes_views = true};
     struct lookup_partition found;
     struct describe_producers_item *item;
     enum err err = topic_name_check(topic, NULL);
@@ -132,6 +132,11 @@ describe_producers_start(struct describe_producers *d, struct str topic,
     }
     if (err != ERR_NONE) {
         describe_producers_refuse(out, err);
+        return;
+    }
+    /* A view has no producers. An error would stop tools that ask about all
+     * topics. */
+    if (found.view != NULL) {
         return;
     }
     item = ARENA_NEW(d->r->arena, struct describe_producers_item);

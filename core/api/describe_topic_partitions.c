@@ -134,7 +134,8 @@ static void
 page_describe_topic(struct page *page, const struct topic *topic, int32_t first,
                     struct describe_topic_partitions_response_topic *out)
 {
-    int32_t rest = MAX(topic->partitions_count - first, 0);
+    const struct topic *source = lookup_resolve(page->r, topic);
+    int32_t rest = MAX(source->partitions_count - first, 0);
     int32_t count = MIN(rest, page->partitions_left);
 
     out->topic_id = topic->id;
@@ -142,8 +143,9 @@ page_describe_topic(struct page *page, const struct topic *topic, int32_t first,
     out->partitions =
         arena_array(page->r->arena, (size_t)count, sizeof(*out->partitions));
     for (int32_t i = 0; i < count; i++) {
-        page_describe_partition(&page->directory, &topic->partitions[first + i],
-                                first + i, &out->partitions[i]);
+        page_describe_partition(&page->directory,
+                                &source->partitions[first + i], first + i,
+                                &out->partitions[i]);
     }
     page->partitions_left -= count;
     if (count < rest) {

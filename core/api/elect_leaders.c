@@ -140,6 +140,9 @@ elect_leaders_add(struct elect_leaders *e,
         enum err err = elect_leaders_check(e, topic, in->partitions[i]);
 
         p->partition_id = in->partitions[i];
+        if (partition_change_refuses_view(&e->all, result, topic)) {
+            continue;
+        }
         if (err != ERR_NONE) {
             partition_change_answer(&e->all, result, err);
             continue;

@@ -2,6 +2,7 @@
 #include "api/lookup.h"
 
 #include "base/bytes.h"
+#include "base/must.h"
 #include "replica/replicas.h"
 
 const struct topic *lookup_topic(const struct api_request *r,
@@ -27,6 +28,14 @@ enum err lookup_unknown(const struct lookup_topic *named)
     return named->by_id ? ERR_UNKNOWN_TOPIC_ID : ERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
+struct str lookup_refuse_view(struct arena *arena, const struct topic *view)
+{
+    struct why why = {{0}};
+
+    must(topic_check_writable(view, &why) != ERR_NONE);
+    return arena_str(arena, str_of(why.text));
+}
+
 struct str lookup_key(struct arena *arena, struct str topic, int32_t partition)
 {
     uint8_t *key = arena_raw(arena, 4 + topic.len);
@@ -48,10 +57,10 @@ enum err lookup_replica(const struct api_request *r,
         return lookup_unknown(named);
     }
     if (topic_is_view(out->topic)) {
+        out->view = out->topic;
         if (!named->takes_views) {
             return ERR_POLICY_VIOLATION;
         }
-        out->view = out->topic;
         out->topic = lookup_resolve(r, out->view);
     }
     if (index < 0 || index >= out->topic->partitions_count) {

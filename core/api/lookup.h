@@ -25,6 +25,10 @@ const struct topic *lookup_resolve(const struct api_request *r,
                                    const struct topic *topic);
 enum err lookup_unknown(const struct lookup_topic *named);
 
+/* The message of ERR_POLICY_VIOLATION for a view; see topic_check_writable().
+ */
+struct str lookup_refuse_view(struct arena *arena, const struct topic *view);
+
 /* Topic and partition as one run of bytes, for a map. */
 struct str lookup_key(struct arena *arena, struct str topic, int32_t partition);
 

@@ -53,6 +53,19 @@ void partition_change_answer(const struct partition_change *p,
                                 : str_of(text != NULL ? text : err_text(err));
 }
 
+bool partition_change_refuses_view(const struct partition_change *p,
+                                   struct partition_change_result result,
+                                   const struct topic *topic)
+{
+    if (p->denied != ERR_NONE || topic == NULL || !topic_is_view(topic)) {
+        return false;
+    }
+    *result.error_code = err_wire(ERR_POLICY_VIOLATION);
+    *result.error_message = STR_LIT(
+        "a view has the replicas and leaders of its source: name that topic");
+    return true;
+}
+
 static void partition_change_done(struct controller_change *change)
 {
     struct partition_change *p =

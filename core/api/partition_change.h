@@ -38,5 +38,10 @@ enum flow_verdict partition_change_propose(struct flow *flow);
 void partition_change_answer(const struct partition_change *p,
                              struct partition_change_result result,
                              enum err err);
+/* True: the topic is a view, and the partition has its answer. topic: may be
+ * NULL. */
+bool partition_change_refuses_view(const struct partition_change *p,
+                                   struct partition_change_result result,
+                                   const struct topic *topic);
 
 #endif

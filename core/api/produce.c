@@ -218,6 +218,9 @@ static enum err produce_check_part(struct produce *p,
         return ERR_INVALID_TOPIC_EXCEPTION;
     }
     err = lookup_partition(p->r, named, in->index, &found);
+    if (found.view != NULL) {
+        part->checked.text = lookup_refuse_view(p->r->arena, found.view).ptr;
+    }
     if (err != ERR_NONE) {
         return err;
     }

@@ -456,14 +456,14 @@ static void rewrite_list_offsets(struct rewrite *r, struct str group_id,
 
     for (int32_t i = 0; i < offsets->count; i++) {
         const struct offset *offset = &offsets->items[i];
-        const struct recover_partition *p =
-            rewrite_find_fate(r, topic, offset->partition);
+        const struct recover_partition *p = rewrite_find_fate(
+            r, topics_resolve(&r->state->topics, topic), offset->partition);
 
         if (p != NULL && p->fate != RECOVER_OFFLINE &&
             offset->offset > MAX(p->end, 0)) {
             report->offsets[report->offsets_count++] = (struct recover_offset){
                 .group_id = arena_str(r->arena, group_id),
-                .topic = p->topic,
+                .topic = arena_str(r->arena, topic->name),
                 .partition = p->index,
                 .from = offset->offset,
                 .to = MAX(p->end, 0)};

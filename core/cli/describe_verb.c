@@ -4,6 +4,8 @@
  * of the partitions, for the configs and for the sizes; the last two only where
  * the broker offers them. A topic that fails is reported, the others continue,
  * and the exit code is 1. */
+#include "base/jsontree.h"
+#include "base/jsonwrite.h"
 #include "base/units.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
@@ -17,6 +19,8 @@
 struct describe {
     struct metadata_response_topic *topic;
     struct describe_configs_response_result configs;
+    struct str view;  /* its definition; null: it is not a view */
+    struct str views; /* "a,b" */
     int64_t *first;
     int64_t *end;
     int64_t *bytes; /* SIZES_UNKNOWN: the broker does not tell */
@@ -82,6 +86,51 @@ describe_json_configs(const struct describe_configs_response_result *configs,
     fputc('}', stdout);
 }
 
+/* The members "view" and "views", if the topic is a view or has some. */
+static void describe_json_views(const struct describe *d, struct arena *arena)
+{
+    struct jsontree *definition;
+    struct str rest = d->views;
+
+    if (!str_is_null(d->view)) {
+        fputs(",\"view\":", stdout);
+        if (jsontree_parse(d->view, arena, &definition, NULL) == ERR_NONE) {
+            jsonwrite_tree(stdout, definition);
+        } else {
+            fputs("{}", stdout);
+        }
+    }
+    for (const char *before = ",\"views\":["; rest.len > 0; before = ",") {
+        const char *comma = memchr(rest.ptr, ',', rest.len);
+        size_t bytes = comma == NULL ? rest.len : (size_t)(comma - rest.ptr);
+
+        fputs(before, stdout);
+        print_json_text(stdout, str_sub(rest.ptr, bytes));
+        fputs(comma == NULL ? "]" : "", stdout);
+        bytes += comma != NULL;
+        rest = str_sub(rest.ptr + bytes, rest.len - bytes);
+    }
+}
+
+/* The first lines for people. */
+static void describe_title(const struct describe *d)
+{
+    char id[UUID_TEXT_BYTES];
+
+    uuid_text(d->topic->topic_id, id);
+    fputs(str_is_null(d->view) ? "topic \"" : "view \"", stdout);
+    print_field(stdout, d->topic->name);
+    printf("\", id %s%s\n", id,
+           str_is_null(d->view)
+               ? ""
+               : "; configs and partitions are those of its source");
+    if (d->view.len > 0 || d->views.len > 0) {
+        fputs(d->view.len > 0 ? "  definition = " : "  views = ", stdout);
+        print_field(stdout, d->view.len > 0 ? d->view : d->views);
+        fputc('\n', stdout);
+    }
+}
+
 /* A topic, its configs and its partitions, as one object. */
 static void describe_json(const struct describe *d, struct arena *arena)
 {
@@ -90,7 +139,9 @@ static void describe_json(const struct describe *d, struct arena *arena)
     uuid_text(d->topic->topic_id, id);
     fputs("{\"topic\":", stdout);
     print_json_text(stdout, d->topic->name);
-    printf(",\"topic_id\":\"%s\",\"configs\":", id);
+    printf(",\"topic_id\":\"%s\"", id);
+    describe_json_views(d, arena);
+    fputs(",\"configs\":", stdout);
     describe_json_configs(&d->configs, CONFIGS_SOURCE_TOPIC);
     fputs(",\"broker_configs\":", stdout);
     describe_json_configs(&d->configs, CONFIGS_SOURCE_BROKER);
@@ -142,12 +193,8 @@ static void describe_table(const struct describe *d, struct arena *arena)
                                            "IN SYNC", "FIRST", "END", "RECORDS",
                                            "BYTES"},
                                 .columns = d->has_bytes ? 8 : 7};
-    char id[UUID_TEXT_BYTES];
 
-    uuid_text(d->topic->topic_id, id);
-    fputs("topic \"", stdout);
-    print_field(stdout, d->topic->name);
-    printf("\", id %s\n", id);
+    describe_title(d);
     for (int32_t i = 0; i < d->configs.configs_count; i++) {
         int8_t source = describe_source(&d->configs.configs[i]);
 
@@ -199,6 +246,8 @@ static enum err describe_ask(struct client *client, struct str name,
         err = configs_ask(client, name, arena, &d->configs, why);
     }
     if (!err) {
+        d->view = configs_value(&d->configs, CONFIGS_VIEW);
+        d->views = configs_ask_one(client, name, CONFIGS_VIEWS, arena);
         err = sizes_ask(client, d->topic, d->bytes, arena, why);
     }
     for (size_t i = 0; !err && i < count; i++) {

@@ -6,6 +6,7 @@
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "client/client_topic.h"
+#include "client/configs.h"
 #include "client/place.h"
 #include "wire/delete_records.h"
 #include <inttypes.h>
@@ -241,6 +242,13 @@ static enum err trim_run(struct trim *trim, struct why *why)
 {
     enum err err = trim_plan(trim, why);
 
+    if (!err && !str_is_null(configs_ask_one(trim->client, trim->topic->name,
+                                             CONFIGS_VIEW, &trim->arena))) {
+        return why_set(why, ERR_POLICY_VIOLATION,
+                       "\"%.*s\" is a view, which stores no records: trim its "
+                       "source topic instead",
+                       STR_ARG(trim->topic->name));
+    }
     if (!err && trim->records == 0) {
         fputs("there is nothing to delete\n", stderr);
         return ERR_NONE;

@@ -344,11 +344,19 @@ static enum err verify_run(struct cluster_job *job)
     }
     for (size_t i = 0; i < job->args->operand_count; i++) {
         const char *name = job->args->operands[i];
+        const struct topic *topic =
+            topics_find(&job->view.state.topics, str_of(name));
 
-        if (topics_find(&job->view.state.topics, str_of(name)) == NULL) {
+        if (topic == NULL) {
             return why_set(
                 &job->why, ERR_INVALID,
                 "there is no topic \"%s\": see `tidemark topic list`", name);
+        }
+        if (topic_is_view(topic)) {
+            return why_set(&job->why, ERR_INVALID,
+                           "\"%s\" is a view, which stores no records: verify "
+                           "its source \"%s\"",
+                           name, topic->view_of.ptr);
         }
     }
     cli_catch_signals();

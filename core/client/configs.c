@@ -25,9 +25,12 @@ bool configs_parse(const struct args *args, const char *text,
     return true;
 }
 
-enum err configs_ask_all(struct client *client, const struct str *topics,
-                         size_t count, struct arena *arena,
-                         struct describe_configs_response *out, struct why *why)
+/* only: the one config that is asked for; NULL: all. */
+static enum err configs_request(struct client *client, const struct str *topics,
+                                size_t count, struct str *only,
+                                struct arena *arena,
+                                struct describe_configs_response *out,
+                                struct why *why)
 {
     struct describe_configs_request request;
     struct exchange x = {.arena = arena};
@@ -44,9 +47,30 @@ enum err configs_ask_all(struct client *client, const struct str *topics,
         describe_configs_request_resource_init(&request.resources[i]);
         request.resources[i].resource_type = CONFIGS_RESOURCE_TOPIC;
         request.resources[i].resource_name = topics[i];
-        request.resources[i].configuration_keys_count = -1;
+        request.resources[i].configuration_keys = only;
+        request.resources[i].configuration_keys_count = only == NULL ? -1 : 1;
     }
     return EXCHANGE_ASK(describe_configs, &x, &request, out, why);
+}
+
+enum err configs_ask_all(struct client *client, const struct str *topics,
+                         size_t count, struct arena *arena,
+                         struct describe_configs_response *out, struct why *why)
+{
+    return configs_request(client, topics, count, NULL, arena, out, why);
+}
+
+struct str configs_ask_one(struct client *client, struct str topic,
+                           struct str name, struct arena *arena)
+{
+    struct describe_configs_response response;
+    struct why why;
+
+    return configs_request(client, &topic, 1, &name, arena, &response, &why) ==
+                       ERR_NONE &&
+                   response.results_count == 1
+               ? configs_value(&response.results[0], name)
+               : STR_NULL;
 }
 
 enum err configs_ask(struct client *client, struct str topic,

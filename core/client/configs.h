@@ -11,6 +11,11 @@ enum {
     CONFIGS_SOURCE_BROKER = 4, /* by the settings of the broker */
 };
 
+/* Read-only configs of Tidemark: the definition of a view, or "" if its source
+ * is hidden; and the views of a topic, which only configs_ask_one() gets. */
+#define CONFIGS_VIEW  STR_LIT("tidemark.view")
+#define CONFIGS_VIEWS STR_LIT("tidemark.views")
+
 /* Splits a --config KEY=VALUE and turns "7d" and "16MiB" into numbers. The
  * value may be in the arena. False: misuse, which was reported. */
 MUST_USE bool configs_parse(const struct args *args, const char *text,
@@ -23,6 +28,10 @@ MUST_USE enum err configs_ask(struct client *client, struct str topic,
                               struct arena *arena,
                               struct describe_configs_response_result *out,
                               struct why *why);
+
+/* One config of the topic, in the arena; null: the broker does not tell it. */
+struct str configs_ask_one(struct client *client, struct str topic,
+                           struct str name, struct arena *arena);
 
 /* The broker's answer about several topics, in the arena. */
 MUST_USE enum err configs_ask_all(struct client *client,

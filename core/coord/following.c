@@ -35,8 +35,9 @@ static bool following_find_topic(const struct consumer_context *context,
     if (topic == NULL || topic->is_lanes) {
         return false;
     }
-    *out = (struct consumer_topic){topic->name, topic->id,
-                                   topic->partitions_count};
+    *out = (struct consumer_topic){
+        topic->name, topic->id,
+        topics_resolve(topics, topic)->partitions_count};
     return true;
 }
 

@@ -223,11 +223,12 @@ static enum err removal_find_reads(const struct coordinator_ask *ask,
 }
 
 static enum err removal_check_partition(const struct removal_reads *reads,
+                                        const struct topics *topics,
                                         const struct topic *topic,
                                         int32_t partition)
 {
     if (topic == NULL || topic->is_lanes || partition < 0 ||
-        partition >= topic->partitions_count) {
+        partition >= topics_resolve(topics, topic)->partitions_count) {
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
     return reads->all || map_find(&reads->topics, topic->name) != NULL ||
@@ -243,8 +244,9 @@ static void removal_add_topic(struct removal_offsets *removal,
                               const struct committed_topic *named,
                               struct command_delete_offsets_group *group)
 {
-    const struct topic *topic = topics_find(
-        &removal_state(removal->ask.coordinator)->topics, named->name);
+    const struct topics *topics =
+        &removal_state(removal->ask.coordinator)->topics;
+    const struct topic *topic = topics_find(topics, named->name);
     struct command_delete_offsets_topic *out =
         &group->topics[group->topics_count];
 
@@ -254,10 +256,10 @@ static void removal_add_topic(struct removal_offsets *removal,
     for (int32_t i = 0; i < named->partitions_count; i++) {
         struct committed_partition *partition = &named->partitions[i];
 
-        partition->err =
-            named->denied != ERR_NONE
-                ? named->denied
-                : removal_check_partition(reads, topic, partition->index);
+        partition->err = named->denied != ERR_NONE
+                             ? named->denied
+                             : removal_check_partition(reads, topics, topic,
+                                                       partition->index);
         if (partition->err == ERR_NONE) {
             out->partitions[out->partitions_count++] =
                 (struct command_delete_offsets_partition){

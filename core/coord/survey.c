@@ -169,7 +169,9 @@ static int32_t survey_count_partitions(const struct survey *survey, int32_t t)
 {
     const struct topic *topic = survey_find_topic(survey, t);
 
-    return topic == NULL ? 0 : topic->partitions_count;
+    return topic == NULL ? 0
+                         : topics_resolve(&survey_state(survey)->topics, topic)
+                               ->partitions_count;
 }
 
 static void survey_find_racks(const struct survey *survey,
@@ -197,7 +199,9 @@ static void survey_find_racks(const struct survey *survey,
 static void survey_visit(const struct survey *survey, const struct topic *topic,
                          struct seating_partition *p, int64_t wall_ms)
 {
-    const struct topic_partition *from = &topic->partitions[p->id];
+    const struct topic *source =
+        topics_resolve(&survey_state(survey)->topics, topic);
+    const struct topic_partition *from = &source->partitions[p->id];
     struct survey_broker *leader = survey_find_broker(survey, from->leader);
     const struct offset *offset =
         offsets_find(&survey_state(survey)->offsets, survey->seating->group_id,
@@ -209,12 +213,12 @@ static void survey_visit(const struct survey *survey, const struct topic *topic,
         p->committed = offset->offset;
     }
     if (p->leader == controller_node_id(survey->node->controller)) {
-        survey_note(p, survey_measure(survey->node, topic->id, p->id));
+        survey_note(p, survey_measure(survey->node, source->id, p->id));
     } else if (leader != NULL) {
         if (leader->questions == NULL) {
             leader->questions = mesh_call_begin(&leader->call);
         }
-        writer_uuid(leader->questions, topic->id);
+        writer_uuid(leader->questions, source->id);
         writer_i32(leader->questions, p->id);
     }
 }
@@ -257,7 +261,7 @@ enum err survey_start(struct survey *survey, struct why *why)
     for (int32_t t = 0, p = 0; t < seating->topics_count; t++) {
         const struct topic *topic = survey_find_topic(survey, t);
 
-        for (int32_t i = 0; topic != NULL && i < topic->partitions_count; i++) {
+        for (int32_t i = 0; i < seating->topics[t].count; i++) {
             survey_visit(survey, topic, &seating->partitions[p++], wall_ms);
         }
     }

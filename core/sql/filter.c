@@ -102,8 +102,9 @@ static struct str filter_bytes(sqlite3_stmt *row, int column)
                    (size_t)sqlite3_column_bytes(row, column));
 }
 
-/* Whether this value of config_history.name stands for a plugin. Such a row has
- * its options, and so needs the right of the plugin tables. */
+/* Whether this value of config_history.name stands for a plugin or a view. Such
+ * a row has its options or its source, and so needs the right of the plugin
+ * tables. */
 static bool filter_is_plugin_change(struct str name)
 {
     const struct str assignor = STR_LIT("assignor");
@@ -111,6 +112,7 @@ static bool filter_is_plugin_change(struct str name)
     return str_eq(name, STR_LIT("partitioner")) ||
            str_eq(name, STR_LIT("shadow_partitioner")) ||
            str_eq(name, STR_LIT("serializers")) ||
+           str_eq(name, STR_LIT("view")) ||
            str_eq(str_sub(name.ptr, MIN(name.len, assignor.len)), assignor);
 }
 
@@ -187,6 +189,19 @@ static struct str filter_shown_bytes(const struct filter *filter,
                : STR_LIT("");
 }
 
+/* Whether the column tells about the source of a view, and the viewer may not
+ * describe that source. view_definition follows view_of. */
+static bool filter_hides_source(const struct filter *filter, sqlite3_stmt *row,
+                                int column)
+{
+    int of = column -
+             (strcmp(sqlite3_column_name(row, column), "view_definition") == 0);
+
+    return strcmp(sqlite3_column_name(row, of), "view_of") == 0 &&
+           sqlite3_column_type(row, of) == SQLITE_TEXT &&
+           !row_topic_is_shown(filter_bytes(row, of), filter->viewer);
+}
+
 static int filter_insert(const struct filter *filter,
                          const struct table_rule *rule, sqlite3_stmt *row,
                          sqlite3_stmt *insert)
@@ -200,6 +215,8 @@ static int filter_insert(const struct filter *filter,
 
             rc = sqlite3_bind_blob64(insert, i + 1, bytes.ptr, bytes.len,
                                      SQLITE_TRANSIENT);
+        } else if (filter_hides_source(filter, row, i)) {
+            rc = sqlite3_bind_text(insert, i + 1, "", 0, SQLITE_STATIC);
         } else {
             rc =
                 sqlite3_bind_value(insert, i + 1, sqlite3_column_value(row, i));

@@ -41,6 +41,7 @@ struct live_partition {
 
 struct live_topic {
     struct str name;
+    struct str view_of;
     struct live_partition *partitions; /* by index */
     int64_t count;
     int64_t capacity;
@@ -166,6 +167,10 @@ static void live_row(void *arg, const struct jsontree *row)
     }
     of = live_add_topic(live, topic);
     if (!of->is_whole) {
+        if (str_is_null(of->view_of)) {
+            of->view_of =
+                arena_str(&live->arena, jsontree_member(row, "view_of")->text);
+        }
         live_merge(live_add_partition(live, of, index), cells, row);
     }
 }
@@ -179,7 +184,7 @@ static struct str live_request(struct arena *arena, struct str topic)
     struct str request;
 
     must(out != NULL);
-    fputs("{\"verb\":\"live.partitions\",\"topic\":", out);
+    fputs("{\"verb\":\"live.partitions\",\"views\":true,\"topic\":", out);
     jsonwrite_text(out, topic);
     fputc('}', out);
     must(fclose(out) == 0);
@@ -198,9 +203,10 @@ static enum err live_ask(struct partition_live *live, struct str name,
 
     if (live->asked == LIVE_TOPICS_SINGLY) {
         live->has_all = true;
-        return source->ask(source->arg,
-                           STR_LIT("{\"verb\":\"live.partitions\"}"), live_row,
-                           live, why);
+        return source->ask(
+            source->arg,
+            STR_LIT("{\"verb\":\"live.partitions\",\"views\":true}"), live_row,
+            live, why);
     }
     live->asked++;
     err = source->ask(source->arg, live_request(&live->arena, name), live_row,
@@ -285,6 +291,7 @@ enum err partition_live_range(struct partition_live *live, struct str topic,
     out->high_watermark = MAX(p->cells[LIVE_HIGH_WATERMARK], -1);
     out->stable_offset = MAX(p->cells[LIVE_STABLE_OFFSET], -1);
     out->remote = p->is_remote ? live_disk(live, p->leader) : NULL;
+    out->view_of = of->view_of;
     out->remote_id = p->is_remote ? p->leader : -1;
     return ERR_NONE;
 }

@@ -27,6 +27,10 @@ struct partition_range {
      * copy has all these records. */
     struct disk *remote;
     int64_t remote_id; /* of that broker, or -1 */
+    /* Of a view, the topic that has these offsets and the files; null
+     * otherwise. Valid until partition_live_forget(). Not for messages: the
+     * viewer may have no right to see it. */
+    struct str view_of;
 };
 
 /* The broker is asked as for the functions.

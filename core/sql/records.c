@@ -141,6 +141,9 @@ static enum err records_enter(struct records_cursor *cursor,
 {
     struct records_range range = cursor->query.range;
 
+    if (!str_is_null(log->view_of)) { /* a name from another table */
+        return ERR_NOT_FOUND;
+    }
     if (log->high_watermark < 0) {
         return why_set(&cursor->why, ERR_DAMAGED,
                        "the broker could not open %s-%" PRId64
@@ -218,7 +221,7 @@ static int records_next(sqlite3_vtab_cursor *it)
 static enum err records_check_topic(struct records_cursor *cursor)
 {
     const struct sql_viewer *viewer = cursor->options->viewer;
-    struct partition_range ignored;
+    struct partition_range log;
     enum err err = viewer == NULL
                        ? ERR_NONE
                        : viewer->require_records(
@@ -227,9 +230,14 @@ static enum err records_check_topic(struct records_cursor *cursor)
     if (err || !cursor->query.is_named) {
         return err;
     }
-    err =
-        partition_live_range(cursor->options->partitions, str_of(cursor->topic),
-                             0, &ignored, &cursor->why);
+    err = partition_live_range(cursor->options->partitions,
+                               str_of(cursor->topic), 0, &log, &cursor->why);
+    if (err == ERR_NONE && !str_is_null(log.view_of)) {
+        return why_set(&cursor->why, ERR_INVALID,
+                       "\"%s\" is a view, which stores no records: read it "
+                       "with `tidemark consume %s`",
+                       cursor->topic, cursor->topic);
+    }
     return err != ERR_NOT_FOUND
                ? err
                : why_set(&cursor->why, ERR_UNKNOWN_TOPIC_OR_PARTITION,

@@ -155,6 +155,9 @@ static enum err times_find(struct records_times *times, struct str topic,
     if (err || offset >= log.high_watermark) {
         return err == ERR_NOT_FOUND ? ERR_NONE : err;
     }
+    if (!str_is_null(log.view_of)) {
+        topic = log.view_of;
+    }
     it = times_partition(times, topic, partition);
     known = times_recall(it, offset);
     if (known != NULL) {
