@@ -48,7 +48,6 @@ local FOR_TESTS = {
     ["consumer groups: a step of the simulator"] = "consumer_group_check",
     ["transactions: compared with Kafka's bytes"] = "batch_control",
     ["views: the broker and the command line do not call these yet"] =
-        "where_text_parse " ..
         "condition_reader_of skip_marker_write skipped_init skipped_fini " ..
         "skipped_note skipped_position",
 }

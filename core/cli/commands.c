@@ -42,7 +42,7 @@ static const struct args_option cli_alter_options[] = {
 };
 
 static const struct args_option cli_trim_options[] = {
-    {"before", "WHERE", "keep this record and later ones; required"},
+    {"before", "POSITION", "keep this record and later ones; required"},
     {"partition", "N", "only this partition"},
     {"yes", NULL, "do not ask; required where there is no terminal"},
     CLI_JSON,
@@ -57,7 +57,7 @@ static const struct args_option cli_delete_options[] = {
 };
 
 static const struct args_option cli_reset_options[] = {
-    {"to", "WHERE", "where the group goes on"},
+    {"to", "POSITION", "where the group goes on"},
     {"shift", "N", "so many records on; -N: back"},
     {"topic", "TOPIC",
      "all partitions of this topic; may be repeated\n"
@@ -99,16 +99,19 @@ static const struct args_option cli_produce_options[] = {
 };
 
 static const struct args_option cli_consume_options[] = {
-    {"from", "WHERE", "where to start (default: first)"},
-    {"to", "WHERE", "where to stop (default: never)"},
-    {"count", "N", "stop after so many records"},
+    {"from", "POSITION", "where to start (default: first)"},
+    {"to", "POSITION", "where to stop (default: never)"},
+    {"where", "CONDITION",
+     "print only the records that match; repeat it for\n"
+     "several conditions, which must all hold"},
+    {"count", "N", "stop after printing so many records"},
     {"partition", "N", "only this partition"},
     {"group", "GROUP",
      "join a consumer group: share the partitions, commit\n"
      "offsets, continue at them; --from is for partitions\n"
      "without committed offsets"},
     {"uncommitted", NULL,
-     "also print the records of open and aborted transactions"},
+     "also print the records of open and aborted\ntransactions"},
     {"keys", NULL, "print the key and a tab before the value"},
     {"headers", NULL, "print the headers before that"},
     {"offsets", NULL, "print partition and offset before that"},
@@ -210,7 +213,7 @@ static const struct args_command cli_table[] = {
      .about =
          "Deletes the oldest records of a topic. Shows how many go in each "
          "partition\nand asks first.\n\n"
-         "WHERE is one of\n"
+         "POSITION is one of\n"
          "  1234                    this offset\n"
          "  7d                      7 days ago; also s, m, h\n"
          "  2026-11-25T10:00+01:00  this time; UTC without a zone\n"
@@ -253,7 +256,7 @@ static const struct args_command cli_table[] = {
          "would be\nskipped or read again and asks first. Its consumers must "
          "be "
          "stopped. All\noffsets change, or none.\n\n"
-         "WHERE is one of\n"
+         "POSITION is one of\n"
          "  first, end              the oldest record, the next one\n"
          "  1234                    this offset\n"
          "  -100                    the last 100 of each partition\n"
@@ -297,14 +300,21 @@ static const struct args_command cli_table[] = {
      .operands_max = 1,
      .about = "Prints the records of a topic and waits for more. Records of a "
               "transaction\nare printed when it commits.\n\n"
-              "WHERE is one of\n"
+              "POSITION is one of\n"
               "  first, end              the oldest record, the next one\n"
               "  1234                    this offset\n"
               "  -100                    the last 100 of each partition\n"
               "  10m                     10 minutes ago; also s, h, d\n"
               "  2026-11-25T10:00+01:00  this time; UTC without a zone\n"
               "  2026-11-25              the begin of this day in UTC\n"
-              "  1795600800000           a timestamp that --json prints",
+              "  1795600800000           a timestamp that --json prints\n\n"
+              "CONDITION tests a field: key, header.NAME, value, or value.PATH "
+              "for JSON\n"
+              "  value.country=DE,FR     equals one of these\n"
+              "  'value.total>=100'      at least; also <=\n"
+              "  key^=eu-                begins with\n"
+              "  'value*=error'          contains\n"
+              "  header.trace            exists; '!header.trace' does not",
      .example = "tidemark consume orders --from 10m --to end --json",
      OPTIONS(cli_consume_options),
      .run = consume_verb},

@@ -23,6 +23,7 @@
 #include "client/member.h"
 #include "client/place.h"
 #include "client/receiver.h"
+#include "view/where_text.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -45,8 +46,9 @@ struct consume_job {
     struct place from;
     struct place to;
     bool has_to;
-    int64_t left;      /* records still wanted; -1: no limit */
-    int64_t partition; /* -1: all */
+    struct where where; /* in the arena of args */
+    int64_t left;       /* records still wanted; -1: no limit */
+    int64_t partition;  /* -1: all */
     bool json;
     bool keys;
     bool headers;
@@ -149,17 +151,21 @@ static void consume_line(const struct consume_job *job,
     fputc('\n', stdout);
 }
 
-/* receiver_cb: writes a record; false when no more are wanted. */
+/* receiver_cb: writes a record that matches; false when no more are wanted. */
 static bool consume_take(void *arg, const struct receiver_record *in)
 {
+    static const struct condition_reader no_reader;
     struct consume_job *job = arg;
 
+    job->uncommitted = true;
+    if (!where_matches(&job->where, in->record, &no_reader)) {
+        return !client_stop;
+    }
     if (job->json) {
         consume_json(job, in);
     } else {
         consume_line(job, in);
     }
-    job->uncommitted = true;
     if (ferror(stdout)) {
         consume_output_failed(job);
         return false;
@@ -534,6 +540,9 @@ static bool consume_options(struct consume_job *job)
     const char *from = args_value(args, "from");
     const char *to = args_value(args, "to");
     int64_t now_ms = (int64_t)time(NULL) * 1000;
+    size_t conditions_count;
+    const char *const *conditions =
+        args_values(args, "where", &conditions_count);
     struct why why = {{0}};
 
     job->topic = str_of(args->operands[0]);
@@ -552,6 +561,11 @@ static bool consume_options(struct consume_job *job)
     }
     if (to != NULL && place_parse(to, now_ms, &job->to, &why)) {
         args_misused(args->command, "--to: %s", why.text);
+        return false;
+    }
+    if (where_text_parse(conditions, conditions_count, args->arena, &job->where,
+                         &why)) {
+        args_misused(args->command, "--where: %s", why.text);
         return false;
     }
     job->receiver.reads_uncommitted = args_has(args, "uncommitted");

@@ -249,6 +249,27 @@ def test_every_kind_of_acknowledgement_works(cli, topic, acks):
     assert cli.lines("consume", topic, "--count", "2") == ["x", "y"]
 
 
+def test_consume_prints_the_records_that_match(cli, topic):
+    def keys(*flags):
+        return "".join(r["key"] for r in cli.records(topic, *flags))
+
+    made(cli, topic)
+    cli.run("produce", topic, "--keys", " ", given='a {"land":"DE","sum":5}\n'
+            'b {"land":"US","sum":100}\nc no JSON\n')
+    cli.run("produce", topic, '{"land":"FR","sum":1e3}', "--key", "d",
+            "--header", "trace=1")
+    cli.run("produce", topic, "{}", "--key", "e")
+    assert keys("--where", "value.land=DE,FR") == "ad"
+    assert keys("--where", "value.land=DE,FR", "--where", "value.sum>=9") == "d"
+    assert keys("--where", "!header.trace", "--where", "key>=b") == "bce"
+    assert keys("--where", "value*=JSON") == "c"
+    assert keys("--where", "value.sum>=100", "--count", "2") == "bd"
+    assert keys("--where", "key=none", "--group", topic) == ""
+    assert keys("--group", topic) == ""
+    said = cli.run("consume", topic, "--where", "land=DE", code=2)
+    assert "land=DE" in said and "value.PATH" in said
+
+
 def test_keys_headers_and_bytes_are_kept(cli, topic):
     made(cli, topic, 4)
     cli.run("produce", topic, "--keys", "\\t", "--header", "h=1", "--header",
