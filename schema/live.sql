@@ -135,8 +135,9 @@ select * from (
 natural join main.partitions;
 
 -- Lag counts from "next" to "records_end", which leaves out the markers and
--- aborted records at the end. Brokers below feature level 8 cannot be asked for
--- rates.
+-- aborted records at the end. In a view, "next" is behind the records that the
+-- broker has skipped for the group. Brokers below feature level 8 cannot be
+-- asked for rates, and their table of topics has no view_of.
 create temp view lag as
 select group_id, topic, partition, "offset", end_offset,
     cast(max(records_end - next, 0) as integer) as lag,
@@ -155,7 +156,13 @@ select group_id, topic, partition, "offset", end_offset,
     cast(live_owner(group_id, topic, partition) as text) as owner
 from (
     select *,
-        ifnull("offset", live_log_start(topic, partition)) as next,
+        coalesce(
+            case when topic in (
+                select (select name from main.topics
+                    where name = t.name and view_of is not null)
+                from main.topics t, (select null as view_of))
+            then live_view_position(group_id, topic, partition) end,
+            "offset", live_log_start(topic, partition)) as next,
         live_log_start(topic, partition) as log_start,
         cast(live_high_watermark(topic, partition) as integer) as end_offset,
         live_records_end(topic, partition) as records_end,

@@ -109,6 +109,7 @@ static bool live_rates_row(struct admin_call *call)
         live_number(call, ",\"partition\":", rates.partition);
         live_rate(call, ",\"produced\":", rates.produced);
         live_rate(call, ",\"consumed\":", rates.consumed);
+        live_number(call, ",\"position\":", rates.position);
         fputc('}', call->out);
         admin_end_row(call);
     }

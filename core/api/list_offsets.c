@@ -13,6 +13,7 @@
  *         protocol/api-versions 5. */
 #include "api/dispatch.h"
 #include "api/lookup.h"
+#include "coord/lag.h"
 #include "log/log_txn.h"
 #include "replica/replica.h"
 #include "wire/list_offsets.h"
@@ -31,7 +32,8 @@ struct list_offsets_item {
     struct list_offsets_response_partition *out;
     int64_t timestamp;
     bool is_committed;
-    int64_t limit;   /* a search finds only offsets below it */
+    struct uuid view_id; /* not zero: the group's position is asked for */
+    int64_t limit;       /* a search finds only offsets below it */
     struct log *log; /* pinned while the search runs; NULL: none is needed */
     enum err err;
     struct log_found found;
@@ -44,15 +46,18 @@ struct list_offsets {
     struct list_offsets_item *items;
     uint32_t item_count;
     struct map items_by_key; /* topic and partition; while it looks */
+    struct call call;
     struct work work;
 };
 
 static enum flow_verdict list_offsets_look(struct flow *flow);
+static enum flow_verdict list_offsets_locate(struct flow *flow);
 static enum flow_verdict list_offsets_search(struct flow *flow);
 static enum flow_verdict list_offsets_respond(struct flow *flow);
 
 static const struct flow_step list_offsets_steps[] = {
     {"look", list_offsets_look, NULL},       /* what needs no file */
+    {"locate", list_offsets_locate, NULL},   /* waits for the control loop */
     {"search", list_offsets_search, NULL},   /* waits for a disk thread */
     {"respond", list_offsets_respond, NULL}, /* always runs, exactly once */
 };
@@ -62,6 +67,7 @@ void handle_list_offsets(struct api_request *r)
     struct list_offsets *list = ARENA_NEW(r->arena, struct list_offsets);
 
     list->r = r;
+    list_offsets_request_init(&list->body);
     list_offsets_request_decode(&r->body, r->arena, r->version, &list->body);
     if (!api_decoded(r)) {
         return;
@@ -78,6 +84,7 @@ static int16_t list_offsets_version_of(int64_t timestamp)
     case LIST_MAX_TIMESTAMP:
     case RECORDS_END_TIMESTAMP:
     case MARKERS_END_TIMESTAMP:
+    case VIEW_POSITION_TIMESTAMP:
         return 7;
     case LIST_EARLIEST_LOCAL:
         return 8;
@@ -112,6 +119,9 @@ static enum err list_offsets_answer(struct list_offsets_item *item,
         item->found.offset = log_markers_end(log);
         item->found.timestamp_ms = MARKERS_END_TIMESTAMP;
         return ERR_NONE;
+    case VIEW_POSITION_TIMESTAMP:
+        item->found.timestamp_ms = VIEW_POSITION_TIMESTAMP;
+        return ERR_NONE;
     case LIST_EARLIEST:
     case LIST_EARLIEST_LOCAL:
         item->found.offset = replica_start_offset(replica);
@@ -126,6 +136,20 @@ static enum err list_offsets_answer(struct list_offsets_item *item,
         item->limit = item->is_committed ? end : INT64_MAX;
         return ERR_NONE;
     }
+}
+
+/* Prepares what our tools need for the lag of a view. */
+static enum err list_offsets_look_at_view(struct list_offsets *list,
+                                          const struct topic *view,
+                                          struct list_offsets_item *item)
+{
+    item->out->is_view = item->timestamp == RECORDS_END_TIMESTAMP;
+    if (item->timestamp != VIEW_POSITION_TIMESTAMP ||
+        str_is_null(list->body.group_id)) {
+        return ERR_NONE;
+    }
+    item->view_id = view->id;
+    return authorize(list->r, ACL_GROUP, list->body.group_id, NULL);
 }
 
 static enum err
@@ -152,6 +176,9 @@ list_offsets_look_at(struct list_offsets *list, struct str topic,
         !replica_is_settled(found.replica)) {
         err = list->r->version >= 5 ? ERR_OFFSET_NOT_AVAILABLE
                                     : ERR_LEADER_NOT_AVAILABLE;
+    }
+    if (err == ERR_NONE && found.view != NULL) {
+        err = list_offsets_look_at_view(list, found.view, item);
     }
     if (err == ERR_NONE) {
         err = list_offsets_answer(item, found.replica);
@@ -240,6 +267,44 @@ static enum flow_verdict list_offsets_look(struct flow *flow)
     }
     map_fini(&list->items_by_key);
     return FLOW_NEXT;
+}
+
+/* On the control loop, which has the groups' offsets. */
+static void list_offsets_locate_run(struct call *call)
+{
+    struct list_offsets *list = container_of(call, struct list_offsets, call);
+    const struct api_options *node = &list->r->api->options;
+
+    for (uint32_t i = 0; i < list->item_count; i++) {
+        struct list_offsets_item *item = &list->items[i];
+
+        if (item->err == ERR_NONE && !uuid_is_zero(item->view_id)) {
+            item->found.offset = lag_view_position(
+                node->controller, node->replicas,
+                &(struct lag_view_place){list->body.group_id, item->view_id,
+                                         item->out->partition_index});
+        }
+    }
+    call_return(call);
+}
+
+static void list_offsets_locate_done(struct call *call)
+{
+    flow_resume(&container_of(call, struct list_offsets, call)->r->flow,
+                ERR_NONE);
+}
+
+static enum flow_verdict list_offsets_locate(struct flow *flow)
+{
+    struct list_offsets *list = api_own(flow);
+
+    if (str_is_null(list->body.group_id)) {
+        return FLOW_NEXT;
+    }
+    list->call.run = list_offsets_locate_run;
+    list->call.done = list_offsets_locate_done;
+    call_start(&list->call, controller_loop(list->r->api->options.controller));
+    return FLOW_WAIT;
 }
 
 /* On a disk thread. */

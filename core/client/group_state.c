@@ -49,7 +49,8 @@ int64_t group_partition_lag(const struct group_partition *partition)
 
     return next < 0 || partition->end < 0
                ? -1
-               : MAX(partition->records_end - next, 0);
+               : MAX(partition->records_end - MAX(next, partition->position),
+                     0);
 }
 
 int64_t group_state_lag(const struct group_state *state)
@@ -425,6 +426,16 @@ static size_t group_new_topics(const struct group_batch *batch,
     return count;
 }
 
+static struct place_topic
+group_new_place(const struct metadata_response_topic *topic,
+                struct arena *arena)
+{
+    return (struct place_topic){
+        .topic = topic,
+        .offsets = arena_array(arena, (size_t)topic->partitions_count,
+                               sizeof(int64_t))};
+}
+
 /* Adds the topics that the batch needs to `known`, with their offsets at this
  * place: PLACE_FIRST, PLACE_END or PLACE_RECORDS_END. */
 static enum err group_ask_place(struct group_batch *batch, int64_t place,
@@ -444,10 +455,7 @@ static enum err group_ask_place(struct group_batch *batch, int64_t place,
 
     for (size_t i = 0; !err && i < count; i++) {
         if (topics[i] != NULL) {
-            places[found++] = (struct place_topic){
-                topics[i],
-                arena_array(kept, (size_t)topics[i]->partitions_count,
-                            sizeof(int64_t))};
+            places[found++] = group_new_place(topics[i], kept);
         }
     }
     if (!err) {
@@ -486,6 +494,7 @@ static void group_take_ranges(const struct group_topics *topics,
         part->end = end == NULL ? -1 : *end;
         part->first = first == NULL || part->end < 0 ? -1 : *first;
         part->records_end = part->end;
+        part->position = -1;
     }
 }
 
@@ -502,6 +511,48 @@ static void group_take_records_ends(const struct group_topics *topics,
             part->records_end = MIN(part->end, *end);
         }
     }
+}
+
+/* Asks how far the leaders have skipped in the views in which the group is
+ * behind. */
+static enum err group_ask_positions(struct group_batch *batch,
+                                    struct group_query *query, struct why *why)
+{
+    struct group_state *state = &query->state;
+    struct place_topic *views = NULL;
+    struct map known = {0};
+    enum err err = ERR_NONE;
+
+    for (size_t i = 0; i < state->partitions_count; i++) {
+        struct str name = state->partitions[i].topic;
+        const struct place_topic *of =
+            map_find(&batch->topics->records_ends, name);
+
+        if (of == NULL || !of->is_view || map_find(&known, name) != NULL ||
+            group_partition_lag(&state->partitions[i]) <= 0) {
+            continue;
+        }
+        if (views == NULL) {
+            views = arena_array(batch->arena, state->partitions_count,
+                                sizeof(*views));
+        }
+        views[map_count(&known)] = group_new_place(of->topic, batch->arena);
+        (void)map_put(&known, name, &views[map_count(&known)]);
+    }
+    if (views != NULL) {
+        err = place_find_view_positions(batch->client, query->name, views,
+                                        map_count(&known), batch->arena, why);
+    }
+    for (size_t i = 0; !err && i < state->partitions_count; i++) {
+        struct group_partition *part = &state->partitions[i];
+        const int64_t *position = map_find(&known, part->topic) == NULL
+                                      ? NULL
+                                      : group_offset(&known, part);
+
+        part->position = position == NULL ? -1 : *position;
+    }
+    map_fini(&known);
+    return err;
 }
 
 /* The result is the error that concerns all groups. */
@@ -527,6 +578,7 @@ static enum err group_ask_batch(struct group_batch *batch, struct why *why)
                                 why);
     for (size_t i = 0; !err && i < batch->count; i++) {
         group_take_records_ends(topics, &batch->groups[i].query->state);
+        err = group_ask_positions(batch, batch->groups[i].query, why);
     }
     return err;
 }

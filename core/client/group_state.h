@@ -17,6 +17,7 @@ struct group_partition {
     int64_t first;       /* known only without a commit; otherwise -1 */
     int64_t end;         /* -1: it is gone, or has no leader */
     int64_t records_end; /* `end` without the markers and aborted records */
+    int64_t position;    /* in a view: behind skipped records; else -1 */
     bool is_gone;        /* it does not exist, although a member has it */
     /* NULL: nobody has it. */
     const struct describe_groups_response_described_group_member *member;

@@ -80,6 +80,9 @@ static int64_t place_timestamp(int64_t place)
     if (place == PLACE_MARKERS_END) {
         return MARKERS_END_TIMESTAMP;
     }
+    if (place == PLACE_VIEW_POSITION) {
+        return VIEW_POSITION_TIMESTAMP;
+    }
     return place == PLACE_STABLE_END ? PLACE_END : place;
 }
 
@@ -121,7 +124,7 @@ static int32_t place_request(const struct metadata_response_topic *topic,
 }
 
 /* Takes the offsets of a topic; its partitions may come in any order. */
-static enum err place_answer(const struct place_topic *into,
+static enum err place_answer(struct place_topic *into,
                              const struct list_offsets_response_topic *answer,
                              struct why *why)
 {
@@ -139,6 +142,7 @@ static enum err place_answer(const struct place_topic *into,
                              err_text(err));
             continue;
         }
+        into->is_view = part->is_view;
         for (int32_t i = 0; i < topic->partitions_count; i++) {
             if (topic->partitions[i].partition_index == part->partition_index) {
                 into->offsets[i] = part->offset;
@@ -155,6 +159,7 @@ struct place_search {
     size_t count;
     int64_t timestamp_ms; /* or one of PLACE_ */
     struct arena *arena;
+    struct str group_id; /* for PLACE_VIEW_POSITION; else null */
 };
 
 /* Asks one leader for its partitions. */
@@ -175,6 +180,7 @@ static enum err place_ask(const struct place_search *search, int32_t node,
     }
     list_offsets_request_init(&request);
     request.replica_id = -1;
+    request.group_id = search->group_id;
     request.isolation_level = place_is_stable(search->timestamp_ms) ? 1 : 0;
     request.topics = arena_array(arena, search->count, sizeof(*request.topics));
     for (size_t i = 0; i < search->count; i++) {
@@ -192,7 +198,7 @@ static enum err place_ask(const struct place_search *search, int32_t node,
         (void)map_put(&by_name, topic->name, &search->topics[i]);
     }
     err = EXCHANGE_ASK(list_offsets, &x, &request, &response, why);
-    if (!err && timestamp < PLACE_FIRST &&
+    if (!err && timestamp < PLACE_FIRST && str_is_null(search->group_id) &&
         place_is_unknown(&response, timestamp)) {
         map_fini(&by_name);
         return place_ask(
@@ -200,8 +206,7 @@ static enum err place_ask(const struct place_search *search, int32_t node,
             timestamp == MARKERS_END_TIMESTAMP ? PLACE_FIRST : PLACE_END, why);
     }
     for (int32_t i = 0; !err && i < response.topics_count; i++) {
-        const struct place_topic *into =
-            map_find(&by_name, response.topics[i].name);
+        struct place_topic *into = map_find(&by_name, response.topics[i].name);
         enum err refused =
             into ? place_answer(into, &response.topics[i], why) : ERR_NONE;
 
@@ -290,15 +295,34 @@ static enum err place_ask_all(const struct place_search *search,
     }
 }
 
+/* Leaves -1 for partitions whose leader does not answer. */
+static enum err place_ask_known(const struct place_search *search,
+                                struct why *why)
+{
+    enum err err = place_ask_all(search, PLACE_KNOWN_MS, why);
+
+    return client_is_failover(search->client, err) ? ERR_NONE : err;
+}
+
+enum err place_find_view_positions(struct client *client, struct str group_id,
+                                   struct place_topic *views, size_t count,
+                                   struct arena *arena, struct why *why)
+{
+    return place_ask_known(&(struct place_search){client, views, count,
+                                                  PLACE_VIEW_POSITION, arena,
+                                                  group_id},
+                           why);
+}
+
 enum err place_find_known_many(struct client *client,
                                struct place_topic *topics, size_t count,
                                int64_t timestamp_ms, struct arena *arena,
                                struct why *why)
 {
-    struct place_search search = {client, topics, count, timestamp_ms, arena};
-    enum err err = place_ask_all(&search, PLACE_KNOWN_MS, why);
-
-    return client_is_failover(client, err) ? ERR_NONE : err;
+    return place_ask_known(&(struct place_search){client, topics, count,
+                                                  timestamp_ms, arena,
+                                                  STR_NULL},
+                           why);
 }
 
 enum err place_find_known(struct client *client,
@@ -306,7 +330,8 @@ enum err place_find_known(struct client *client,
                           int64_t timestamp_ms, int64_t *out,
                           struct arena *arena, struct why *why)
 {
-    return place_find_known_many(client, &(struct place_topic){topic, out}, 1,
+    return place_find_known_many(client,
+                                 &(struct place_topic){topic, out, false}, 1,
                                  timestamp_ms, arena, why);
 }
 
@@ -315,8 +340,9 @@ enum err place_find(struct client *client,
                     int64_t timestamp_ms, int64_t *out, struct arena *arena,
                     struct why *why)
 {
-    struct place_topic one = {topic, out};
-    struct place_search search = {client, &one, 1, timestamp_ms, arena};
+    struct place_topic one = {topic, out, false};
+    struct place_search search = {client,       &one,  1,
+                                  timestamp_ms, arena, STR_NULL};
     bool late = false;
     enum err err = place_ask_all(&search, CLIENT_FAILOVER_MS, why);
 

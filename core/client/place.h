@@ -15,6 +15,7 @@ enum {
     PLACE_STABLE_RECORDS_END = -103,
     /* Behind the last marker. Those brokers give the first offset. */
     PLACE_MARKERS_END = -104,
+    PLACE_VIEW_POSITION = -105, /* see place_find_view_positions() */
 };
 
 /* Asks the leaders for the offset of a time (milliseconds since 1970, or one of
@@ -37,6 +38,7 @@ MUST_USE enum err place_find_known(struct client *client,
 struct place_topic {
     const struct metadata_response_topic *topic;
     int64_t *offsets;
+    bool is_view; /* out, of PLACE_RECORDS_END */
 };
 
 /* The same for different topics, with one request to each leader. */
@@ -44,6 +46,14 @@ MUST_USE enum err place_find_known_many(struct client *client,
                                         struct place_topic *topics,
                                         size_t count, int64_t timestamp_ms,
                                         struct arena *arena, struct why *why);
+
+/* The same for views: the offsets up to which the leaders have skipped records
+ * for the group since its commits; -1 where they have not. */
+MUST_USE enum err place_find_view_positions(struct client *client,
+                                            struct str group_id,
+                                            struct place_topic *views,
+                                            size_t count, struct arena *arena,
+                                            struct why *why);
 
 /* Smaller numbers are always offsets: this is in 2001. */
 #define PLACE_TIME_MIN INT64_C(1000000000000)

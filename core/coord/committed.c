@@ -28,13 +28,14 @@
 #include "coord/coordinator_private.h"
 #include "coord/pending.h"
 #include "coord/reset_core.h"
+#include "view/view_skips.h"
 
 /* Of an offset in a command, beside its metadata; of a topic; of a commit; of a
  * reset, beside its texts; of an offset in an answer, in memory. */
 enum {
     PARTITION_BYTES = 18,
     TOPIC_BYTES = 20,
-    COMMIT_BYTES = 32,
+    COMMIT_BYTES = 40,
     RESET_BYTES = 16,
     ANSWER_BYTES = 128,
     TELLS_MISSING_VERSION = 9, /* of OffsetCommit: GROUP_ID_NOT_FOUND */
@@ -535,6 +536,7 @@ static void committed_fill(struct committed_commit *commit)
                                    commit->ask.group_id)
                 ->epoch,
         .at_ms = now_ms,
+        .reader = (int64_t)view_skips_reader(commit->by.principal),
         .expire_at_ms = committed_expire_at(now_ms, commit->retention_ms),
         .topics = arena_array(commit->ask.arena, (size_t)commit->topics_count,
                               sizeof(*command->topics))};

@@ -42,7 +42,7 @@ struct committed_commit {
     struct group_caller in;
     int16_t version;      /* of the request */
     int64_t retention_ms; /* -1: never expires */
-    struct author by;     /* of a commit without a member id */
+    struct author by;
     struct committed_topic *topics;
     int32_t topics_count;
 

@@ -9,6 +9,8 @@
 
 #include "base/mem.h"
 #include "consumer/embedded_core.h"
+#include "security/principal_core.h"
+#include "view/view_skips.h"
 #include <stdlib.h>
 
 struct lag_place {
@@ -22,6 +24,7 @@ struct lag_partition {
     const struct topic *topic;   /* NULL: the group reads it no more */
     const struct offset *offset; /* NULL: nothing is committed */
     struct replica *replica;     /* NULL: this broker does not lead it */
+    int64_t position;            /* lag_view_position() */
 };
 
 static const struct state *lag_state(const struct lag_walk *walk)
@@ -32,6 +35,48 @@ static const struct state *lag_state(const struct lag_walk *walk)
 static struct env *lag_env(const struct lag_walk *walk)
 {
     return loop_env(controller_loop(walk->controller));
+}
+
+/* Where nobody has to log in, a group that has not committed since this broker
+ * started is taken for anonymous. */
+static uint64_t lag_view_reader(const struct state *state,
+                                const struct lag_view_place *place)
+{
+    uint64_t reader =
+        offsets_find_reader(&state->offsets, place->group_id, place->view_id);
+
+    return reader == 0 && state->auth->mode <= AUTH_MODE_OFF
+               ? view_skips_reader(STR_LIT(PRINCIPAL_ANONYMOUS))
+               : reader;
+}
+
+int64_t lag_view_position(const struct controller *controller,
+                          const struct replicas *replicas,
+                          const struct lag_view_place *place)
+{
+    const struct state *state = controller_state(controller);
+    struct view_skips_place at = {
+        .view = topics_find_id(&state->topics, place->view_id),
+        .partition = place->partition};
+    const struct offset *offset;
+    struct replica *replica;
+    int64_t position;
+    int64_t next;
+
+    if (at.view == NULL || !topic_is_view(at.view)) {
+        return -1;
+    }
+    at.source = topics_resolve(&state->topics, at.view);
+    replica = replicas_find(replicas, at.source->id, at.partition);
+    if (replica == NULL || !replica_leads(replica)) {
+        return -1;
+    }
+    at.reader = lag_view_reader(state, place);
+    offset = offsets_find(&state->offsets, place->group_id, place->view_id,
+                          at.partition);
+    next = offset != NULL ? offset->offset : replica_start_offset(replica);
+    position = view_skips_position(replicas_view_skips(replicas), &at, next);
+    return position > next ? position : -1;
 }
 
 void lag_walk_begin(struct lag_walk *walk, struct str only, struct arena *arena)
@@ -217,6 +262,13 @@ static struct lag_partition lag_take_place(struct lag_walk *walk,
     if (p.replica != NULL && !replica_leads(p.replica)) {
         p.replica = NULL;
     }
+    p.position = -1;
+    if (p.topic != NULL && topic_is_view(p.topic)) {
+        p.position = lag_view_position(
+            walk->controller, walk->replicas,
+            &(struct lag_view_place){walk->group_ids[walk->at - 1],
+                                     place->topic_id, place->partition});
+    }
     return p;
 }
 
@@ -231,6 +283,7 @@ static void lag_add(struct lag *lag, const struct lag_partition *p)
                                          : replica_start_offset(p->replica);
         int64_t end = replica_high_watermark(p->replica);
 
+        next = MAX(next, p->position);
         records = next < end ? replica_records_end(p->replica, end) - next : 0;
     }
     lag->topic = p->topic->name;
@@ -319,6 +372,7 @@ bool lag_walk_next_rates(struct lag_walk *walk, struct lag_rates *out)
 
         out->topic = p.topic->name;
         out->consumed = consumed.per_second;
+        out->position = p.position;
         out->produced =
             replica_rate_within(p.replica, env_now_ms(lag_env(walk)),
                                 lag_span_ms(stored, consumed, wall_ms));

@@ -28,7 +28,7 @@ struct lag_walk {
 
 /* A group and a topic. Lag: the records between the committed offsets and the
  * high watermarks, without the markers and aborted records at the end. Without
- * a commit, all stored records count. */
+ * a commit, all stored records count. See lag_view_position() for views. */
 struct lag {
     struct str group_id;
     struct str topic;     /* borrowed for this turn */
@@ -44,8 +44,24 @@ struct lag_rates {
     struct str topic; /* borrowed for this turn; null: no numbers here */
     int32_t partition;
     double produced;
-    double consumed; /* by the committed offset */
+    double consumed;  /* by the committed offset */
+    int64_t position; /* lag_view_position() */
 };
+
+/* A group's partition of a view. */
+struct lag_view_place {
+    struct str group_id;
+    struct uuid view_id;
+    int32_t partition;
+};
+
+/* Control loop. Several clients commit only behind the last record that a view
+ * has shown them. Gives the offset up to which this broker has skipped records
+ * for the group since then; its lag counts from there. -1: there is none, or
+ * the topic is not a view. */
+int64_t lag_view_position(const struct controller *controller,
+                          const struct replicas *replicas,
+                          const struct lag_view_place *place);
 
 /* Control loop. only: a group; null: all. arena: keeps the names of the groups.
  */

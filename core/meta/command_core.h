@@ -25,7 +25,7 @@
     COMMAND(5, DELETE_TOPIC, delete_topic, 1, 1, true)                         \
     COMMAND(6, ALLOCATE_PRODUCER_IDS, allocate_producer_ids, 1, 0, false)      \
     COMMAND(7, SET_COORDINATORS, set_coordinators, 1, 0, true)                 \
-    COMMAND(8, COMMIT_OFFSETS, commit_offsets, 1, 1, false)                    \
+    COMMAND(8, COMMIT_OFFSETS, commit_offsets, 1, level >= 8 ? 2 : 1, false)   \
     COMMAND(9, DELETE_OFFSETS, delete_offsets, 1, 1, true)                     \
     COMMAND(10, SAVE_GROUP, save_group, 1, 0, true)                            \
     COMMAND(11, DELETE_GROUP, delete_group, 1, 1, true)                        \

@@ -187,18 +187,24 @@ const struct offsets_group *offsets_find_group(const struct offsets *offsets,
     return map_find(&offsets->groups, group_id);
 }
 
+static struct offsets_topic *offsets_find_topic(const struct offsets *offsets,
+                                                struct str group_id,
+                                                struct uuid topic_id)
+{
+    const struct offsets_group *group = map_find(&offsets->groups, group_id);
+    int32_t place;
+
+    return group == NULL ? NULL : offsets_group_find(group, &topic_id, &place);
+}
+
 const struct offset *offsets_find(const struct offsets *offsets,
                                   struct str group_id, struct uuid topic_id,
                                   int32_t partition)
 {
-    const struct offsets_group *group = map_find(&offsets->groups, group_id);
-    const struct offsets_topic *topic;
+    const struct offsets_topic *topic =
+        offsets_find_topic(offsets, group_id, topic_id);
     int32_t place;
 
-    if (group == NULL) {
-        return NULL;
-    }
-    topic = offsets_group_find(group, &topic_id, &place);
     return topic == NULL ? NULL : offsets_topic_find(topic, partition, &place);
 }
 
@@ -282,6 +288,22 @@ void offsets_put(struct offsets *offsets, const struct offset_place *place,
     if (rows != NULL) {
         offset_row_put(place, offset, rows);
     }
+}
+
+uint64_t offsets_find_reader(const struct offsets *offsets, struct str group_id,
+                             struct uuid topic_id)
+{
+    const struct offsets_topic *topic =
+        offsets_find_topic(offsets, group_id, topic_id);
+
+    return topic == NULL ? 0 : topic->reader;
+}
+
+void offsets_set_reader(struct offsets *offsets,
+                        const struct offset_place *place, uint64_t reader)
+{
+    offsets_find_topic(offsets, place->group_id, place->topic_id)->reader =
+        reader;
 }
 
 /* Takes a level out when nothing is left in it. */

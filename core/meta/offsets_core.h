@@ -30,6 +30,9 @@ struct offsets_topic {
     struct offset *items; /* sorted by partition */
     int32_t count;
     int32_t capacity; /* private */
+    /* Of a view: who committed last, as view_skips_reader() gives it; 0:
+     * unknown. It is not stored, and no decision may depend on it. */
+    uint64_t reader;
 };
 
 struct offsets_group {
@@ -66,6 +69,12 @@ size_t offsets_group_count(const struct offsets *offsets);
 const struct offset *offsets_find(const struct offsets *offsets,
                                   struct str group_id, struct uuid topic_id,
                                   int32_t partition);
+/* The topic's `reader`; 0 if the group has no offset in it. */
+uint64_t offsets_find_reader(const struct offsets *offsets, struct str group_id,
+                             struct uuid topic_id);
+/* Sets it. The place must have an offset. */
+void offsets_set_reader(struct offsets *offsets,
+                        const struct offset_place *place, uint64_t reader);
 /* To walk through: NULL when the group has none. */
 const struct offsets_group *offsets_find_group(const struct offsets *offsets,
                                                struct str group_id);

@@ -88,6 +88,9 @@ state_commit_offset(struct state_commit *commit, const struct topic *topic,
         value.pace = state_pace(commit->step->state, &place, &value);
     }
     offsets_put(offsets, &place, &value, p->metadata, commit->step->rows);
+    if (topic_is_view(topic) && !commit->is_reset) {
+        offsets_set_reader(offsets, &place, (uint64_t)c->reader);
+    }
     state_supersede(commit->step, &place);
 }
 

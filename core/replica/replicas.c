@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "view/view_skips.h"
 
 #include <stdatomic.h>
 #include <string.h>
@@ -31,6 +32,7 @@ struct replicas_table {
 struct replicas {
     struct env *env;
     struct replicas_table *_Atomic table;
+    struct view_skips *view_skips;
     uint32_t retiring;
     void (*closed)(void *arg); /* NULL: open */
     void *closed_arg;
@@ -113,6 +115,7 @@ struct replicas *replicas_open(struct env *control_env)
     struct replicas *replicas = MEM_NEW(struct replicas);
 
     replicas->env = control_env;
+    replicas->view_skips = view_skips_open();
     atomic_store(&replicas->table, replicas_new_table(0));
     return replicas;
 }
@@ -129,6 +132,7 @@ static void replicas_retire_done(struct env_fence *fence)
         void (*closed)(void *) = replicas->closed;
         void *arg = replicas->closed_arg;
 
+        view_skips_close(replicas->view_skips);
         mem_free(replicas);
         closed(arg);
     }
@@ -237,4 +241,9 @@ struct replica *replicas_find(const struct replicas *replicas,
         return NULL;
     }
     return row->all[partition];
+}
+
+struct view_skips *replicas_view_skips(const struct replicas *replicas)
+{
+    return replicas->view_skips;
 }

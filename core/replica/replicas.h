@@ -12,6 +12,7 @@
 #include "replica/replica.h"
 
 struct replicas;
+struct view_skips;
 
 /* control_env: of the control loop, on which this is called. */
 struct replicas *replicas_open(struct env *control_env);
@@ -37,5 +38,8 @@ struct replica *replicas_find(const struct replicas *replicas,
 /* Any loop: the topic was published and is not withdrawn. A partition of it
  * that is not found could not be opened. */
 bool replicas_has(const struct replicas *replicas, struct uuid topic_id);
+
+/* Any loop. The records of these replicas that views have skipped. */
+struct view_skips *replicas_view_skips(const struct replicas *replicas);
 
 #endif

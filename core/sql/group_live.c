@@ -13,10 +13,11 @@
 
 enum { GROUP_LIVE_SINGLY = 4 }; /* then all groups are asked for */
 
-/* Records in 1,000 seconds; -1: unknown. */
+/* -1: unknown. */
 struct group_rates {
-    int64_t produced;
+    int64_t produced; /* records in 1,000 seconds, as the next */
     int64_t consumed;
+    int64_t position;
 };
 
 struct group_facts {
@@ -249,6 +250,7 @@ static void group_take_rates(void *arg, const struct jsontree *row)
         rates = ARENA_NEW(&live->arena, struct group_rates);
         rates->produced = jsontree_number(row, "produced");
         rates->consumed = jsontree_number(row, "consumed");
+        rates->position = jsontree_number(row, "position");
         (void)map_put(&group->rates,
                       group_key(&key, jsontree_member(row, "topic")->text,
                                 jsontree_number(row, "partition")),
@@ -278,44 +280,56 @@ static enum err group_ask_rates(struct group_live *live,
     return err;
 }
 
-static void group_call_rate(sqlite3_context *context, sqlite3_value **values,
-                            bool is_produced)
+/* values: a group, a topic and a partition. NULL: the broker has no numbers, or
+ * the query fails. */
+static const struct group_rates *group_find_rates(sqlite3_context *context,
+                                                  sqlite3_value **values)
 {
     struct group_live *live = sqlite3_user_data(context);
     struct group_facts *group =
         group_find_or_add(live, group_argument(values[0]));
-    const struct group_rates *rates;
     struct why why = {{0}};
     struct group_key key = {{0}};
-    int64_t rate;
 
     if (group_ask_rates(live, group, &why) != ERR_NONE) {
         sqlite3_result_error(context, why.text, -1);
-        return;
+        return NULL;
     }
-    rates = map_find(&group->rates, group_key(&key, group_argument(values[1]),
-                                              sqlite3_value_int64(values[2])));
-    if (rates == NULL) {
-        return;
-    }
-    rate = is_produced ? rates->produced : rates->consumed;
-    if (rate >= 0) {
-        sqlite3_result_double(context, (double)rate / 1000);
-    }
+    return map_find(&group->rates, group_key(&key, group_argument(values[1]),
+                                             sqlite3_value_int64(values[2])));
 }
 
 static void group_call_produced(sqlite3_context *context, int count,
                                 sqlite3_value **values)
 {
+    const struct group_rates *rates = group_find_rates(context, values);
+
     (void)count;
-    group_call_rate(context, values, true);
+    if (rates != NULL && rates->produced >= 0) {
+        sqlite3_result_double(context, (double)rates->produced / 1000);
+    }
 }
 
 static void group_call_consumed(sqlite3_context *context, int count,
                                 sqlite3_value **values)
 {
+    const struct group_rates *rates = group_find_rates(context, values);
+
     (void)count;
-    group_call_rate(context, values, false);
+    if (rates != NULL && rates->consumed >= 0) {
+        sqlite3_result_double(context, (double)rates->consumed / 1000);
+    }
+}
+
+static void group_call_position(sqlite3_context *context, int count,
+                                sqlite3_value **values)
+{
+    const struct group_rates *rates = group_find_rates(context, values);
+
+    (void)count;
+    if (rates != NULL && rates->position >= 0) {
+        sqlite3_result_int64(context, rates->position);
+    }
 }
 
 struct group_live *group_live_open(struct sqlite3 *db,
@@ -331,6 +345,7 @@ struct group_live *group_live_open(struct sqlite3 *db,
         {"live_owner", 3, group_call_owner},
         {"live_produced", 3, group_call_produced},
         {"live_consumed", 3, group_call_consumed},
+        {"live_view_position", 3, group_call_position},
         {"assigned_partitions", 1, group_call_assigned},
     };
     struct group_live *live = MEM_NEW(struct group_live);

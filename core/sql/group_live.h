@@ -4,6 +4,9 @@
  *   live_group_ids()             a JSON array of the groups that have members
  *   live_produced(group_id, topic, partition), live_consumed(...)
  *                                records a second; NULL where unknown
+ *   live_view_position(group_id, topic, partition)
+ *                                see lag_view_position(); NULL for none
+ *   live_owner(group_id, topic, partition)   a member id; NULL for none
  *   assigned_partitions(blob)    a consumer's assignment as {"topic":[0,1]}
  *
  * They ask the broker when they are first called in a query: for the rates of

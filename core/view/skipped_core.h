@@ -2,7 +2,7 @@
  *
  * Several clients commit only behind the last record that they got. Their lag
  * would count the skipped records after it for ever. So the leader remembers
- * one stretch for each view, partition and principal. Forgetting one only makes
+ * one stretch for each view, partition and reader. Forgetting one only makes
  * a lag look larger. Pure; belongs to one thread. */
 #ifndef VIEW_SKIPPED_CORE_H
 #define VIEW_SKIPPED_CORE_H
@@ -13,23 +13,21 @@
 
 struct skipped_key {
     struct uuid view_id;
-    /* Null if the view shows the same records to all readers. */
-    struct str principal;
+    uint64_t reader; /* 0 if the view shows the same records to all readers */
     int32_t partition;
     /* A stretch holds only while these two stay the same. */
     int32_t leader_epoch; /* of the partition */
-    int64_t view_version;
+    uint64_t view_version;
 };
 
 struct skipped {
     struct map stretches; /* private */
     struct list by_age;
-    size_t bytes;
-    size_t bytes_max;
+    size_t count_max;
 };
 
 /* bytes_max: beyond it, the stretches that were noted longest ago are
- * forgotten. One takes about 250 bytes, and twice its principal. */
+ * forgotten. One takes about 250 bytes. */
 void skipped_init(struct skipped *skipped, size_t bytes_max);
 void skipped_fini(struct skipped *skipped);
 

@@ -5,10 +5,14 @@
 #define WIRE_RECORDS_END_H
 
 enum {
-    /* The latest offset without the markers and aborted records before it. */
+    /* The latest offset without the markers and aborted records before it.
+     * Only this answer has the field IsView. */
     RECORDS_END_TIMESTAMP = -1001,
     /* The offset behind the last marker; 0 if there is none. */
     MARKERS_END_TIMESTAMP = -1002,
+    /* Where the lag of the request's group starts in a view, if that is beyond
+     * its committed offset; else -1. */
+    VIEW_POSITION_TIMESTAMP = -1003,
 };
 
 #endif

@@ -4,7 +4,7 @@
 #include "lib/fixture.h"
 
 static struct skipped skipped;
-static const struct skipped_key ann = {.principal = {"User:ann", 8}};
+static const struct skipped_key ann = {.reader = 1};
 
 static int setup(void **state)
 {
@@ -59,8 +59,8 @@ static void a_stretch_holds_only_for_its_own_key(void **state)
 
     others[0].view_id.bytes[15] = 1;
     others[1].partition = 1;
-    others[2].principal = STR_LIT("User:anna");
-    others[3].principal = STR_NULL;
+    others[2].reader = 2;
+    others[3].reader = 0;
     others[4].view_version = 1;
     others[5].leader_epoch = 1;
     for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
@@ -73,7 +73,6 @@ static void a_stretch_holds_only_for_its_own_key(void **state)
 
 static void the_oldest_stretches_are_forgotten(void **state)
 {
-    static const char name[5000];
     struct skipped_key key = {0};
 
     for (key.partition = 1; key.partition <= 1000; key.partition++) {
@@ -85,9 +84,6 @@ static void the_oldest_stretches_are_forgotten(void **state)
     assert_in_range(map_count(&skipped.stretches), 10, 20);
     key.partition = 1;
     assert_int_equal(skipped_position(&skipped, &key, 10), 10);
-    key.principal = str_sub(name, sizeof(name));
-    skipped_note(&skipped, &key, 10, 20);
-    assert_int_equal(skipped_position(&skipped, &key, 10), 10);
 }
 
 /* Readers scan anywhere in a log in which every seventh offset matches. */
@@ -97,7 +93,8 @@ static void lag_never_leaves_out_a_matching_record(void **state)
     int moved = 0;
 
     for (int i = 0; i < 20000; i++) {
-        struct skipped_key key = {.partition = i % 3, .view_version = i / 30};
+        struct skipped_key key = {.partition = i % 3,
+                                  .view_version = (uint64_t)i / 30};
         int64_t first = (int64_t)(fixture_random(&seed) % 20);
         int64_t end = first + (int64_t)(fixture_random(&seed) % 7);
         int64_t committed = (int64_t)(fixture_random(&seed) % 20);
