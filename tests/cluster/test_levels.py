@@ -8,6 +8,7 @@ import records
 import txn
 from clients import java
 from cluster import until
+from heartbeats import Member, settle
 from test_commands import status
 from test_transactions import Producer, await_committed
 from wire import Connection
@@ -62,6 +63,16 @@ def check_a_transactional_batch_must_be_repeated(cluster):
     assert "transactions need feature level 8" in part["ErrorMessage"]
 
 
+def check_consumer_groups_are_not_offered(node):
+    """Then franz-go falls back to the classic protocol."""
+    with Connection(node.bootstrap) as raw:
+        keys = {k["ApiKey"] for k in raw.call("ApiVersions", 0)["ApiKeys"]}
+        assert not keys & {68, 69}
+        answer = Member(raw, "g", ["t"]).ask()
+    assert answer["ErrorCode"] == txn.COORDINATOR_NOT_AVAILABLE
+    assert "needs feature level 8" in answer["ErrorMessage"]
+
+
 def test_a_new_cluster_serves_at_the_highest_level(cluster):
     assert [level(node) for node in cluster] == [8, 8, 8]
     version = cluster[1].cli("--version").stdout.split()[1]
@@ -91,6 +102,7 @@ def test_a_setting_or_a_broker_that_is_down_holds_the_level(new_cluster):
         r"SupportedMaxVersion: 8\s+FinalizedVersionLevel: 7\s", described)
     assert "transaction.version" not in described
     check_transactions_are_refused(one)
+    check_consumer_groups_are_not_offered(cluster.controller())
     check_a_transactional_batch_must_be_repeated(cluster)
 
     # Broker 2 has announced level 8, but it may return with any program.
@@ -111,6 +123,8 @@ def test_a_setting_or_a_broker_that_is_down_holds_the_level(new_cluster):
     with Producer(cluster, new=True) as p:
         p.send("t", b"b").abort().send("t", b"c").commit()
     await_committed(cluster, "t", [b"a", b"c"])
+    with Connection(cluster.controller().bootstrap) as raw:
+        settle([Member(raw, "g", ["t"])], 1)
 
 
 def test_a_single_broker_rises_at_its_start_and_never_falls(new_cluster):

@@ -146,11 +146,12 @@ def test_what_is_not_served_closes_the_connection(key, version, raw):
 
 
 @pytest.mark.ours
-def test_no_feature_of_groups_or_shares_is_finalized(raw):
+def test_no_feature_of_shares_or_streams_is_finalized(raw):
     answer = raw.call("ApiVersions", 4, ClientSoftwareName="raw",
                       ClientSoftwareVersion="1")
     names = {f["Name"] for f in answer["FinalizedFeatures"]}
-    assert not names & {"group.version", "share.version", "streams.version"}
+    assert "group.version" in names
+    assert not names & {"share.version", "streams.version"}
 
 
 @pytest.mark.parametrize("version", range(14))

@@ -444,6 +444,8 @@ static inline void node_init(struct node *node)
 {
     *node = (struct node){.options = {.session_ms_min = 10,
                                       .session_ms_max = 1800000,
+                                      .consumer_session_ms = 1800000,
+                                      .consumer_heartbeat_ms = 1000,
                                       .group_members = 100,
                                       .groups = 100,
                                       .offset_metadata_bytes = 10}};
