@@ -70,6 +70,12 @@ void handle_consumer_group_heartbeat(struct api_request *r)
     if (!api_decoded(r)) {
         return;
     }
+    /* The member may have sent a newer heartbeat on another connection. The old
+     * report could then free a partition that the member has got since. */
+    if (beat->request.member_epoch >= 0 && conn_has_hung_up(r->request->conn)) {
+        api_close(r);
+        return;
+    }
     h->r = r;
     beat->ask =
         ask_make(r, beat->request.group_id, consumer_group_heartbeat_done);

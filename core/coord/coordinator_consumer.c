@@ -109,6 +109,22 @@ static enum err coordinator_convert(const struct group *from,
     return err;
 }
 
+static void coordinator_tell_conversion(const struct hosted *classic)
+{
+    const struct group *group = classic->group;
+    uint32_t held;
+
+    if (group->members_count > 0 &&
+        trace_gate_pass(&classic->coordinator->conversions,
+                        hosted_now_ms(classic), COORDINATOR_LINES_A_SECOND,
+                        &held)) {
+        trace(TRACE_INFO,
+              "group \"%.*s\" moves to the consumer protocol; classic members: "
+              "%u",
+              STR_ARG(group->id), group->members_count);
+    }
+}
+
 /* The join of a group that is classic so far. It may be empty, or new. */
 static void coordinator_first_beat(struct coordinator_consumer_heartbeat *beat,
                                    struct hosted *classic)
@@ -123,7 +139,8 @@ static void coordinator_first_beat(struct coordinator_consumer_heartbeat *beat,
         coordinator_convert(classic->group, group, call.now_ms, &beat->why);
 
     if (err) {
-        trace_gated(&coordinator->refusals, call.now_ms, 1,
+        trace_gated(&coordinator->refusals, call.now_ms,
+                    COORDINATOR_LINES_A_SECOND,
                     "group \"%.*s\" refuses a member with "
                     "group.protocol=consumer: %s",
                     STR_ARG(group->id), beat->why.text);
@@ -135,10 +152,7 @@ static void coordinator_first_beat(struct coordinator_consumer_heartbeat *beat,
         coordinator_ask_answer(coordinator_redeem(call.token), err);
         return;
     }
-    if (classic->group->members_count > 0) {
-        hosted_tell(classic, "moves to the consumer protocol",
-                    "a member joined with group.protocol=consumer");
-    }
+    coordinator_tell_conversion(classic);
     list_init(&ready);
     hosted_abandon(classic, ERR_REBALANCE_IN_PROGRESS, &ready);
     coordinator_end_call(hosted_open(coordinator, NULL, group), &call, ERR_NONE,

@@ -66,6 +66,7 @@ struct coordinator {
     struct trace_gate refusals; /* lines about groups there is no place for */
     struct trace_gate failures; /* and about what could not be stored */
     struct trace_gate rebalance_lines; /* and about groups that rebalance */
+    struct trace_gate conversions;     /* and about those that change type */
     struct trace_gate removals;        /* and about groups that were deleted */
     struct trace_gate repairs;         /* and about incomplete plans */
     struct rebalances rebalances;
@@ -194,9 +195,6 @@ void hosted_perform(struct hosted *hosted, struct group_effects *effects);
 int64_t hosted_now_ms(const struct hosted *hosted);
 /* Keeps the group's deadline, and the sum of all groups' bytes. */
 void hosted_account(struct hosted *hosted, int64_t due_ms, uint64_t bytes);
-/* Prints `group "g" EVENT: REASON; members: 3`, at most so many a second. */
-void hosted_tell(const struct hosted *hosted, const char *event,
-                 const char *reason);
 /* Prints a rebalance and lists it; an earlier one ends. reason: static. */
 void hosted_begin_rebalance(struct hosted *hosted, const char *reason);
 /* Ends the listed rebalance, if one is under way. */

@@ -230,8 +230,9 @@ static uint32_t hosted_count_members(const struct hosted *hosted)
                                  : hosted->consumer->members_count;
 }
 
-void hosted_tell(const struct hosted *hosted, const char *event,
-                 const char *reason)
+/* Prints one line for each rebalance, at most so many a second. */
+static void hosted_tell_rebalance(const struct hosted *hosted,
+                                  const char *reason)
 {
     struct coordinator *coordinator = hosted->coordinator;
     struct str id = hosted_id(hosted);
@@ -245,8 +246,8 @@ void hosted_tell(const struct hosted *hosted, const char *event,
     if (held > 0) {
         snprintf(more, sizeof(more), "; %u rebalances were not printed", held);
     }
-    trace(TRACE_INFO, "group \"%.*s\" %s: %s; members: %u%s", STR_ARG(id),
-          event, reason, hosted_count_members(hosted), more);
+    trace(TRACE_INFO, "group \"%.*s\" rebalances: %s; members: %u%s",
+          STR_ARG(id), reason, hosted_count_members(hosted), more);
 }
 
 void hosted_finish_rebalance(struct hosted *hosted)
@@ -264,7 +265,7 @@ void hosted_begin_rebalance(struct hosted *hosted, const char *reason)
 {
     struct coordinator *coordinator = hosted->coordinator;
 
-    hosted_tell(hosted, "rebalances", reason);
+    hosted_tell_rebalance(hosted, reason);
     hosted_finish_rebalance(hosted);
     hosted->rebalance =
         rebalances_begin(&coordinator->rebalances, hosted_id(hosted), reason,

@@ -526,6 +526,11 @@ bool conn_is_tls(const struct conn *conn)
     return conn->guard->tls != NULL;
 }
 
+bool conn_has_hung_up(const struct conn *conn)
+{
+    return conn->hung_up || conn->input_ended;
+}
+
 struct str conn_certificate_principal(const struct conn *conn)
 {
     return str_of(conn->certificate_principal);

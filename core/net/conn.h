@@ -127,6 +127,8 @@ const struct sockaddr_storage *conn_local(const struct conn *conn);
 /* Whether the client is on this machine: it comes from a loopback address. */
 bool conn_is_local(const struct conn *conn);
 bool conn_is_tls(const struct conn *conn);
+/* Whether the client is known to have closed its side of the connection. */
+bool conn_has_hung_up(const struct conn *conn);
 /* The user that the client's verified certificate names, without "User:". Null:
  * the listener asks for no certificate. Lives as long as the connection. */
 struct str conn_certificate_principal(const struct conn *conn);

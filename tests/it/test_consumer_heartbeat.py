@@ -2,6 +2,7 @@
 assignors, restarts, and classic groups that move to this protocol."""
 import json
 import re
+import socket
 
 import pytest
 
@@ -14,7 +15,7 @@ from consumers import Consumer, assignment, complete, rebalance
 from heartbeats import NOT_AVAILABLE, UNKNOWN_MEMBER, Member, settle
 from secure import BOSS, secure  # noqa: F401
 from txn import producer, until  # noqa: F401
-from wire import Connection
+from wire import Closed, Connection
 
 # ruff: noqa: F811
 ILLEGAL_GENERATION, INCONSISTENT, REBALANCING = 22, 23, 27
@@ -84,6 +85,25 @@ def test_wrong_heartbeats_are_refused_with_a_reason(member):
 def test_a_member_of_a_group_that_is_gone_may_join_again(member):
     """Kafka's GROUP_ID_NOT_FOUND would end the client."""
     assert member().error(MemberEpoch=3) == UNKNOWN_MEMBER
+
+
+@pytest.mark.ours
+def test_a_heartbeat_that_waited_on_a_closed_connection_is_dropped(groups):
+    groups.declare().start(**{"limits.loops": 1})
+    one, = settle([Member(groups.connect(), "g", ["t"])], 4)
+    closing = groups.connect()
+    closing.call("ApiVersions", 0)
+    fetch = closing.send("Fetch", 11, **calls.to_fetch("t", wait=60000, low=1))
+    closing.send("ConsumerGroupHeartbeat", 1,
+                 **one.fields(SubscribedTopicNames=[]))
+    closing.socket.shutdown(socket.SHUT_WR)
+    for _ in range(5):  # in these turns the broker notices the end
+        one.beat()
+    calls.append(one.connection, "t", records.batch([b"v"]))
+    with pytest.raises((Closed, OSError)):
+        closing.receive("Fetch", 11, fetch)
+        closing.receive("ConsumerGroupHeartbeat", 1)
+    assert one.beat().indexes == ALL
 
 
 def test_range_orders_static_members_and_their_restart_moves_nothing(member):
