@@ -48,7 +48,7 @@ local FOR_TESTS = {
     ["consumer groups: a step of the simulator"] = "consumer_group_check",
     ["transactions: compared with Kafka's bytes"] = "batch_control",
     ["views: the broker and the command line do not call these yet"] =
-        "condition_reader_of skip_marker_write view_skips_note",
+        "view_skips_note",
 }
 local UNUSED = {}
 for why, names in pairs(FOR_TESTS) do

@@ -4,7 +4,8 @@
  * partition; while they hold less than min_bytes, wait for their high
  * watermarks to move or for max_wait_ms; take ranges of their segment files, no
  * more than max_bytes; answer with these ranges, which leave by sendfile.
- * fetch_read.c has the exception: topics whose plugins change values.
+ * The exceptions are topics whose plugins change values (fetch_read.c), and
+ * views (fetch_view.c).
  *
  * With read_committed, the last stable offset takes the place of the high
  * watermark, and the answer lists aborted transactions (fetch_aborted.c).
@@ -39,22 +40,27 @@ enum {
 
 static enum flow_verdict fetch_begin(struct flow *flow);
 static enum flow_verdict fetch_wait(struct flow *flow);
+static enum flow_verdict fetch_collect(struct flow *flow);
 static enum flow_verdict fetch_respond(struct flow *flow);
 static void fetch_wait_cancel(struct flow *flow);
 
 static const struct flow_step fetch_steps[] = {
     {"begin", fetch_begin, NULL},            /* session, partitions */
     {"wait", fetch_wait, fetch_wait_cancel}, /* until min_bytes or max_wait */
-    {"read", fetch_read, NULL},              /* ranges of files, pinned */
-    {"respond", fetch_respond, NULL},        /* always runs, exactly once */
+    {"read", fetch_collect, fetch_wait_cancel}, /* ranges of files, pinned */
+    {"respond", fetch_respond, NULL},           /* always runs, exactly once */
 };
 
-/* The client hung up while the request waits. */
+/* The client hung up. Only a wait for the logs can be cancelled. */
 static void fetch_gone(struct request *request)
 {
     struct api_request *r = request->context;
+    struct fetch *f = r->own;
 
-    flow_cancel(&r->flow, ERR_CANCELLED);
+    f->is_gone = true;
+    if (f->registered) {
+        flow_cancel(&r->flow, ERR_CANCELLED);
+    }
 }
 
 void handle_fetch(struct api_request *r)
@@ -297,6 +303,19 @@ void fetch_note_ends(struct fetch_item *item)
     item->high_watermark = replica_high_watermark(item->replica);
 }
 
+/* The stored bytes that the item has yet to read, at most limit. */
+static uint64_t fetch_count_bytes(const struct fetch_item *item,
+                                  struct log *log, uint64_t limit)
+{
+    int64_t offset = item->scan == NULL ? item->wish->fetch_offset
+                                        : fetch_view_next_offset(item);
+
+    limit = MIN(limit, (uint64_t)MAX(item->wish->max_bytes, 1));
+    return fetch_is_committed(item->fetch)
+               ? log_stable_bytes(log, offset, limit)
+               : log_readable_bytes(log, offset, limit);
+}
+
 uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
 {
     struct fetch *f = item->fetch;
@@ -317,7 +336,8 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
         return 0;
     }
     item->replica = found.replica;
-    item->topic_id = found.topic->id;
+    item->is_view = found.view != NULL;
+    item->topic_id = item->is_view ? found.view->id : found.topic->id;
     item->err = fetch_check_leader(item, &found);
     log = replica_log(found.replica);
     if (item->err == ERR_NONE &&
@@ -340,10 +360,7 @@ uint64_t fetch_look(struct fetch_item *item, uint64_t limit)
     if (item->diverging_epoch != -1) {
         return 0;
     }
-    limit = MIN(limit, (uint64_t)MAX(wish->max_bytes, 1));
-    return fetch_is_committed(f)
-               ? log_stable_bytes(log, wish->fetch_offset, limit)
-               : log_readable_bytes(log, wish->fetch_offset, limit);
+    return fetch_count_bytes(item, log, limit);
 }
 
 uint32_t fetch_limit(const struct fetch *f, int32_t bytes)
@@ -471,6 +488,23 @@ static void fetch_throttle(struct fetch *f)
     }
 }
 
+/* Waits for the logs to grow. False: there is enough, or the time is over. */
+static bool fetch_park(struct fetch *f)
+{
+    fetch_authorize(f);
+    f->must_rejoin = f->item_count > 0 && handover_take_rejoin(f->r);
+    for (;;) {
+        int64_t left_ms = fetch_left_ms(f);
+
+        if (f->item_count == 0 || fetch_is_enough(f) || left_ms <= 0) {
+            return false;
+        }
+        if (fetch_register(f, left_ms)) {
+            return true;
+        }
+    }
+}
+
 static enum flow_verdict fetch_wait(struct flow *flow)
 {
     struct fetch *f = api_own(flow);
@@ -478,19 +512,34 @@ static enum flow_verdict fetch_wait(struct flow *flow)
     if (f->err != ERR_NONE) {
         return FLOW_NEXT;
     }
-    fetch_authorize(f);
-    f->must_rejoin = f->item_count > 0 && handover_take_rejoin(f->r);
-    for (;;) {
-        int64_t left_ms = fetch_left_ms(f);
+    if (fetch_park(f)) {
+        return FLOW_AGAIN;
+    }
+    fetch_throttle(f);
+    return FLOW_NEXT;
+}
 
-        if (f->item_count == 0 || fetch_is_enough(f) || left_ms <= 0) {
-            fetch_throttle(f);
-            return FLOW_NEXT;
-        }
-        if (fetch_register(f, left_ms)) {
+/* Without views, one round over the partitions is all. */
+static enum flow_verdict fetch_collect(struct flow *flow)
+{
+    struct fetch *f = api_own(flow);
+    enum fetch_view_step step;
+
+    do {
+        f->is_parked = f->is_parked && fetch_park(f);
+        if (f->is_parked || fetch_read(f) == FLOW_AGAIN) {
             return FLOW_AGAIN;
         }
-    }
+        if (f->views == NULL) {
+            return FLOW_NEXT;
+        }
+        step = fetch_view_decide(f);
+        f->next_item = 0;
+        f->reads_only_scans = step == FETCH_VIEW_SCAN;
+        f->is_parked = step == FETCH_VIEW_WAIT;
+    } while (step != FETCH_VIEW_ANSWER);
+    fetch_view_finish(f);
+    return FLOW_NEXT;
 }
 
 /* Whether a session's client has to be told of this partition; remembers what
@@ -599,9 +648,9 @@ static size_t fetch_guess_bytes(const struct fetch *f,
 {
     size_t topics = (size_t)response->responses_count;
 
-    return f->render == NULL ? 64 + 64 * topics
-                             : 512 * (topics + 1) + 64 * (size_t)f->item_count +
-                                   arena_used_bytes(&f->rendered);
+    return !f->has_waited ? 64 + 64 * topics
+                          : 512 * (topics + 1) + 64 * (size_t)f->item_count +
+                                arena_used_bytes(&f->rendered);
 }
 
 static enum flow_verdict fetch_respond(struct flow *flow)
@@ -611,6 +660,7 @@ static enum flow_verdict fetch_respond(struct flow *flow)
 
     if (flow->err != ERR_NONE) {
         fetch_release_session(f);
+        arena_reset(&f->rendered);
         api_close(f->r);
         return FLOW_NEXT;
     }

@@ -9,8 +9,14 @@
 #include "security/quota_core.h"
 #include "wire/fetch.h"
 
+/* One answer renders or scans no more and no longer, except for its first
+ * batch. */
+enum { FETCH_RENDER_BYTES_MAX = 8 << 20, FETCH_RENDER_MS = 250 };
+
 struct fetch;
 struct fetch_render;
+struct fetch_scan;
+struct fetch_views;
 
 /* One partition of the request. */
 struct fetch_item {
@@ -18,10 +24,12 @@ struct fetch_item {
     struct fetch_session_partition *wish; /* the session's, or in the arena */
     struct replica_waiter waiter;
     struct replica *replica; /* of this turn */
-    struct uuid topic_id;    /* of the replica */
+    struct uuid topic_id;    /* of the topic or view that the request names */
     enum err denied;         /* by fetch_authorize() */
     enum err err;
     bool is_unsettled; /* err is only given if the wait ends first */
+    bool is_view;
+    struct fetch_scan *scan; /* of a view; NULL: it has had nothing to scan */
     int64_t high_watermark;
     int64_t stable_offset;
     int64_t log_start;
@@ -50,9 +58,14 @@ struct fetch {
     int64_t deadline_ms;
     bool registered;
     struct env_timer timer;
-    uint32_t next_item; /* to read */
+    bool is_gone;    /* the client hung up while a thread worked for it */
+    bool has_waited; /* in the step "read"; earlier looks are out of date */
+    bool is_parked;  /* that step waits for the logs to grow */
+    bool reads_only_scans; /* in this round of it */
+    uint32_t next_item;    /* to read */
     uint32_t read_bytes;
     struct fetch_render *render; /* NULL: no partition needed a plugin */
+    struct fetch_views *views;   /* NULL: no item has a scan */
     struct arena rendered;       /* freed once the answer is encoded */
 };
 
@@ -79,7 +92,8 @@ static inline struct lookup_topic fetch_topic(const struct fetch_item *item)
 {
     return (struct lookup_topic){.name = item->wish->topic,
                                  .id = item->wish->topic_id,
-                                 .by_id = fetch_is_by_id(item->fetch)};
+                                 .by_id = fetch_is_by_id(item->fetch),
+                                 .takes_views = true};
 }
 
 /* Checks the right on each topic, unless ACLs and roles are as they were at the
@@ -95,7 +109,30 @@ void fetch_note_ends(struct fetch_item *item);
 /* Sorts `aborted`, and fills `listed` for the item's range.
  * Errors: ERR_DAMAGED, ERR_DISK. */
 MUST_USE enum err fetch_aborted_order(struct fetch_item *item);
-/* The step "read". */
-enum flow_verdict fetch_read(struct flow *flow);
+
+/* fetch_read.c */
+/* Reads the partitions from next_item on. After FLOW_AGAIN, call it again. */
+enum flow_verdict fetch_read(struct fetch *f);
+/* Makes err the item's answer. */
+void fetch_read_fail(struct fetch_item *item, enum err err);
+/* Releases the item's range. */
+void fetch_read_drop(struct fetch_item *item);
+
+/* fetch_view.c */
+enum fetch_view_step {
+    FETCH_VIEW_SCAN, /* another round over the items with a scan */
+    FETCH_VIEW_WAIT, /* until a log grows, then a round over all items */
+    FETCH_VIEW_ANSWER,
+};
+
+/* Where the item's scan continues. INT64_MAX: not in this request. */
+int64_t fetch_view_next_offset(const struct fetch_item *item);
+/* Scans the next range of a view's partition, after a look without an error.
+ * FLOW_AGAIN: a thread does it, and then resumes the flow at the next item. */
+enum flow_verdict fetch_view_read(struct fetch_item *item);
+/* The next step after a round. These two need f->views. */
+enum fetch_view_step fetch_view_decide(struct fetch *f);
+/* Gives each item with a scan its batches and its marker, or its error. */
+void fetch_view_finish(struct fetch *f);
 
 #endif

@@ -3,7 +3,7 @@
  * A partition usually gives a range of a file. If its topic has a codec or an
  * on_fetch(), a plugin thread renders that range, and the step continues with
  * the next partition afterwards. So the limits apply to the bytes that the
- * client gets. */
+ * client gets. A partition of a view goes to fetch_view.c. */
 #include "api/fetch_private.h"
 
 #include "attach/plugin_manager.h"
@@ -11,12 +11,7 @@
 #include "route/render.h"
 #include "route/route.h"
 
-enum {
-    /* One answer renders no more and no longer, except for its first batch. */
-    FETCH_RENDER_BYTES_MAX = 8 << 20,
-    FETCH_RENDER_MS = 250,
-    FETCH_PAUSE_MS = 10, /* while plugins load or memory is short */
-};
+enum { FETCH_PAUSE_MS = 10 }; /* while plugins load or memory is short */
 
 struct fetch_render {
     struct fetch *fetch;
@@ -27,7 +22,7 @@ struct fetch_render {
     size_t bytes; /* rendered so far */
 };
 
-static void fetch_read_fail(struct fetch_item *item, enum err err)
+void fetch_read_fail(struct fetch_item *item, enum err err)
 {
     item->err = err;
     item->high_watermark = -1;
@@ -35,7 +30,7 @@ static void fetch_read_fail(struct fetch_item *item, enum err err)
     item->log_start = -1;
 }
 
-static void fetch_read_drop(struct fetch_item *item)
+void fetch_read_drop(struct fetch_item *item)
 {
     log_range_unpin(&item->range);
     aborted_list_fini(&item->aborted);
@@ -98,6 +93,7 @@ static struct fetch_render *fetch_read_new_render(struct fetch *f)
     state->timer.fire = fetch_read_look_again;
     state->until_ms = env_now_ms(fetch_env(f)) + FETCH_RENDER_MS;
     f->rendered.budget = f->r->arena->budget;
+    f->has_waited = true;
     return state;
 }
 
@@ -178,19 +174,9 @@ static enum err fetch_read_log(struct fetch_item *item, bool is_first)
 /* Pins the partition's next batches. False: there are none to send. */
 static bool fetch_read_range(struct fetch *f, struct fetch_item *item)
 {
-    bool is_first = f->read_bytes == 0;
-    enum err err;
+    enum err err = fetch_read_log(item, f->read_bytes == 0);
 
-    if (!is_first && f->read_bytes >= fetch_limit(f, f->body.max_bytes)) {
-        return false;
-    }
-    if (f->render != NULL) {
-        fetch_look(item, 1); /* its replica is of an earlier turn */
-    }
-    if (item->err != ERR_NONE || item->diverging_epoch != -1) {
-        return false;
-    }
-    err = fetch_read_log(item, is_first);
+    item->rendered = NULL; /* a request with views may read an item again */
     if (err) {
         fetch_read_fail(item, err);
         return false;
@@ -205,6 +191,21 @@ static enum flow_verdict fetch_read_item(struct fetch *f,
 {
     const struct topic *topic;
 
+    if (item->scan == NULL &&
+        (f->reads_only_scans ||
+         (f->read_bytes > 0 &&
+          f->read_bytes >= fetch_limit(f, f->body.max_bytes)))) {
+        return FLOW_NEXT;
+    }
+    if (f->has_waited) {
+        fetch_look(item, 1); /* its replica is of an earlier turn */
+    }
+    if (item->err != ERR_NONE || item->diverging_epoch != -1) {
+        return FLOW_NEXT;
+    }
+    if (item->is_view || item->scan != NULL) {
+        return fetch_view_read(item);
+    }
     if (!fetch_read_range(f, item)) {
         return FLOW_NEXT;
     }
@@ -224,11 +225,9 @@ static enum flow_verdict fetch_read_item(struct fetch *f,
     return FLOW_NEXT;
 }
 
-enum flow_verdict fetch_read(struct flow *flow)
+enum flow_verdict fetch_read(struct fetch *f)
 {
-    struct fetch *f = api_own(flow);
-
-    if (f->render != NULL) {
+    if (f->has_waited) {
         fetch_authorize(f);
     }
     for (; f->next_item < f->item_count; f->next_item++) {

@@ -136,6 +136,11 @@ const struct principal *api_principal(const struct api_request *r)
     return &session_of(r)->principal;
 }
 
+struct skip_client *session_skip_client(const struct api_request *r)
+{
+    return &session_of(r)->skip_client;
+}
+
 static void session_close(struct env_timer *timer)
 {
     conn_drop(container_of(timer, struct session, timer)->conn);

@@ -17,6 +17,8 @@ void session_adopt(struct conn *conn, const struct principal *principal);
 
 /* Where request 10000 keeps its state; it is freed with the connection. */
 struct verb_answer **session_verb_answer(const struct api_request *r);
+/* How the connection's client follows the markers of views. */
+struct skip_client *session_skip_client(const struct api_request *r);
 
 /* After SaslHandshake 0, frames are bare SASL messages without a header. True:
  * this frame was one, and the request is void. */

@@ -12,6 +12,7 @@
 #include "net/conn_login.h"
 #include "sasl/delays_core.h"
 #include "sasl/attempt.h"
+#include "view/skip_marker_core.h"
 
 enum session_state {
     SESSION_NEW,
@@ -57,6 +58,7 @@ struct session {
     struct sessions_loop *loop; /* NULL until it is watched */
     struct list node;
     struct verb_answer *verb_answer; /* owned */
+    struct skip_client skip_client;
     struct env_timer timer; /* the end of its password, or of the connection */
 };
 

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/trace.h"
-#include "run/loop.h"
+#include "run/view_work.h"
 #include "script/watchdog.h"
 
 #include <pthread.h>
@@ -24,7 +24,7 @@ struct runner {
     const char *problem;
     struct str *keep_clients; /* "mirror*" */
     uint32_t keep_clients_count;
-    struct plugin *states[ENV_COMPUTE_THREADS_MAX]; /* each of one thread */
+    struct plugin *states[VIEW_WORK_THREADS_END]; /* each of one thread */
     _Atomic uint64_t counters[RUNNER_COUNTERS];
     struct work work;     /* the end */
     pthread_mutex_t lock; /* guards all below */

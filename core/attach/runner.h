@@ -53,7 +53,7 @@ bool runner_keeps(const struct runner *runner, struct str client_id);
 /* One use of a runner on a plugin thread: a batch, or a rebalance. */
 struct runner_call {
     int64_t now_ms;  /* monotonic, above 0 */
-    unsigned thread; /* env_compute_thread() */
+    unsigned thread; /* env_compute_thread() or view_work_thread() */
     /* For runner_leave(). */
     struct str group_id;                  /* assignors only */
     int32_t partition;                    /* -1: none */

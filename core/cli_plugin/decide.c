@@ -219,6 +219,53 @@ static void decide_note_verdicts(struct decide *decide,
     }
 }
 
+/* Hides the records that the view's `where` does not match. A command has no
+ * second try, so every overrun is a failure. item: the last of the ring. */
+static struct chain_view *decide_match(const struct decide *decide,
+                                       struct arena *arena,
+                                       const struct plugin_batch *batch,
+                                       struct decide_item *item)
+{
+    const struct plugin_context *context = &decide->context;
+    const struct condition_reader reader = condition_reader_of(
+        context->principal, context->roles, context->roles_count);
+    struct chain_view *view = ARENA_NEW(arena, struct chain_view);
+    struct record_iter iter;
+    struct record record;
+
+    view->end = batch->header->record_count;
+    view->is_hidden = arena_array(arena, (size_t)view->end, sizeof(bool));
+    view->last_try_offset = INT64_MAX;
+    record_iter_init(&iter, batch->header, batch->payload);
+    for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
+        item = item->next;
+        if (!topic_view_shows(decide->view, &record, &reader)) {
+            view->is_hidden[i] = true;
+            item->decision.fate = CHAIN_DROP;
+            item->decision.reason = "it does not match the view's `where`";
+        }
+    }
+    return view;
+}
+
+/* Applies the view's `select` to a record that is shown so far. */
+static void decide_select(struct decide *decide, struct decision *decision)
+{
+    struct str *value = &decision->result.value;
+    struct why why;
+
+    if (select_apply(&decide->view->select, *value, &decide->arena, value,
+                     &why)) {
+        decision->fate = CHAIN_DROP;
+        decision->why = decision->reason =
+            arena_printf(&decide->arena, "select: %s", why.text).ptr;
+        decision->result = (struct batch_record){0};
+        memset(decision->is_changed, 0, sizeof(decision->is_changed));
+    } else if (decide->view->select.count > 0) {
+        decision->is_changed[DECIDE_VALUE] = !str_eq(*value, decision->value);
+    }
+}
+
 /* Takes the batch through the serializers, and replaces its records. */
 static enum err decide_serialize(struct decide *decide, struct arena *arena,
                                  struct plugin_batch *batch, bool is_fetch,
@@ -234,6 +281,10 @@ static enum err decide_serialize(struct decide *decide, struct arena *arena,
         members[i] = policy_member(decide->serializers[i].attachment, is_fetch);
         members[i].plugin = decide->serializers[i].plugin;
         members[i].hooks = decide->serializers[i].hooks;
+        members[i].may_hide = decide->view != NULL || !decide->is_declared;
+    }
+    if (decide->view != NULL) {
+        input.view = decide_match(decide, arena, batch, last);
     }
     if (decide->checks != NULL && !is_fetch) {
         input.record_bytes_max =
@@ -314,6 +365,9 @@ static void decide_note_read(struct decide *decide,
                                      !str_eq(record.headers, old.headers);
         is_changed[DECIDE_TIMESTAMP] =
             decision->result.timestamp != record_timestamp(sent->header, &old);
+        if (decide->view != NULL) {
+            decide_select(decide, decision);
+        }
     }
 }
 
@@ -361,7 +415,8 @@ static enum err decide_batch(struct decide *decide, struct arena *arena,
     enum err err = ERR_NONE;
 
     decide_check(decide, topic_checks_size, &batch, decision);
-    if (decide->serializers_count > 0 && decision->fate <= CHAIN_MARKED) {
+    if (decide->serializers_count > 0 && decide->view == NULL &&
+        decision->fate <= CHAIN_MARKED) {
         err = decide_serialize(decide, arena, &batch, false, last);
     }
     decide_check(decide, topic_checks_record, &batch, decision);

@@ -10,6 +10,7 @@
 #include "cli_plugin/topic_checks.h"
 #include "pluginmeta/lineup_core.h"
 #include "plugin/chain.h"
+#include "view/topic_view_core.h"
 
 enum { DECIDE_RECORDS_MAX = 1000, DECIDE_PARTITIONS_MAX = 100000 };
 
@@ -53,6 +54,9 @@ struct decide {
     int32_t serializers_count;
     struct decide_plugin partitioner; /* its plugin may be NULL */
     bool is_declared; /* the settings are the config's, and not made up */
+    /* Borrowed; NULL: none. The serializers are this view's: records are only
+     * fetched, between its `where` and its `select`. */
+    const struct topic_view *view;
     /* Borrowed; NULL: none. They need a records_max of 1. */
     const struct topic_checks *checks;
     struct plugin_context context;

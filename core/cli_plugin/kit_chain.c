@@ -42,6 +42,15 @@ kit_chain_find_assignor(const struct settings_lineup *all, struct str group)
     return best;
 }
 
+/* The declared view that --topic names. NULL: none. */
+static const struct settings_topic *
+kit_chain_find_view(const struct kit_chain *chain)
+{
+    return chain->settings == NULL || str_is_null(chain->topic)
+               ? NULL
+               : settings_find_view(chain->settings, chain->topic);
+}
+
 static void kit_chain_list(const struct kit_chain *chain,
                            struct kit_declared *out)
 {
@@ -54,6 +63,7 @@ static void kit_chain_list(const struct kit_chain *chain,
         return;
     }
     topic = settings_find_topic(settings, chain->topic);
+    topic = topic != NULL ? topic : kit_chain_find_view(chain);
     if (topic == NULL) {
         return;
     }
@@ -220,6 +230,8 @@ static bool kit_chain_start(struct kit *kit, struct str given,
 static void kit_chain_hand_over(const struct kit_chain *chain,
                                 struct decide *decide)
 {
+    const struct settings_topic *view = kit_chain_find_view(chain);
+
     for (int32_t i = 0; i < chain->count; i++) {
         const struct kit *kit = &chain->kits[i];
         const struct plugin_manifest *manifest =
@@ -232,6 +244,9 @@ static void kit_chain_hand_over(const struct kit_chain *chain,
         } else {
             decide->partitioner = plugin;
         }
+    }
+    if (view != NULL && decide->serializers_count > 0) {
+        decide->view = view->view;
     }
     decide->is_declared = chain->kits[0].declared != NULL;
     decide->context = (struct plugin_context){
@@ -349,7 +364,8 @@ int kit_chain_open(struct kit_chain *chain, const struct args *args,
             : kit_chain_find_all(chain, &declared, &why)) {
         return cli_failed(&why);
     }
-    if (chain->wants_checks && chain->settings != NULL) {
+    if (chain->wants_checks && chain->settings != NULL &&
+        kit_chain_find_view(chain) == NULL) {
         kit_chain_add_checks(chain, decide);
     }
     for (int32_t i = 0; i < chain->count; i++) {

@@ -1,7 +1,8 @@
 /* kit_chain.h - the plugins that `plugin run`, `bench` and `replay` try.
  *
  * These are the plugin of the operand, or else all that the config declares for
- * a topic or a group. A declared plugin has its options and settings, and
+ * a topic, a view or a group. A declared plugin has its options and settings,
+ * and
  * --option replaces single options. */
 #ifndef CLI_PLUGIN_KIT_CHAIN_H
 #define CLI_PLUGIN_KIT_CHAIN_H

@@ -17,8 +17,8 @@
 #define PLUGIN_TOPIC                                                           \
     {                                                                          \
         "topic", "TOPIC",                                                      \
-            "take options, settings and partitions from this\ntopic of the "   \
-            "config"                                                           \
+            "take options, settings and partitions from this\ntopic or view "  \
+            "of the config"                                                    \
     }
 #define PLUGIN_CONFIG                                                          \
     {                                                                          \
@@ -54,7 +54,7 @@
     }
 
 static const struct args_option plugin_new_options[] = {
-    {"kind", "KIND", "partitioner (default), serializer or assignor"},
+    {"kind", "KIND", "partitioner (default), serializer, view or assignor"},
     CLI_IGNORED_PROFILE,
 };
 

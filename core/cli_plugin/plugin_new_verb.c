@@ -178,7 +178,8 @@ int plugin_verb_new(const struct args *args)
     if (start == NULL) {
         return args_misused(
             args->command,
-            "--kind: expected partitioner, serializer or assignor, got \"%s\"",
+            "--kind: expected partitioner, serializer, view or assignor, got "
+            "\"%s\"",
             kind);
     }
     if (!plugin_new_is_name(name)) {

@@ -239,7 +239,7 @@ static int replay_topic(struct replay_job *job, int64_t last)
     const struct args *args = job->args;
     struct metadata_response_topic *topic;
     struct why why = {{0}};
-    enum err err;
+    enum err err = ERR_NONE;
     int code;
 
     if (client_topic(job->client, job->receiver.topic, false, &job->arena,
@@ -255,7 +255,12 @@ static int replay_topic(struct replay_job *job, int64_t last)
         return args_misused(args->command, "an assignor reads no records: pass "
                                            "--group GROUP in place of --topic");
     }
-    err = replay_place(job, topic, last, &why);
+    if (job->decide.view != NULL) { /* its own records have passed it already */
+        job->receiver.topic = job->decide.view->from;
+        err = client_topic(job->client, job->receiver.topic, false, &job->arena,
+                           &topic, &why);
+    }
+    err = err ? err : replay_place(job, topic, last, &why);
     err = err ? err : replay_read(job, &why);
     if (err && !client_stop) {
         return cli_failed(&why);

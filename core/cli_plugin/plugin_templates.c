@@ -149,6 +149,66 @@ static const char serializer_tests[] =
     "  t.ok(result.reason:find(\"id is missing\"))\n"
     "end)\n";
 
+static const char view_source[] =
+    "-- %s.lua decides which records the readers of a view get.\n"
+    "--\n"
+    "-- This one shows large orders, and all orders to the role \"audit\".\n"
+    "--\n"
+    "--   tidemark plugin test plugins/%s.lua    runs %s_test.lua\n"
+    "--   echo '{\"total\":5}' | tidemark plugin run plugins/%s.lua\n"
+    "--\n"
+    "-- To use it, write in config.lua:\n"
+    "--\n"
+    "--   views = { large = { from = \"orders\", serializers = { \"%s\" } } }\n"
+    "\n"
+    "local least -- init() sets it\n"
+    "\n"
+    "---@type tidemark.Serializer\n"
+    "return {\n"
+    "  api = 1, -- the version of this interface\n"
+    "  kind = \"serializer\",\n"
+    "  name = \"%s\",\n"
+    "  version = \"1.0.0\",\n"
+    "\n"
+    "  -- The options that config.lua may set.\n"
+    "  options = {\n"
+    "    least = { type = \"number\", default = 100 },\n"
+    "  },\n"
+    "\n"
+    "  -- Runs once, before any record.\n"
+    "  init = function(options)\n"
+    "    least = options.least\n"
+    "  end,\n"
+    "\n"
+    "  -- Runs for each record at each fetch; ctx describes the reader.\n"
+    "  -- Return nothing to show the record, a string to replace its\n"
+    "  -- value, or tm.drop(why) to hide it.\n"
+    "  on_fetch = function(record, ctx)\n"
+    "    if ctx.roles.audit then\n"
+    "      return\n"
+    "    end\n"
+    "    local total = record:json(\"total\")\n"
+    "    if type(total) ~= \"number\" or total < least then\n"
+    "      return tm.drop(\"the order is too small\")\n"
+    "    end\n"
+    "  end,\n"
+    "}\n";
+
+static const char view_tests[] =
+    "-- Tests of %s.lua: tidemark plugin test plugins/%s.lua\n"
+    "\n"
+    "local p = t.plugin() -- the plugin, with its default options\n"
+    "local small = t.record { json = { total = 5 } }\n"
+    "\n"
+    "t.test(\"only large orders are shown\", function()\n"
+    "  t.eq(p:fetch(t.record { json = { total = 500 } }).verdict, \"keep\")\n"
+    "  t.eq(p:fetch(small).verdict, \"drop\")\n"
+    "end)\n"
+    "\n"
+    "t.test(\"an auditor sees all orders\", function()\n"
+    "  t.eq(p:fetch(small, { roles = { audit = true } }).verdict, \"keep\")\n"
+    "end)\n";
+
 static const char assignor_source[] =
     "-- %s.lua decides which member of a group reads which partitions.\n"
     "--\n"
@@ -202,6 +262,7 @@ static const char assignor_tests[] =
 static const struct plugin_template plugin_templates[] = {
     {"partitioner", partitioner_source, partitioner_tests},
     {"serializer", serializer_source, serializer_tests},
+    {"view", view_source, view_tests},
     {"assignor", assignor_source, assignor_tests},
 };
 

@@ -21,6 +21,7 @@ enum metrics_set {
     METRICS_THROTTLED,    /* a row for Produce, and one for Fetch */
     METRICS_CERTIFICATES, /* a row for each listener with TLS */
     METRICS_TOPICS,
+    METRICS_VIEWS,
     METRICS_GROUPS, /* a row for each topic that a group reads */
     METRICS_PLUGINS,
     METRICS_COUNTERS, /* of plugins, as the next two */

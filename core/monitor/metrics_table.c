@@ -199,6 +199,15 @@ static const struct metric topics[TOPIC_VALUES] = {
                           NULL},
 };
 
+static const struct metric views[] = {
+    {"tidemark_view_scanned_records_total", "counter",
+     "Records that were scanned for readers of the view, since it last "
+     "changed.",
+     NULL},
+    {"tidemark_view_shown_records_total", "counter",
+     "Scanned records that the view has shown.", NULL},
+};
+
 static const struct metric problems[] = {
     {"tidemark_problems", "gauge",
      "Faults of this broker, such as damaged ranges of offsets; `tidemark "
@@ -297,6 +306,7 @@ const struct metrics_table metrics_tables[METRICS_SETS] = {
     [METRICS_ERRORS] = TABLE(errors),
     [METRICS_LOGINS] = TABLE(logins),
     [METRICS_TOPICS] = TABLE(topics),
+    [METRICS_VIEWS] = TABLE(views),
     [METRICS_GROUPS] = TABLE(groups),
     [METRICS_PLUGINS] = TABLE(plugins),
     [METRICS_COUNTERS] = TABLE(counters),

@@ -1,4 +1,4 @@
-/* metrics_topics.c - topics and groups.
+/* metrics_topics.c - topics, views and groups.
  *
  * Partitions are added up and have no series of their own: a store of metrics
  * would have to keep a hundred thousand of them. `tidemark topic describe` and
@@ -6,6 +6,7 @@
 #include "monitor/metrics_private.h"
 
 #include "base/must.h"
+#include "view/view_read.h"
 
 /* Each costs some misses of the processor's cache. */
 enum { METRICS_PARTITIONS_A_TURN = 2000 };
@@ -63,6 +64,24 @@ static bool metrics_end_topic(struct metrics *m, const struct topic *topic)
     return true;
 }
 
+/* Returns as metrics_end_topic(). */
+static bool metrics_add_view(struct metrics *m, const struct topic *view)
+{
+    const struct view_counts *counts = view_read_counts(view);
+    double *values = metrics_add(m, METRICS_VIEWS,
+                                 METRICS_LABELS(m, NULL, {"view", view->name}));
+
+    if (values != NULL && counts != NULL) {
+        values[0] = (double)atomic_load(&counts->scanned);
+        values[1] = (double)atomic_load(&counts->shown);
+    }
+    if (values == NULL || !topic_has_plugins(view)) {
+        return false;
+    }
+    metrics_gather_plugins(m, view);
+    return true;
+}
+
 bool metrics_gather_topics(struct metrics *m)
 {
     const struct replicas *replicas = m->options->replicas;
@@ -77,7 +96,9 @@ bool metrics_gather_topics(struct metrics *m)
             return false;
         }
         topic = m->topics.items[m->topic];
-        if (!replicas_has(replicas, topic->id)) {
+        if (topic_is_view(topic)) {
+            is_enough = metrics_add_view(m, topic);
+        } else if (!replicas_has(replicas, topic->id)) {
             m->partition = topic->partitions_count; /* it was deleted */
         } else if (m->partition < topic->partitions_count) {
             metrics_add_partition(

@@ -60,6 +60,19 @@ static bool chain_is_in_order(const struct chain_input *input)
     return last <= input->header->last_offset_delta;
 }
 
+void chain_add_record(struct batch_builder *builder,
+                      const struct batch_header *header,
+                      const struct record *record, int32_t offset_delta)
+{
+    batch_builder_add_at(
+        builder, offset_delta,
+        &(struct batch_record){.timestamp = record_timestamp(header, record),
+                               .key = record->key,
+                               .value = record->value,
+                               .headers_count = record->headers_count,
+                               .headers_encoded = record->headers});
+}
+
 /* Kafka accepts offsets in any order and renumbers them, as this does. */
 static void chain_add_records(const struct chain_run *run,
                               struct batch_builder *builder)
@@ -74,20 +87,14 @@ static void chain_add_records(const struct chain_run *run,
         const struct record *record =
             run->changes[i] == NULL ? &sent : run->changes[i];
 
-        batch_builder_add_at(builder, keeps_offsets ? sent.offset_delta : i,
-                             &(struct batch_record){
-                                 .timestamp = record_timestamp(header, record),
-                                 .key = record->key,
-                                 .value = record->value,
-                                 .headers_count = record->headers_count,
-                                 .headers_encoded = record->headers});
+        chain_add_record(builder, header, record,
+                         keeps_offsets ? sent.offset_delta : i);
     }
 }
 
-static enum err chain_rebuild(const struct chain_run *run,
-                              struct chain_result *out, struct why *why)
+void chain_begin_batch(const struct batch_header *header, size_t bytes,
+                       struct arena *arena, struct batch_builder *out)
 {
-    const struct batch_header *header = run->input->header;
     const struct batch_options options = {
         .base_offset = header->base_offset,
         .leader_epoch = header->leader_epoch,
@@ -95,12 +102,20 @@ static enum err chain_rebuild(const struct chain_run *run,
         .producer_id = header->producer_id,
         .producer_epoch = header->producer_epoch,
         .base_sequence = header->base_sequence};
+
+    batch_builder_init(out, arena, &options, bytes);
+    if ((header->attributes & BATCH_DELETE_HORIZON) != 0) {
+        batch_builder_set_base(out, header->base_timestamp);
+    }
+}
+
+static enum err chain_rebuild(const struct chain_run *run,
+                              struct chain_result *out, struct why *why)
+{
+    const struct batch_header *header = run->input->header;
     struct batch_builder builder;
 
-    batch_builder_init(&builder, run->arena, &options, run->input->payload.len);
-    if ((header->attributes & BATCH_DELETE_HORIZON) != 0) {
-        batch_builder_set_base(&builder, header->base_timestamp);
-    }
+    chain_begin_batch(header, run->input->payload.len, run->arena, &builder);
     chain_add_records(run, &builder);
     /* Compaction may have removed the last records. */
     builder.last_offset_delta = header->last_offset_delta;

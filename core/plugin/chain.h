@@ -60,6 +60,7 @@ struct chain_member {
     unsigned hooks;
     enum chain_on_error on_error;
     bool allows_key_change;
+    bool may_hide;            /* on_fetch() may return tm.drop() */
     bool is_shadow;           /* it fills its tally and changes nothing */
     struct chain_tally tally; /* out */
 };
@@ -76,6 +77,27 @@ struct chain_verdict {
     struct str reason;
 };
 
+/* Why a view cannot decide about a record. */
+enum chain_halt {
+    CHAIN_HALT_NONE,
+    CHAIN_HALT_ABSENT,  /* a plugin is disabled or not loaded */
+    CHAIN_HALT_OVERRUN, /* it ran out of time or memory: try again */
+    CHAIN_HALT_FAILED,  /* it failed, and the view stops at errors */
+};
+
+/* A batch on its way to the reader of a view, through one or more chains.
+ *
+ * A record that a hook fails for is hidden, whatever on_error says. An overrun
+ * may be the fault of earlier records, so it halts the batch at its record. */
+struct chain_view {
+    /* For each record. Hooks do not see hidden records, and hide more. */
+    bool *is_hidden;
+    int32_t end;          /* the records from this index on are undecided ... */
+    enum chain_halt halt; /* ... for this reason */
+    int64_t last_try_offset; /* an overrun up to this record is a failure */
+    bool stops_on_error;     /* a failure halts the batch too */
+};
+
 struct chain_input {
     struct chain_member *members;
     int32_t members_count;
@@ -86,6 +108,7 @@ struct chain_input {
     size_t record_bytes_max; /* a hook cannot grow a record beyond this */
     size_t bytes_max;        /* of all records that one hook rewrites */
     bool wants_plain_values; /* see struct chain_result */
+    struct chain_view *view; /* in and out; NULL: the reader reads a topic */
 };
 
 struct chain_result {
@@ -111,12 +134,22 @@ MUST_USE enum err chain_produce(const struct chain_input *input,
                                 struct arena *arena, struct chain_result *out,
                                 struct why *why);
 
-/* Every fate is CHAIN_KEEP or CHAIN_MARKED. A hook counts as failed for a
- * record if its member is absent, if bytes_max is used up, or if the record
- * could not be decoded. Errors: ERR_CORRUPT, ERR_TOO_LARGE (over 2 GiB). */
+/* Every fate is CHAIN_KEEP or CHAIN_MARKED, or CHAIN_DROP for a hidden record.
+ * A hook counts as failed for a record if its member is absent, if bytes_max is
+ * used up, or if the record could not be decoded.
+ * Errors: ERR_CORRUPT, ERR_TOO_LARGE (over 2 GiB). */
 MUST_USE enum err chain_fetch(const struct chain_input *input,
                               struct arena *arena, struct chain_result *out,
                               struct why *why);
+
+/* Begins an uncompressed batch with the header's producer, base offset, epoch
+ * and flags. bytes: a guess of its size. */
+void chain_begin_batch(const struct batch_header *header, size_t bytes,
+                       struct arena *arena, struct batch_builder *out);
+/* Adds a record of the batch with that header. */
+void chain_add_record(struct batch_builder *builder,
+                      const struct batch_header *header,
+                      const struct record *record, int32_t offset_delta);
 
 /* "keep", "mark", "drop", "dead_letter" or "reject". */
 const char *chain_fate_name(enum chain_fate fate);

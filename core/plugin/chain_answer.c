@@ -174,10 +174,19 @@ static void answer_read_parts(lua_State *lua, const struct chain_pass *pass,
 static void answer_check_fate(const struct chain_pass *pass,
                               enum chain_fate fate)
 {
-    if (pass->run->is_fetch && fate != CHAIN_MARKED) {
+    bool may_hide = pass->member->may_hide && pass->hook == PLUGIN_ON_FETCH;
+
+    if (pass->run->is_fetch && fate != CHAIN_MARKED &&
+        !(may_hide && fate == CHAIN_DROP)) {
         answer_refuse(pass,
-                      "returned tm.%s(), but readers get every record: return "
-                      "another value",
+                      pass->hook != PLUGIN_ON_FETCH
+                          ? "returned tm.%s(): expected a string"
+                      : fate == CHAIN_DROP
+                          ? "returned tm.%s(), but readers get every record of "
+                            "a topic: return another value, or attach the "
+                            "plugin to a view"
+                          : "returned tm.%s(), which only works in on_produce: "
+                            "return another value, or tm.drop() in a view",
                       chain_fate_name(fate));
     }
     if (fate == CHAIN_MARKED &&

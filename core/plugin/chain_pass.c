@@ -16,14 +16,25 @@ static bool chain_pass_overflows(const struct chain_pass *pass)
     return !pass->run->is_fetch && pass->bytes > pass->run->input->bytes_max;
 }
 
+/* Whether a view leaves the records behind the current one undecided. */
+static bool chain_pass_is_halted(const struct chain_pass *pass)
+{
+    const struct chain_view *view = pass->run->input->view;
+
+    return view != NULL && view->halt != CHAIN_HALT_NONE &&
+           pass->at + 1 >= view->end;
+}
+
 /* Moves to the next record that the hook must see. */
 static bool chain_pass_next(struct chain_pass *pass)
 {
     const struct chain_run *run = pass->run;
+    const struct chain_view *view = run->input->view;
 
     pass->is_pending = false;
     pass->is_too_large = false;
-    while (!chain_pass_overflows(pass) &&
+    pass->is_crowded = false;
+    while (!chain_pass_overflows(pass) && !chain_pass_is_halted(pass) &&
            record_iter_next(&pass->iter, &pass->record)) {
         const struct chain_verdict *verdict = &run->verdicts[++pass->at];
 
@@ -31,6 +42,7 @@ static bool chain_pass_next(struct chain_pass *pass)
             pass->record = *run->changes[pass->at];
         }
         if (verdict->fate > CHAIN_MARKED ||
+            (view != NULL && view->is_hidden[pass->at]) ||
             (str_is_null(pass->record.value) && !pass->takes_null_values)) {
             continue;
         }
@@ -91,21 +103,26 @@ static int chain_pass_call(lua_State *lua)
     return 0;
 }
 
-static bool chain_pass_fail(void *arg, struct str reason)
+static bool chain_pass_fail(void *arg, struct str reason, bool is_overrun)
 {
     struct chain_pass *pass = arg;
 
     if (!pass->is_pending) {
         return false;
     }
-    chain_verdict_fail(pass, reason);
+    if (is_overrun || pass->is_crowded) {
+        chain_verdict_overrun(pass, reason);
+    } else {
+        chain_verdict_fail(pass, reason);
+    }
     return true;
 }
 
-static void chain_pass_fail_rest(struct chain_pass *pass, struct str reason)
+static void chain_pass_fail_rest(struct chain_pass *pass, struct str reason,
+                                 bool is_overrun)
 {
     while (chain_pass_next(pass)) {
-        chain_verdict_fail(pass, reason);
+        (void)chain_pass_fail(pass, reason, is_overrun);
     }
 }
 
@@ -128,7 +145,7 @@ static void chain_pass_watch(struct chain_pass *pass)
         !chain_pass_is_codec(pass) &&
         plugin_program_manifest(plugin->program)->takes_null_values;
     if (!plugin_loop(plugin, &loop)) {
-        chain_pass_fail_rest(pass, str_of(loop.why.text));
+        chain_pass_fail_rest(pass, str_of(loop.why.text), true);
     }
 }
 
@@ -156,7 +173,7 @@ enum err chain_pass_run(struct chain_run *run, struct chain_member *member,
     } else if (chain_pass_is_optional(&pass)) {
         pass.takes_null_values =
             hook == PLUGIN_ON_FETCH; /* it may, if loaded */
-        chain_pass_fail_rest(&pass, member->absence);
+        chain_pass_fail_rest(&pass, member->absence, false);
     } else {
         return why_set(why, ERR_UNSUPPORTED, "%.*s", STR_ARG(member->absence));
     }
@@ -166,7 +183,7 @@ enum err chain_pass_run(struct chain_run *run, struct chain_member *member,
                        "serializers grew the batch to more than %zu bytes",
                        run->input->bytes_max);
     }
-    return record_iter_finish(&pass.iter)
+    return !chain_pass_is_halted(&pass) && record_iter_finish(&pass.iter)
                ? why_set(why, ERR_CORRUPT, "the records cannot be read")
                : ERR_NONE;
 }

@@ -27,6 +27,7 @@ struct chain_pass {
     struct record record; /* ... as earlier hooks left it */
     bool is_pending;      /* the hook has not answered for it yet */
     bool is_too_large;    /* the hook's answer for it was */
+    bool is_crowded;      /* it failed because the batch has grown */
     size_t bytes;         /* of the records that this pass rewrote */
 };
 
@@ -55,6 +56,9 @@ void chain_verdict_apply(struct chain_pass *pass,
                          const struct chain_answer *answer);
 /* Applies on_error to the current record. */
 void chain_verdict_fail(struct chain_pass *pass, struct str reason);
+/* The same for a record that ran out of time or memory. A view tries it again.
+ */
+void chain_verdict_overrun(struct chain_pass *pass, struct str reason);
 /* The member's on_error, or the hook's default if it does not fit the hook. */
 enum chain_on_error chain_verdict_policy(const struct chain_pass *pass);
 

@@ -10,6 +10,9 @@ enum chain_on_error chain_verdict_policy(const struct chain_pass *pass)
         given == CHAIN_ON_ERROR_DEAD_LETTER || given == CHAIN_ON_ERROR_DROP;
     bool keeps = given == CHAIN_ON_ERROR_MARK || given == CHAIN_ON_ERROR_PASS;
 
+    if (pass->run->input->view != NULL) {
+        return CHAIN_ON_ERROR_DROP;
+    }
     if (pass->hook == PLUGIN_DECODE) {
         return given == CHAIN_ON_ERROR_NULL ? given : CHAIN_ON_ERROR_MARK;
     }
@@ -103,6 +106,9 @@ static void chain_verdict_set(struct chain_pass *pass, enum chain_fate fate,
             .member = (int32_t)(pass->member - run->input->members),
             .reason = reason};
     }
+    if (fate == CHAIN_DROP && run->input->view != NULL) {
+        run->input->view->is_hidden[pass->at] = true;
+    }
     if (fate == CHAIN_MARKED) {
         chain_verdict_mark(pass,
                            chain_verdict_mark_text(pass, reason, is_failure));
@@ -111,18 +117,36 @@ static void chain_verdict_set(struct chain_pass *pass, enum chain_fate fate,
     }
 }
 
+/* The view that the pass decides for. NULL: none, or the member is a shadow. */
+static struct chain_view *chain_verdict_view(const struct chain_pass *pass)
+{
+    return pass->member->is_shadow ? NULL : pass->run->input->view;
+}
+
+static void chain_verdict_halt(struct chain_pass *pass, enum chain_halt halt)
+{
+    pass->run->input->view->end = pass->at;
+    pass->run->input->view->halt = halt;
+    pass->is_pending = false;
+}
+
+static int64_t chain_verdict_offset(const struct chain_pass *pass)
+{
+    return pass->run->input->header->base_offset + pass->record.offset_delta;
+}
+
 void chain_verdict_fail(struct chain_pass *pass, struct str reason)
 {
     struct chain_tally *tally = &pass->member->tally;
     enum chain_on_error policy = chain_verdict_policy(pass);
+    const struct chain_view *view = chain_verdict_view(pass);
 
     /* A record that is not pending failed in another member. */
     if (pass->is_pending && tally->failures++ == 0) {
         tally->failed_record = pass->at;
         tally->failed_key = arena_str(pass->run->arena, pass->record.key);
         if (pass->run->is_fetch) {
-            tally->failed_offset = pass->run->input->header->base_offset +
-                                   pass->record.offset_delta;
+            tally->failed_offset = chain_verdict_offset(pass);
         }
         tally->failure = message_keep(&pass->run->reasons, reason);
     }
@@ -133,6 +157,20 @@ void chain_verdict_fail(struct chain_pass *pass, struct str reason)
         pass->record.headers_count = 0;
     }
     chain_verdict_set(pass, chain_verdict_fate_of(policy), reason, true);
+    if (view != NULL && view->stops_on_error) {
+        chain_verdict_halt(pass, CHAIN_HALT_FAILED);
+    }
+}
+
+void chain_verdict_overrun(struct chain_pass *pass, struct str reason)
+{
+    const struct chain_view *view = chain_verdict_view(pass);
+
+    if (view != NULL && chain_verdict_offset(pass) > view->last_try_offset) {
+        chain_verdict_halt(pass, CHAIN_HALT_OVERRUN);
+    } else {
+        chain_verdict_fail(pass, reason);
+    }
 }
 
 static bool chain_verdict_is_same(struct str a, struct str b)
@@ -160,6 +198,7 @@ static void chain_verdict_check_size(struct chain_pass *pass, size_t bytes)
                 (lua_Integer)bytes, (lua_Integer)input->record_bytes_max));
     }
     if (pass->run->is_fetch && pass->bytes + bytes > input->bytes_max) {
+        pass->is_crowded = true;
         plugin_refuse(plugin, pass->hook,
                       lua_pushfstring(plugin->vm.lua,
                                       "grew the batch to more than %I bytes",
@@ -199,11 +238,40 @@ static void chain_verdict_replace(struct chain_pass *pass,
     chain_verdict_save(pass);
 }
 
+/* A plugin such as redact reports a failure with a null value and a mark. To
+ * the reader of a view that would look like a tombstone. Raises the mark's text
+ * as the plugin's error. MAY_LJMP. */
+static void chain_verdict_check_withheld(const struct chain_pass *pass,
+                                         const struct record *next)
+{
+    struct plugin *plugin = pass->member->plugin;
+    struct record_header header = {0};
+    struct reader headers;
+
+    if (!str_is_null(next->value) || str_is_null(pass->record.value) ||
+        chain_verdict_is_same(pass->record.headers, next->headers) ||
+        next->headers_count == 0) {
+        return;
+    }
+    reader_init(&headers, next->headers.ptr, next->headers.len);
+    for (int32_t i = 0; i < next->headers_count; i++) {
+        if (record_header_next(&headers, &header) &&
+            str_eq(header.key, STR_LIT(CHAIN_MARK))) {
+            plugin_refuse(plugin, pass->hook,
+                          lua_pushlstring(plugin->vm.lua, header.value.ptr,
+                                          header.value.len));
+        }
+    }
+}
+
 void chain_verdict_apply(struct chain_pass *pass,
                          const struct chain_answer *answer)
 {
     enum chain_fate fate = answer->fate;
 
+    if (fate == CHAIN_KEEP && pass->run->input->view != NULL) {
+        chain_verdict_check_withheld(pass, &answer->record);
+    }
     if (fate == CHAIN_KEEP) {
         chain_verdict_replace(pass, &answer->record);
     } else if (fate == CHAIN_REJECT &&

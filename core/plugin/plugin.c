@@ -416,7 +416,8 @@ static int plugin_resume(lua_State *lua)
             !loop->fail(loop->arg,
                         lua_type(lua, -1) == LUA_TSTRING
                             ? tm_check_str(lua, -1)
-                            : STR_LIT("an error that is not text"))) {
+                            : STR_LIT("an error that is not text"),
+                        false)) {
             return lua_error(lua);
         }
     }
@@ -434,7 +435,7 @@ bool plugin_loop(struct plugin *plugin, struct plugin_loop *loop)
         }
         loop->overruns->count++;
         loop->overruns->runaways += plugin_ran_away(plugin);
-        (void)loop->fail(loop->arg, str_of(loop->why.text));
+        (void)loop->fail(loop->arg, str_of(loop->why.text), true);
     }
     return false;
 }

@@ -234,10 +234,11 @@ static int plugin_run_records(lua_State *lua)
     return 0;
 }
 
-static bool plugin_fail_record(void *arg, struct str reason)
+static bool plugin_fail_record(void *arg, struct str reason, bool is_overrun)
 {
     struct plugin_run *run = arg;
 
+    (void)is_overrun;
     if (!run->is_pending) {
         return false;
     }

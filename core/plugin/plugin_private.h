@@ -40,7 +40,7 @@ struct plugin_loop {
      * error. Its arguments are `arg` and ctx. */
     lua_CFunction run;
     /* Fails the current record. Returns false if there is none. */
-    bool (*fail)(void *arg, struct str reason);
+    bool (*fail)(void *arg, struct str reason, bool is_overrun);
     void *arg;
     const struct plugin_context *context;
     const struct batch_header *header;

@@ -20,7 +20,8 @@ struct chain_input trial_chain_input(const struct plugin_batch *batch,
         .bytes_max = TRIAL_BYTES_MAX};
 }
 
-/* Runs a serializer with the default on_error, and with key changes allowed.
+/* Runs a serializer with the default on_error, and with key changes and
+ * hiding allowed.
  * Errors: those of chain.h, explained in batch->why. */
 static enum err trial_serialize(struct plugin *plugin,
                                 struct plugin_batch *batch, bool is_fetch,
@@ -29,7 +30,8 @@ static enum err trial_serialize(struct plugin *plugin,
     struct chain_member member = {
         .plugin = plugin,
         .hooks = plugin_program_manifest(plugin->program)->hooks,
-        .allows_key_change = true};
+        .allows_key_change = true,
+        .may_hide = true};
     struct chain_input input = trial_chain_input(batch, is_fetch);
 
     input.members = &member;

@@ -256,7 +256,8 @@ struct str types_text(struct arena *arena)
     types_class(&out, "Record", "A record; it is gone when the call ends.");
     types_fields(&out, plugin_record_fields);
     types_functions(&out, arena, plugin_record_methods);
-    types_class(&out, "Ctx", "Who sent the batch.");
+    types_class(&out, "Ctx",
+                "The client that sent the batch, or that reads it.");
     types_fields(&out, types_context);
     types_partitioner(&out);
     types_serializer(&out);

@@ -2,78 +2,25 @@
 #include "route/render.h"
 
 #include "aborts/aborted_set_core.h"
-#include "attach/policy.h"
 #include "route/render_batch.h"
+#include "route/render_chain.h"
 #include "script/watchdog.h"
 
 enum {
     RENDER_READ_BYTES = 1 << 20,
     RENDER_CPU_NS = 20000000, /* then producers get the thread */
-    RENDER_MEMBERS_MAX = LINEUP_SERIALIZERS_MAX + 1, /* and a former codec */
 };
-
-/* The plugins that one batch passes through. */
-struct render_chain {
-    struct runner *runners[RENDER_MEMBERS_MAX];
-    struct runner_call calls[RENDER_MEMBERS_MAX];
-    struct chain_member members[RENDER_MEMBERS_MAX];
-    int32_t count;
-};
-
-static void render_enter(struct render *render, struct render_chain *chain,
-                         struct runner *runner, enum plugin_hook hook)
-{
-    int32_t at = chain->count++;
-    struct chain_member *member = &chain->members[at];
-    struct why why;
-
-    chain->runners[at] = runner;
-    chain->calls[at] = (struct runner_call){.now_ms = render->now_ms,
-                                            .thread = env_compute_thread(),
-                                            .partition = render->partition,
-                                            .context = &render->context};
-    *member = policy_member(runner_attachment(runner), true);
-    member->plugin = runner_enter(runner, &chain->calls[at], &why);
-    member->absence = STR_LIT("the plugin is not running");
-    member->hooks = PLUGIN_BIT(hook);
-    if (member->plugin == NULL && !member->is_shadow) {
-        render->absent = runner_attachment(runner)->plugin;
-    }
-}
-
-static void render_leave(struct render_chain *chain, int32_t at)
-{
-    const struct chain_tally *tally = &chain->members[at].tally;
-    struct runner_call *call = &chain->calls[at];
-    struct runner *runner = chain->runners[at];
-
-    call->records = tally->records;
-    call->cpu_ns = tally->cpu_ns;
-    call->failures = tally->failures;
-    call->failed_record = tally->failed_record;
-    call->failed_key = tally->failed_key;
-    call->is_stored = true;
-    call->failed_offset = tally->failed_offset;
-    call->timed_out = tally->overruns.count > 0;
-    /* One slow record is read again and again. It must not disable the plugin,
-     * which would cost all consumers the values of good records. */
-    call->ran_away = tally->overruns.runaways > 1;
-    call->message = tally->failure.ptr;
-    runner_leave(runner, call);
-    runner_add(runner, RUNNER_BATCHES, 1);
-    runner_add(runner, RUNNER_RECORDS, tally->records);
-    runner_add(runner, RUNNER_CHANGED, tally->changed);
-    runner_add(runner, RUNNER_MARKED, tally->fates[CHAIN_MARKED]);
-}
 
 static enum err render_one(struct render *render, struct str stored,
                            const struct batch_header *header,
                            struct arena *arena, struct str *out)
 {
-    const struct plugin_set *plugins = render->plugins;
-    int32_t codec = lineup_find_codec(plugins->lineup, render->partition,
-                                      header->leader_epoch);
-    struct render_chain chain = {0};
+    struct render_chain chain = {.plugins = render->plugins,
+                                 .context = &render->context,
+                                 .partition = render->partition,
+                                 .now_ms = render->now_ms,
+                                 .thread = env_compute_thread(),
+                                 .runs_shadows = true};
     struct chain_input input = {.members = chain.members,
                                 .header = header,
                                 .context = &render->context,
@@ -89,27 +36,18 @@ static enum err render_one(struct render *render, struct str stored,
                          header->base_offset) != NULL) {
         return render_batch_placeholder(header, arena, out);
     }
-    for (int32_t i = 0; i < plugins->lineup->count; i++) {
-        if ((plugins->lineup->items[i].flags & ATTACHMENT_HAS_ON_FETCH) != 0 &&
-            !runner_skips(plugins->items[i], render->now_ms,
-                          header->record_count)) {
-            render_enter(render, &chain, plugins->items[i], PLUGIN_ON_FETCH);
-        }
-    }
-    if (codec >= 0) {
-        render_enter(render, &chain, plugins->codecs[codec], PLUGIN_DECODE);
+    render_chain_enter(&chain, header);
+    if (!str_is_null(chain.absent)) {
+        render->absent = chain.absent;
     }
     input.members_count = chain.count;
     err = render_batch(stored, &input, arena, out);
-    for (int32_t i = 0; i < chain.count; i++) {
-        render_leave(&chain, i);
-    }
+    render_chain_leave(&chain);
     return err;
 }
 
-/* Reads the start of the range: at least its first batch. */
-static enum err render_read(struct log_range range, struct arena *arena,
-                            struct str *out)
+enum err render_read(struct log_range range, struct arena *arena,
+                     struct str *out)
 {
     uint8_t prefix[BATCH_PREFIX_BYTES];
     uint32_t all = range.bytes;

@@ -5,6 +5,15 @@
 
 #include "plugin/chain.h"
 
+/* Sets the payload and the limits of an input that has the batch's header.
+ * Errors: ERR_CORRUPT, and those of batch_payload(). */
+MUST_USE enum err render_batch_unpack(struct str stored,
+                                      struct chain_input *input,
+                                      struct arena *arena);
+/* Compresses a sealed batch at a fast level. out: `plain` itself for
+ * CODEC_NONE, otherwise in the arena. Errors: those of compress_encode(). */
+MUST_USE enum err render_batch_pack(struct str plain, int codec,
+                                    struct arena *arena, struct str *out);
 /* Runs decode() and on_fetch() of the input's members. input: has the batch's
  * header; its payload and limits are set here. out: `stored` itself if no
  * record changed, otherwise in the arena. Errors: ERR_CORRUPT, and those of

@@ -28,6 +28,7 @@
 #include "base/must.h"
 #include "run/login_work.h"
 #include "run/loop_private.h"
+#include "run/view_work.h"
 
 #include <errno.h>
 #include <sys/random.h>
@@ -230,6 +231,11 @@ static void loop_compute(struct env *env, struct work *work)
 void login_work_submit(struct loop *loop, struct work *work)
 {
     loop_submit(loop, loop->loops->logins, work);
+}
+
+void view_work_submit(struct loop *loop, struct work *work)
+{
+    loop_submit(loop, loop->loops->scanners, work);
 }
 
 /* ---- fences ---- */

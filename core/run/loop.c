@@ -201,6 +201,7 @@ static void loops_join(struct loops *loops, unsigned threads)
     work_pool_close(loops->pool);
     work_pool_close(loops->computers);
     work_pool_close(loops->logins);
+    work_pool_close(loops->scanners);
 }
 
 static void loops_free(struct loops *loops)
@@ -228,6 +229,7 @@ enum err loops_open(unsigned count, unsigned work_threads, struct loops **out,
     loops->pool = work_pool_open("disk", work_threads);
     loops->computers = work_pool_open("plugin", count);
     loops->logins = work_pool_open("login", (count + 1) / 2);
+    loops->scanners = work_pool_open("view", count);
     while (loops->count < count) {
         status = loop_init(&loops->at[loops->count], loops, loops->count);
         if (status != 0) {
@@ -303,6 +305,7 @@ void loops_close(struct loops *loops)
 void loops_limit_compute(struct loops *loops, unsigned threads)
 {
     work_pool_limit(loops->computers, threads);
+    work_pool_limit(loops->scanners, MIN(threads, (unsigned)LOOPS_MAX));
 }
 
 struct work_load loops_disk_load(struct loops *loops)

@@ -49,6 +49,7 @@ struct loops {
     struct work_pool *pool;      /* of threads that wait for disks */
     struct work_pool *computers; /* of threads that compute */
     struct work_pool *logins;    /* see login_work.h */
+    struct work_pool *scanners;  /* see view_work.h */
     atomic_bool is_stopping;
     bool is_joined;
     bool has_signals;

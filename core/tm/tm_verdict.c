@@ -74,7 +74,8 @@ static const struct tm_function functions[] = {
     {"dead_letter", tm_verdict_dead_letter, SIGNATURE,
      "Return it to store the record in TOPIC.dlq instead."},
     {"drop", tm_verdict_drop, SIGNATURE,
-     "Return it to discard the record; the producer sees success."},
+     "Return it to discard the record; the producer sees success. In on_fetch "
+     "of a view, it hides the record."},
     {"mark", tm_verdict_mark, SIGNATURE,
      "Return it to add the reason as the header " CHAIN_MARK "."},
 };

@@ -88,6 +88,12 @@ enum err view_read(struct str text, struct arena *arena, struct topic_view *out,
                : ERR_NONE;
 }
 
+/* In the arena of a struct topic_parsed. */
+struct view_kept {
+    struct topic_view view;
+    struct view_counts counts;
+};
+
 const struct topic_view *view_read_topic(const struct topic *topic)
 {
     struct topic *shared = (struct topic *)(uintptr_t)topic;
@@ -99,7 +105,7 @@ const struct topic_view *view_read_topic(const struct topic *topic)
         return first->view;
     }
     parsed = MEM_NEW(struct topic_parsed);
-    view = ARENA_NEW(&parsed->arena, struct topic_view);
+    view = &ARENA_NEW(&parsed->arena, struct view_kept)->view;
     if (view_read(topic->view_definition, &parsed->arena, view, NULL) ==
         ERR_NONE) {
         parsed->view = view;
@@ -110,4 +116,13 @@ const struct topic_view *view_read_topic(const struct topic *topic)
     arena_reset(&parsed->arena); /* another thread was faster */
     mem_free(parsed);
     return first->view;
+}
+
+struct view_counts *view_read_counts(const struct topic *topic)
+{
+    struct topic_view *view =
+        (struct topic_view *)(uintptr_t)view_read_topic(topic);
+
+    return view == NULL ? NULL
+                        : &container_of(view, struct view_kept, view)->counts;
 }

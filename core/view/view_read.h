@@ -16,4 +16,17 @@ MUST_USE enum err view_read(struct str text, struct arena *arena,
  * as long as the topic. NULL: this version cannot read it, so show nothing. */
 const struct topic_view *view_read_topic(const struct topic *topic);
 
+/* The work of this broker for one version of a view. Any thread adds to it. */
+struct view_counts {
+    _Atomic uint64_t scanned; /* records */
+    _Atomic uint64_t shown;
+    /* Failures of `select` since their last row in plugin_errors, and its time.
+     */
+    _Atomic uint64_t unnoted;
+    _Atomic int64_t noted_second;
+};
+
+/* They live as long as the topic. NULL: as for view_read_topic(). */
+struct view_counts *view_read_counts(const struct topic *topic);
+
 #endif

@@ -55,7 +55,7 @@
 ---Eight bytes, a floating point number.
 ---@field f64 fun(self: tidemark.Record, position: integer): number?
 
----Who sent the batch.
+---The client that sent the batch, or that reads it.
 ---@class tidemark.Ctx
 ---The topic that the client addressed.
 ---@field topic string
@@ -448,7 +448,7 @@
 ---@field reject fun(reason?: string): tidemark.Verdict
 ---Return it to store the record in TOPIC.dlq instead.
 ---@field dead_letter fun(reason?: string): tidemark.Verdict
----Return it to discard the record; the producer sees success.
+---Return it to discard the record; the producer sees success. In on_fetch of a view, it hides the record.
 ---@field drop fun(reason?: string): tidemark.Verdict
 ---Return it to add the reason as the header tidemark.mark.
 ---@field mark fun(reason?: string): tidemark.Verdict

@@ -26,6 +26,7 @@ import security
 import splitting
 import transactions
 import validators
+import views
 import wide_cluster
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
@@ -47,6 +48,9 @@ CASES = {
     "cluster_murmur2": partial(splitting.run, 3, 100),
     "murmur2_growth": partial(splitting.run, 1, 10, 100, 300),
     "validators": validators.run,
+    "views": views.run,
+    "view_source": views.run_source,
+    "view_beside": views.run_beside,
     "assignors": assignors.run,
     "records": records.run,
     "scrub": scrub.run,

@@ -32,16 +32,17 @@ def record(delta, key, value, headers=(), timestamp_delta=0):
 
 def batch(values, *, producer=(-1, -1, -1), timestamp=None,
           attributes=0, base=0, count=None, crc=None, magic=2, gzipped=False,
-          key=None, pack=None):
-    """A batch of values without headers. `producer` is (id, epoch, first
+          key=None, pack=None, headers=None):
+    """A batch of values. `producer` is (id, epoch, first
     sequence); `key` is that of all records, or a list with one for each;
+    `headers` has a list of (name, value) for each record;
     `pack` compresses the records, with the codec that `attributes` name.
     What is given beyond that makes it wrong on purpose."""
     if timestamp is None:
         timestamp = time.time_ns() // 1_000_000
     keys = key if isinstance(key, list) else [key] * len(values)
-    body = b"".join(record(i, k, v) for i, (k, v) in enumerate(
-        zip(keys, values, strict=True)))
+    body = b"".join(record(i, *parts) for i, parts in enumerate(
+        zip(keys, values, headers or [()] * len(values), strict=True)))
     if gzipped:
         attributes |= CODECS["gzip"]
         body = gzip.compress(body)

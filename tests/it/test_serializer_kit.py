@@ -32,6 +32,33 @@ def test_new_makes_a_serializer_that_works(kit):
     assert "expected partitioner" in kit.run("new", "x", "--kind", "y", code=2)
 
 
+def test_new_makes_a_serializer_for_a_view(kit):
+    kit.run("new", "mine", "--kind", "view")
+    assert "good: serializer mine" in kit.run("check", "mine")
+    assert kit.run("test", "mine").endswith("2 passed, 0 failed\n")
+    (kit.path / "config.lua").write_text("""
+      topics = { orders = { serializers = { "mine" } } }
+      views = { large = { from = "orders", where = { ["value.id"] = 1 },
+        serializers = { { "mine", least = 3 } }, select = { "total" } } }""")
+    lines = '{"id":1,"total":5}\n{"id":1,"total":2}\n{"id":2,"total":5}\n'
+    (kit.path / "input").write_text(lines)
+
+    def results(*args, **how):
+        return [(row["verdict"], row["value"], row["reason"])
+                for row in kit.rows("run", *args, given=lines, **how)]
+
+    small = ("drop", None, "plugins/mine.lua:40: the order is too small")
+    assert results("mine") == [small] * 3
+    assert results("mine", "--role", "audit")[1][0] == "keep"
+    assert results("--topic", "large") == [
+        ("keep", '{"total":5}', None), small,
+        ("drop", None, "it does not match the view's `where`")]
+    assert "attach the plugin to a view" in results(
+        "--topic", "orders", code=1)[0][2]
+    row, = kit.rows("bench", "--topic", "large", "--input", "input")
+    assert (row["verdicts"]["keep"], row["verdicts"]["drop"]) == (1, 2)
+
+
 def test_run_shows_verdicts_and_what_consumers_get(kit):
     assert [(row["verdict"], row["value"], row["reason"]) for row in kit.rows(
         "run", "picky", given="a\nbad\nbug\n", code=1)] == [

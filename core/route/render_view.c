@@ -1,0 +1,229 @@
+/* render_view.c - see render_view.h. */
+#include "route/render_view.h"
+
+#include "aborts/aborted_set_core.h"
+#include "base/trace.h"
+#include "route/render.h"
+#include "route/render_chain.h"
+#include "route/render_sieve.h"
+#include "run/view_work.h"
+#include "script/watchdog.h"
+#include "view/view_read.h"
+
+enum {
+    VIEW_CPU_NS = 4000000, /* then other readers get the thread */
+    /* Reading the clock takes longer than scanning a small plain batch. */
+    VIEW_CLOCK_BYTES = 32 << 10,
+    VIEW_LENT_BYTES = 4096, /* a small batch needs no allocation */
+};
+
+struct view_run {
+    struct render_view *render;
+    struct view_counts *counts;
+    struct plugin_context source_context;
+    struct plugin_context own_context;
+    struct render_chain source;
+    struct render_chain own;
+    struct render_sieve sieve;
+    struct writer out;
+    int64_t scanned_count;
+    int64_t until_ns;
+    size_t unclocked_bytes;
+};
+
+static struct chain_input view_chain_input(struct render_chain *chain)
+{
+    return (struct chain_input){.members = chain->members,
+                                .context = chain->context,
+                                .partition = chain->partition};
+}
+
+static void view_begin(struct view_run *run)
+{
+    const struct render_view *render = run->render;
+    const struct plugin_context *reader = &render->reader;
+
+    run->counts = view_read_counts(render->view);
+    run->source_context = run->own_context = *reader;
+    run->source_context.topic = render->view->view_of;
+    run->own_context.topic = render->view->name;
+    run->source = run->own =
+        (struct render_chain){.partition = render->partition,
+                              .now_ms = render->now_ms,
+                              .thread = view_work_thread()};
+    run->source.plugins = render->source_plugins;
+    run->source.context = &run->source_context;
+    run->own.plugins = render->plugins;
+    run->own.context = &run->own_context;
+    run->own.runs_shadows = run->own.may_hide = true;
+    run->sieve = (struct render_sieve){
+        .view = view_read_topic(render->view),
+        .reader = condition_reader_of(reader->principal, reader->roles,
+                                      reader->roles_count),
+        .source = view_chain_input(&run->source),
+        .own = view_chain_input(&run->own),
+        .first_offset = render->first_offset,
+        .last_try_offset = render->is_last_try ? render->first_offset : -1,
+        .takes_zstd = render->takes_zstd};
+    run->until_ns = watchdog_cpu_ns() + VIEW_CPU_NS;
+}
+
+/* As for a plugin, one row a second counts the failures since the last row. */
+static void view_note_failures(struct view_run *run,
+                               const struct render_sieved *sieved)
+{
+    const struct render_view *render = run->render;
+    int64_t second = render->now_ms / 1000 + 1;
+    uint64_t count;
+
+    atomic_fetch_add(&run->counts->unnoted, (uint64_t)sieved->failures);
+    if (atomic_exchange(&run->counts->noted_second, second) >= second) {
+        return;
+    }
+    count = atomic_exchange(&run->counts->unnoted, 0);
+    trace(TRACE_WARN, "%s: select failed at offset %lld of partition %d: %s",
+          render->view->name.ptr, (long long)sieved->failed_offset,
+          (int)render->partition, sieved->failure.ptr);
+    plugin_errors_note(render->errors,
+                       &(struct plugin_error){
+                           .topic = render->view->name,
+                           .partition = render->partition,
+                           .record = sieved->failed_record,
+                           .key = sieved->failed_key,
+                           .offset = sieved->failed_offset,
+                           .plugin = STR_LIT("select"),
+                           .client_id = render->reader.client_id,
+                           .principal = render->reader.principal,
+                           .message = sieved->failure,
+                           .count = (int32_t)MIN(count, (uint64_t)INT32_MAX)});
+}
+
+static enum err view_sieve(struct view_run *run, struct str stored,
+                           const struct batch_header *header,
+                           struct arena *arena, struct render_sieved *out)
+{
+    const struct render_view *render = run->render;
+    enum err err = ERR_NONE;
+
+    if ((header->attributes & BATCH_CONTROL) != 0 ||
+        header->record_count == 0 ||
+        (render->aborted.count > 0 &&
+         aborted_set_find(&render->aborted, header->producer_id,
+                          header->base_offset) != NULL)) {
+        *out =
+            (struct render_sieved){.end_offset = batch_last_offset(header) + 1};
+        return ERR_NONE;
+    }
+    render_chain_enter(&run->source, header);
+    render_chain_enter(&run->own, header);
+    run->sieve.source.members_count = run->source.count;
+    run->sieve.own.members_count = run->own.count;
+    if (str_is_null(run->source.absent) && str_is_null(run->own.absent)) {
+        err = render_sieve(&run->sieve, stored, header, arena, out);
+    } else {
+        *out = (struct render_sieved){.halt = CHAIN_HALT_ABSENT};
+    }
+    render_chain_leave(&run->source);
+    render_chain_leave(&run->own);
+    return err;
+}
+
+/* Adds the result of a batch to the output, if it fits. */
+static void view_take(struct view_run *run, const struct batch_header *header,
+                      const struct render_sieved *sieved)
+{
+    struct render_view *render = run->render;
+    size_t written = writer_total(&run->out);
+
+    render->scanned_bytes += (size_t)header->bytes;
+    if (sieved->shown_count > 0) {
+        render->is_full = written + sieved->batch.len > render->max_bytes &&
+                          (written > 0 || !render->whole_first);
+        if (render->is_full) {
+            return;
+        }
+        writer_raw(&run->out, sieved->batch.ptr, sieved->batch.len);
+        render->sent_end = sieved->end_offset;
+        render->shown_end = sieved->shown_end;
+        render->shown_count += sieved->shown_count;
+    }
+    if (sieved->end_offset > MAX(render->first_offset, render->scanned_end)) {
+        render->scanned_end = sieved->end_offset;
+        render->leader_epoch = header->leader_epoch;
+    }
+    render->halt = sieved->halt;
+    run->scanned_count += sieved->scanned_count;
+    if (sieved->failures > 0) {
+        view_note_failures(run, sieved);
+    }
+}
+
+/* Whether the scan may go on behind this batch. */
+static bool view_may_go_on(struct view_run *run,
+                           const struct batch_header *header)
+{
+    const struct render_view *render = run->render;
+
+    if (render->err || render->is_full || render->halt != CHAIN_HALT_NONE) {
+        return false;
+    }
+    run->unclocked_bytes += (size_t)header->bytes;
+    if (run->unclocked_bytes < VIEW_CLOCK_BYTES && render->plugins == NULL &&
+        render->source_plugins == NULL &&
+        (header->attributes & BATCH_CODEC_MASK) == CODEC_NONE) {
+        return true;
+    }
+    run->unclocked_bytes = 0;
+    return render_has_memory(render->arena->budget) &&
+           watchdog_cpu_ns() < run->until_ns;
+}
+
+/* Scans the first batch of `rest`. Returns whether the scan goes on. */
+static bool view_next(struct view_run *run, struct str *rest)
+{
+    /* This arena has no budget, which could refuse one batch for ever. The
+     * number of view threads bounds its memory. */
+    struct arena arena = {0};
+    _Alignas(max_align_t) uint8_t lent[VIEW_LENT_BYTES];
+    struct render_view *render = run->render;
+    struct render_sieved sieved;
+    struct batch_header header;
+
+    if (batch_header_parse(rest->ptr, rest->len, &header)) {
+        /* A range may end inside a batch, but not inside its first one. */
+        render->err = render->scanned_bytes == 0 ? ERR_DAMAGED : ERR_NONE;
+        return false;
+    }
+    arena_lend(&arena, lent, sizeof(lent));
+    if (view_sieve(run, str_sub(rest->ptr, (size_t)header.bytes), &header,
+                   &arena, &sieved)) {
+        render->err = ERR_DAMAGED;
+    } else {
+        view_take(run, &header, &sieved);
+    }
+    arena_reset(&arena);
+    *rest = str_sub(rest->ptr + header.bytes, rest->len - (size_t)header.bytes);
+    return view_may_go_on(run, &header);
+}
+
+void render_view_run(struct render_view *render)
+{
+    struct arena arena = {.budget = render->arena->budget};
+    struct view_run run = {.render = render};
+    struct str rest = STR_NULL;
+    bool goes_on;
+
+    view_begin(&run);
+    render->err = render_read(*render->range, &arena, &rest);
+    writer_init(&run.out, &arena, rest.len);
+    goes_on = !render->err;
+    while (goes_on) {
+        goes_on = view_next(&run, &rest);
+    }
+    if (render->shown_count > 0) {
+        render->batches = arena_str(render->arena, writer_output(&run.out));
+    }
+    arena_reset(&arena);
+    atomic_fetch_add(&run.counts->scanned, (uint64_t)run.scanned_count);
+    atomic_fetch_add(&run.counts->shown, (uint64_t)render->shown_count);
+}
