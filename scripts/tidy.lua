@@ -47,8 +47,6 @@ local FOR_TESTS = {
     ["lanes: a step of the simulator"] = "lane_check",
     ["consumer groups: a step of the simulator"] = "consumer_group_check",
     ["transactions: compared with Kafka's bytes"] = "batch_control",
-    ["views: the broker and the command line do not call these yet"] =
-        "view_skips_note",
 }
 local UNUSED = {}
 for why, names in pairs(FOR_TESTS) do

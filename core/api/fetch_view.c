@@ -24,6 +24,7 @@
 #include "run/view_work.h"
 #include "view/skip_marker_core.h"
 #include "view/view_read.h"
+#include "view/view_skips.h"
 
 enum {
     /* The partitions of a request share its limit in ranges of this size. */
@@ -209,6 +210,24 @@ static void fetch_view_keep(struct fetch_item *item,
     item->fetch->read_bytes += (uint32_t)render->batches.len;
 }
 
+/* Lag leaves out the stretch behind the last shown record, also while this
+ * request still waits. */
+static void fetch_view_note_skipped(const struct fetch_item *item)
+{
+    const struct api_request *r = item->fetch->r;
+    const struct fetch_scan *scan = item->scan;
+    struct view_skips_place place = {
+        .view = scan->view,
+        .source = fetch_view_source(item),
+        .partition = item->wish->partition,
+        .reader = view_skips_reader(api_principal(r)->name)};
+
+    if (place.source != NULL && scan->shown_end < scan->covered.scanned_end) {
+        view_skips_note(replicas_view_skips(r->api->options.replicas), &place,
+                        scan->shown_end, scan->covered.scanned_end);
+    }
+}
+
 static void fetch_view_run(struct work *work)
 {
     render_view_run(&container_of(work, struct fetch_views, work)->render);
@@ -231,6 +250,7 @@ static void fetch_view_done(struct work *work)
     }
     fetch_view_keep(item, render);
     fetch_view_judge(item, render);
+    fetch_view_note_skipped(item);
     flow_resume(&f->r->flow, ERR_NONE);
 }
 

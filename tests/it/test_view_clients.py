@@ -123,10 +123,7 @@ def compacted(site):
 
 @slow
 def test_a_compacted_source(site, client, compacted):
-    view, wanted, ends = compacted
-    if not client.binary:  # it prints a tombstone as an empty value
-        wanted = [(*one[:2], one[2] or b"") for one in wanted]
-    check_reader(site, client, view, wanted, ends)
+    check_reader(site, client, *compacted)
 
 
 def transact(site, topic, *outcomes):
