@@ -245,9 +245,11 @@ static enum err describe_ask(struct client *client, struct str name,
     if (!err) {
         err = configs_ask(client, name, arena, &d->configs, why);
     }
-    if (!err) {
+    if (!err && d->configs.configs_count > 0) {
         d->view = configs_value(&d->configs, CONFIGS_VIEW);
         d->views = configs_ask_one(client, name, CONFIGS_VIEWS, arena);
+    }
+    if (!err) {
         err = sizes_ask(client, d->topic, d->bytes, arena, why);
     }
     for (size_t i = 0; !err && i < count; i++) {

@@ -261,32 +261,49 @@ static enum err topic_verb_delete_run(const struct args *args,
     return err;
 }
 
+static bool topic_verb_confirm(const struct args *args, struct client *client,
+                               struct arena *arena)
+{
+    const char *name = args->operands[0];
+    struct str question =
+        arena_printf(arena, "delete topic \"%s\" and all its records?", name);
+
+    if (args->operand_count > 1) {
+        question =
+            arena_printf(arena, "delete %zu topics and all their records?",
+                         args->operand_count);
+    } else if (!str_is_null(configs_ask_one(client, str_of(name), CONFIGS_VIEW,
+                                            arena))) {
+        question = arena_printf(
+            arena,
+            "delete view \"%s\" and its committed offsets, but no records?",
+            name);
+    }
+    return cli_confirm(question.ptr);
+}
+
 int topic_verb_delete(const struct args *args)
 {
     struct arena arena = {0};
     struct why why = {{0}};
     struct client *client;
     int code = ARGS_DONE;
-    struct str question =
-        args->operand_count == 1
-            ? arena_printf(&arena, "delete topic \"%s\" and all its records?",
-                           args->operands[0])
-            : arena_printf(&arena, "delete %zu topics and all their records?",
-                           args->operand_count);
 
     if (!args_has(args, "yes") && !cli_can_ask()) {
-        code = args_misused(args->command,
+        return args_misused(args->command,
                             "this deletes records for good, and there is no "
                             "terminal to ask on: say --yes");
-    } else if (!args_has(args, "yes") && !cli_confirm(question.ptr)) {
+    }
+    if (!cli_connect(args, &client, &code)) {
+        return code;
+    }
+    if (!args_has(args, "yes") && !topic_verb_confirm(args, client, &arena)) {
         fputs("nothing was deleted\n", stderr);
         code = ARGS_FAILED;
-    } else if (cli_connect(args, &client, &code)) {
-        if (topic_verb_delete_run(args, client, &arena, &code, &why)) {
-            code = cli_failed(&why);
-        }
-        client_close(client);
+    } else if (topic_verb_delete_run(args, client, &arena, &code, &why)) {
+        code = cli_failed(&why);
     }
+    client_close(client);
     arena_reset(&arena);
     return code;
 }

@@ -172,6 +172,17 @@ static void trim_tell(struct trim *trim, int32_t i, int64_t first)
            deleted == 1 ? "" : "s", first);
 }
 
+/* DeleteRecords has no message, and two reasons for POLICY_VIOLATION. */
+static const char *trim_explain_policy(struct trim *trim)
+{
+    return str_is_null(configs_ask_one(trim->client, trim->topic->name,
+                                       CONFIGS_VIEW, &trim->arena))
+               ? "records of a topic with cleanup.policy=compact can only be "
+                 "replaced; set compact,delete to trim it"
+               : "it is a view, which is read-only: trim its source topic "
+                 "instead";
+}
+
 /* What one leader has answered for partition i. */
 static void trim_answer(struct trim *trim, int32_t i,
                         const struct delete_records_response_partition *part)
@@ -185,10 +196,8 @@ static void trim_answer(struct trim *trim, int32_t i,
     }
     (void)why_set(&why, err, "partition \"%.*s-%" PRId32 "\": %s%s",
                   STR_ARG(trim->topic->name), part->partition_index,
-                  err == ERR_POLICY_VIOLATION
-                      ? "records of a topic with cleanup.policy=compact can "
-                        "only be replaced; set compact,delete to trim it"
-                      : err_text(err),
+                  err == ERR_POLICY_VIOLATION ? trim_explain_policy(trim)
+                                              : err_text(err),
                   client_remedy(err));
     trim->code = cli_failed(&why);
 }
@@ -242,13 +251,6 @@ static enum err trim_run(struct trim *trim, struct why *why)
 {
     enum err err = trim_plan(trim, why);
 
-    if (!err && !str_is_null(configs_ask_one(trim->client, trim->topic->name,
-                                             CONFIGS_VIEW, &trim->arena))) {
-        return why_set(why, ERR_POLICY_VIOLATION,
-                       "\"%.*s\" is a view, which stores no records: trim its "
-                       "source topic instead",
-                       STR_ARG(trim->topic->name));
-    }
     if (!err && trim->records == 0) {
         fputs("there is nothing to delete\n", stderr);
         return ERR_NONE;

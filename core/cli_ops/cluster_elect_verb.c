@@ -132,10 +132,8 @@ static enum err elect_run(struct cluster_job *job)
     }
     p = cluster_view_find(&job->view, str_of(topic), elect->partition);
     if (p == NULL) {
-        return why_set(
-            &job->why, ERR_INVALID,
-            "there is no partition \"%s-%d\": see `tidemark topic list`", topic,
-            (int)elect->partition);
+        return cluster_view_tell_missing(&job->view, topic, elect->partition,
+                                         &job->why);
     }
     err = elect_check(job, p, id);
     if (!err && (p->is->leader != id || elect_has_conflict(job, p))) {

@@ -92,10 +92,8 @@ static enum err loss_find_topic(struct loss *loss)
         &job->view, str_of(name), MAX(loss->partition, (int64_t)0));
 
     if (p == NULL) {
-        return why_set(
-            &job->why, ERR_INVALID,
-            "there is no partition \"%s-%d\": see `tidemark topic list`", name,
-            (int)MAX(loss->partition, (int64_t)0));
+        return cluster_view_tell_missing(
+            &job->view, name, MAX(loss->partition, (int64_t)0), &job->why);
     }
     loss->topic = p->topic;
     for (int32_t i = 0; i < p->topic->partitions_count; i++) {

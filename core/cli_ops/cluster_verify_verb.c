@@ -353,10 +353,7 @@ static enum err verify_run(struct cluster_job *job)
                 "there is no topic \"%s\": see `tidemark topic list`", name);
         }
         if (topic_is_view(topic)) {
-            return why_set(&job->why, ERR_INVALID,
-                           "\"%s\" is a view, which stores no records: verify "
-                           "its source \"%s\"",
-                           name, topic->view_of.ptr);
+            return cluster_view_tell_missing(&job->view, name, 0, &job->why);
         }
     }
     cli_catch_signals();

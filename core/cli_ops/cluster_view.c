@@ -154,6 +154,23 @@ struct cluster_member cluster_view_member(const struct cluster_view *view,
     return (struct cluster_member){.id = id};
 }
 
+enum err cluster_view_tell_missing(const struct cluster_view *view,
+                                   const char *name, int64_t index,
+                                   struct why *why)
+{
+    const struct topic *topic = topics_find(&view->state.topics, str_of(name));
+
+    if (topic != NULL && topic_is_view(topic)) {
+        return why_set(why, ERR_INVALID,
+                       "\"%s\" is a view, which stores no records: name its "
+                       "source \"%s\" instead",
+                       name, topic->view_of.ptr);
+    }
+    return why_set(why, ERR_INVALID,
+                   "there is no partition \"%s-%d\": see `tidemark topic list`",
+                   name, (int)index);
+}
+
 struct cluster_partition *cluster_view_find(const struct cluster_view *view,
                                             struct str topic, int64_t index)
 {

@@ -12,7 +12,7 @@ enum { CLUSTER_MEMBERS_MAX = 128 };
 struct cluster_member {
     int32_t id;
     bool is_voter;
-    bool is_reachable; /* from the broker of this view */
+    bool is_reachable;  /* from the broker of this view */
     bool has_lost_disk; /* it runs with another data folder, so cannot vote */
 };
 
@@ -57,6 +57,10 @@ struct cluster_member cluster_view_member(const struct cluster_view *view,
 /* NULL: there is no such partition. */
 struct cluster_partition *cluster_view_find(const struct cluster_view *view,
                                             struct str topic, int64_t index);
+/* Says why cluster_view_find() gave NULL. Returns ERR_INVALID. */
+enum err cluster_view_tell_missing(const struct cluster_view *view,
+                                   const char *name, int64_t index,
+                                   struct why *why);
 
 static inline bool cluster_partition_is_on(const struct cluster_partition *p,
                                            int32_t id)

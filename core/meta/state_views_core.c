@@ -109,9 +109,9 @@ enum err topics_check_deletion(const struct topics *topics,
     }
     /* The caller may have no right to see the names of the views. */
     return why_set(why, ERR_POLICY_VIOLATION,
-                   "topic \"%s\" has %zu view%s, which must be deleted first: "
-                   "see `tidemark topic describe`",
-                   topic->name.ptr, count, count == 1 ? "" : "s");
+                   "it has %zu view%s, which must be deleted first: see "
+                   "`tidemark topic describe %s`",
+                   count, count == 1 ? "" : "s", topic->name.ptr);
 }
 
 /* before: NULL for a new view. */

@@ -236,12 +236,10 @@ void topic_unref(struct topic *topic)
 
 enum err topic_check_writable(const struct topic *topic, struct why *why)
 {
-    return topic_is_view(topic)
-               ? why_set(why, ERR_POLICY_VIOLATION,
-                         "\"%s\" is a view, which is read-only: use its source "
-                         "topic instead",
-                         topic->name.ptr)
-               : ERR_NONE;
+    return topic_is_view(topic) ? why_set(why, ERR_POLICY_VIOLATION,
+                                          "it is a view, which is read-only: "
+                                          "use its source topic instead")
+                                : ERR_NONE;
 }
 
 struct str topic_find_override(const struct topic *topic, struct str name)

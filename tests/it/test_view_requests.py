@@ -11,7 +11,7 @@ import secure as secured
 import txn
 from conftest import Broker
 from records import batch
-from test_cli import Cli
+from test_cli import Cli, on_a_terminal
 from views import Site
 from wire import Connection
 
@@ -217,13 +217,15 @@ def test_commands_and_sql_tell_a_view_from_a_topic(site):
     assert told.startswith('view "eu", id ')
     assert '\n  definition = {"from":"orders",' in told
     assert "\n  views = eu,us\n" in told
+    assert 'delete view "eu" and its committed offsets' in on_a_terminal(
+        cli, "n", "topic", "delete", "eu")[2]
 
     assert "`tidemark consume eu`" in site.run(
         "sql", "select * from records where topic = 'eu'", code=1)
     assert site.rows("select distinct name from topics t join records r "
                      "on r.topic = t.name") == [("orders",)]
     assert site.rows("select 1 from partitions where topic = 'eu'") == []
-    assert 'verify its source "orders"' in site.run(
+    assert 'name its source "orders"' in site.run(
         "cluster", "verify", "eu", code=1)
     site.run("cluster", "status")
 
