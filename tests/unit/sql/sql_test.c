@@ -232,8 +232,9 @@ static void a_topic_is_asked_for_alone_and_once(void **state)
     check(w,
           "select sum(lag), max(end_offset) from lag where group_id = 'mail'",
           "1|2\n");
-    assert_string_equal(w->asked, SYNC
-                        "{\"verb\":\"live.partitions\",\"topic\":\"users\"}\n");
+    assert_string_equal(
+        w->asked, SYNC
+        "{\"verb\":\"live.partitions\",\"views\":true,\"topic\":\"users\"}\n");
 }
 
 static void many_topics_are_asked_for_together(void **state)
@@ -252,7 +253,8 @@ static void many_topics_are_asked_for_together(void **state)
         count++;
     }
     assert_in_range(count, 3, 8);
-    assert_non_null(strstr(w->asked, "{\"verb\":\"live.partitions\"}\n"));
+    assert_non_null(
+        strstr(w->asked, "{\"verb\":\"live.partitions\",\"views\":true}\n"));
 }
 
 /* A group that commits while the query runs: its offset is above the end that
