@@ -2,6 +2,9 @@
 import shutil
 import time
 
+import pytest
+
+import calls
 import clients
 from cluster import until
 from test_commands import QUICK, place, rows, sql
@@ -40,3 +43,23 @@ def test_rates_and_decoded_values_outlive_the_controller(new_cluster):
     until("the others show the rates", catches_up)
     assert [(g["members"], g["lag"]) for g in rows(one, "group", "list")] == [
         (0, *sql(other, "select sum(lag) from lag")[0])]
+
+
+@pytest.mark.slow
+def test_every_broker_leaves_out_what_the_leader_has_skipped(new_cluster):
+    cluster = new_cluster(config="""topics = { t = { partitions = 3 } }
+      views = { v = { from = "t", where = { key = "a" } } }""").start()
+    until("the view exists", lambda: all(
+        sql(node, "select view_of from topics where name = 'v'")
+        for node in cluster))
+    for index in range(3):
+        cluster.produce("t", [b"x"] * 10, index, key=[b"a"] + [b"b"] * 9)
+        with cluster.controller().connect() as raw:
+            assert calls.commit(raw, "g", "v", 1, index) == 0
+    for index in range(2):
+        cluster.at_leader("t", index, lambda raw, at=index: calls.fetch(
+            raw, "v", partition=at))
+    for node in cluster:
+        until("the broker shows the lag", lambda node=node: [(0,), (0,), (9,)]
+              == sql(node, "select lag from lag order by partition"))
+        assert [g["lag"] for g in rows(node, "group", "list")] == [9]
