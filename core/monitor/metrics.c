@@ -57,7 +57,7 @@ static void metrics_look(struct work *work)
     struct metrics *m = container_of(work, struct metrics, work);
 
     metrics_gather_process(m);
-    m->topics = live_sort_topics(m->image, NULL, false, &m->arena);
+    m->topics = live_sort_topics(m->image, NULL, true, &m->arena);
     lag_walk_sort(&m->lag);
 }
 

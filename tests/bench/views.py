@@ -39,7 +39,7 @@ GERMAN = """return { api = 1, on_fetch = function(record)
 end }"""
 CONFIG = """
 topics = { none = {}, lz4 = {}, zstd = {}, plain = {}, viewed = {},
-  placed = { partitioner = "murmur2", flush = "async" } }
+  placed = { partitioner = "murmur2", config = { ["tidemark.flush"] = "async" } } }
 views = {}
 for _, from in ipairs { "none", "lz4", "zstd", "viewed" } do
 %s
