@@ -10,6 +10,8 @@ from test_http import LISTENER, Pages, value
 from views import Site
 from wire import Connection
 
+# ruff: noqa: F811
+
 pytestmark = pytest.mark.ours
 
 CONFIG = """
