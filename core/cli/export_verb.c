@@ -49,6 +49,9 @@ static void export_verb_warn_of_secrets(const struct export *export,
 /* Says on stderr what the output lacks, because it often goes into a file. */
 static void export_verb_warn(const struct export *export)
 {
+    const char *remedy =
+        "run export on the machine of a broker, as root or the broker's user, "
+        "or with a profile that may alter the cluster";
     size_t configs = 0;
     size_t topics = 0;
 
@@ -68,10 +71,13 @@ static void export_verb_warn(const struct export *export)
     }
     if (topics > 0) {
         fprintf(stderr,
-                "warning: the plugins of %zu topic%s are left out: run export "
-                "on the machine of a broker, as root or the broker's user, or "
-                "with a profile that may alter the cluster\n",
-                topics, topics == 1 ? "" : "s");
+                "warning: the plugins of %zu topic%s are left out: %s\n",
+                topics, topics == 1 ? "" : "s", remedy);
+    }
+    if (export->unread_views > 0) {
+        fprintf(stderr, "warning: %zu view%s left out: %s\n",
+                export->unread_views,
+                export->unread_views == 1 ? " is" : "s are", remedy);
     }
     if (export->reserved_count > 0) {
         fprintf(stderr,

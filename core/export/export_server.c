@@ -111,7 +111,10 @@ server_take_configs(struct export *export, struct export_topic *topic,
             &result->configs[i];
         const struct topic_config *known = topic_config_find(told->name);
 
-        if (known != NULL && known->instead != NULL) { /* it shows plugins */
+        if (str_eq(told->name, CONFIGS_VIEW)) {
+            topic->view = STR_LIT("");
+        } else if (known != NULL &&
+                   known->instead != NULL) { /* it shows plugins */
             if (told->value.len > 0) {
                 topic->unread = arena_printf(
                     &export->arena, "%s%s%.*s",
@@ -174,6 +177,20 @@ static enum err server_read_configs(struct export *export,
     return err;
 }
 
+/* A view looks like a topic until its configs are read. */
+static void server_leave_out_views(struct export *export)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < export->count; i++) {
+        if (str_is_null(export->topics[i].view)) {
+            export->topics[kept++] = export->topics[i];
+        }
+    }
+    export->unread_views = export->count - kept;
+    export->count = kept;
+}
+
 enum err export_read_server(struct export *export, struct client *client,
                             struct why *why)
 {
@@ -198,6 +215,7 @@ enum err export_read_server(struct export *export, struct client *client,
          i += SERVER_TOPICS_PER_REQUEST) {
         err = server_read_configs(export, client, i, why);
     }
+    server_leave_out_views(export);
     if (err == ERR_NONE && export->patterns_count == 0) {
         err = export_read_server_security(export, client, why);
     }

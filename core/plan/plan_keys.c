@@ -8,6 +8,8 @@
 #include "base/murmur2.h"
 #include "base/must.h"
 
+enum { KEYS_DECODED_BYTES_MAX = 64 << 20 };
+
 /* The topic before or after the change. */
 struct keys_side {
     struct look_plugin partitioner;
@@ -52,17 +54,26 @@ static bool keys_decode(struct keys_job *job, struct plugin_batch *batch,
                         struct arena *arena)
 {
     struct chain_member codec;
-    struct chain_result plain = {.header = *batch->header,
-                                 .payload = batch->payload};
+    struct chain_input input = {.members = &codec,
+                                .header = batch->header,
+                                .payload = batch->payload,
+                                .context = &job->sample.context,
+                                .partition = job->sample.partition,
+                                .record_bytes_max = KEYS_DECODED_BYTES_MAX,
+                                .bytes_max = KEYS_DECODED_BYTES_MAX};
+    struct chain_result plain;
     struct record_iter iter;
     struct record record;
     struct str *values;
 
-    if (!plan_sample_render(&job->sample, &codec, 0, arena, &plain)) {
+    if (!plan_sample_add_codec(&job->sample, batch->header, &input)) {
         return false;
     }
-    if (plain.verdicts == NULL) {
+    if (input.members_count == 0) {
         return true;
+    }
+    if (chain_fetch(&input, arena, &plain, &job->sample.why)) {
+        return false;
     }
     values = arena_array(arena, (size_t)batch->header->record_count,
                          sizeof(*values));
@@ -159,6 +170,7 @@ static bool keys_take_batch(void *arg, const struct batch_header *header,
     struct record record;
 
     if (has_plugins && !keys_decode(job, &batch, &arena)) {
+        job->sample.is_over = true;
         arena_reset(&arena);
         return false;
     }

@@ -127,11 +127,10 @@ void plan_sample_read(struct look_sample *sample, size_t samples,
                                          struct str payload),
                       void *arg);
 bool plan_sample_goes_on(struct look_sample *sample);
-/* Runs the batch's decode(), then the members. members: has room for one more.
- * batch: comes with its header and payload, and stays as it is if no plugin
- * runs. False: the sample is over; see sample->why. */
-bool plan_sample_render(struct look_sample *sample,
-                        struct chain_member *members, int32_t count,
-                        struct arena *arena, struct chain_result *batch);
+/* Adds the decode() of an encoded batch to the members, which have room for it.
+ * False: the sample is over; see sample->why. */
+bool plan_sample_add_codec(struct look_sample *sample,
+                           const struct batch_header *batch,
+                           struct chain_input *input);
 
 #endif

@@ -1,108 +1,171 @@
 /* plan_matches.c - how many of the latest records a declared view would show.
  *
- * They take a fetch's way here: the source's decode() and on_fetch(), then the
- * view. Plugins see a reader without a login. */
+ * They pass the sieve of a fetch, with plugins that are loaded here. These see
+ * a reader without a login. */
 #include "plan/plan_look_private.h"
 
-#include "view/topic_view_core.h"
+#include "route/render_sieve.h"
+
+/* The plugins with on_fetch() of the source, or of the view. */
+struct matches_chain {
+    struct look_plugin plugins[LINEUP_SERIALIZERS_MAX];
+    struct chain_member members[LINEUP_SERIALIZERS_MAX + 1]; /* and a codec */
+    int32_t count;
+    struct plugin_context context;
+};
 
 struct matches_job {
     struct look_sample sample;
-    const struct topic_view *view;
+    struct topic_view view;
+    struct matches_chain source;
+    struct matches_chain own;
     struct plan_matches *out;
-    struct look_plugin masks[LINEUP_SERIALIZERS_MAX]; /* of the source */
-    int32_t masks_count;
 };
 
-static bool matches_add_mask(struct matches_job *job,
-                             const struct settings_plugin *plugin)
+static bool matches_open_plugin(struct matches_job *job,
+                                struct matches_chain *chain,
+                                const struct settings_plugin *plugin)
 {
     return (plugin->spec.flags & ATTACHMENT_HAS_ON_FETCH) == 0 ||
            !str_eq(plugin->spec.words.mode, STR_LIT("live")) ||
            plan_sample_open(&job->sample, plugin,
                             job->sample.used->topic->partitions_count,
-                            &job->masks[job->masks_count++]);
+                            &chain->plugins[chain->count++]);
 }
 
-/* Loads the plugins with on_fetch() that the source has after the plan. */
-static bool matches_open_masks(struct matches_job *job, struct arena *arena)
+static bool matches_open_declared(struct matches_job *job,
+                                  struct matches_chain *chain,
+                                  const struct settings_lineup *lineup)
 {
-    const struct topic *source = job->sample.used->topic;
-    const struct settings_topic *wanted =
-        settings_find_topic(job->sample.look->settings, source->name);
-    const struct settings_lineup *declared =
-        wanted == NULL ? NULL : wanted->serializers;
-    int32_t count =
-        declared != NULL ? declared->count : lineup_count(source->serializers);
     bool is_open = true;
 
-    for (int32_t i = 0; is_open && i < count; i++) {
-        struct settings_plugin stored;
-
-        is_open = declared != NULL
-                      ? matches_add_mask(job, &declared->items[i])
-                      : plan_sample_declare(&job->sample,
-                                            &source->serializers->items[i],
-                                            arena, &stored) &&
-                            matches_add_mask(job, &stored);
+    for (int32_t i = 0; is_open && i < lineup->count; i++) {
+        is_open = matches_open_plugin(job, chain, &lineup->items[i]);
     }
     return is_open;
 }
 
-static void matches_count(struct matches_job *job, const struct record *record,
-                          struct arena *arena)
+/* Loads the plugins that the source has after the plan. */
+static bool matches_open_source(struct matches_job *job, struct arena *arena)
 {
-    static const struct condition_reader nobody;
-    struct str selected;
-    struct why why;
+    const struct topic *source = job->sample.used->topic;
+    const struct settings_topic *wanted =
+        settings_find_topic(job->sample.look->settings, source->name);
+    bool is_open = true;
 
-    job->out->records++;
-    if (!topic_view_shows(job->view, record, &nobody)) {
-        return;
+    job->source.context = job->sample.context;
+    if (wanted != NULL && wanted->serializers != NULL) {
+        return matches_open_declared(job, &job->source, wanted->serializers);
     }
-    if (select_apply(&job->view->select, record->value, arena, &selected,
-                     &why) == ERR_NONE) {
-        job->out->shown++;
-    } else {
-        job->out->failed++;
+    for (int32_t i = 0; is_open && i < lineup_count(source->serializers); i++) {
+        struct settings_plugin stored;
+
+        is_open =
+            plan_sample_declare(&job->sample, &source->serializers->items[i],
+                                arena, &stored) &&
+            matches_open_plugin(job, &job->source, &stored);
     }
+    return is_open;
+}
+
+static bool matches_open_own(struct matches_job *job,
+                             const struct plan_item *item)
+{
+    bool is_open;
+
+    job->sample.context.topic = item->topic;
+    job->own.context = job->sample.context;
+    is_open = matches_open_declared(job, &job->own, item->lineup);
+    job->sample.context = job->source.context;
+    return is_open;
+}
+
+static struct chain_input matches_input(const struct matches_job *job,
+                                        struct matches_chain *chain)
+{
+    for (int32_t i = 0; i < chain->count; i++) {
+        chain->members[i] =
+            (struct chain_member){.plugin = chain->plugins[i].state,
+                                  .hooks = PLUGIN_BIT(PLUGIN_ON_FETCH),
+                                  .may_hide = chain == &job->own};
+    }
+    return (struct chain_input){.members = chain->members,
+                                .members_count = chain->count,
+                                .context = &chain->context,
+                                .partition = job->sample.partition};
+}
+
+static int32_t matches_count_failures(const struct chain_input *input)
+{
+    int32_t count = 0;
+
+    for (int32_t i = 0; i < input->members_count; i++) {
+        count += input->members[i].tally.failures;
+    }
+    return count;
+}
+
+/* The records of the sample as a batch without compression. False: it has none.
+ */
+static bool matches_build(const struct peek *peek, struct batch_header *header,
+                          struct str payload, struct arena *arena,
+                          struct str *out)
+{
+    struct batch_builder builder;
+    struct record_iter iter;
+    struct record record;
+    int32_t count = 0;
+
+    chain_begin_batch(header, payload.len, arena, &builder);
+    record_iter_init(&iter, header, payload);
+    while (record_iter_next(&iter, &record)) {
+        if (peek_wants(peek, header, &record)) {
+            chain_add_record(&builder, header, &record, record.offset_delta);
+            count++;
+        }
+    }
+    return count > 0 && batch_builder_finish(&builder, out) == ERR_NONE &&
+           batch_header_parse(out->ptr, out->len, header) == ERR_NONE;
 }
 
 /* peek's each_batch */
-static bool matches_take_batch(void *arg, const struct batch_header *header,
+static bool matches_take_batch(void *arg, const struct batch_header *stored,
                                struct str payload)
 {
     struct matches_job *job = arg;
-    struct look_sample *sample = &job->sample;
-    struct chain_member members[LINEUP_SERIALIZERS_MAX + 1];
-    struct chain_result plain = {0};
+    struct render_sieve sieve = {.view = &job->view,
+                                 .source = matches_input(job, &job->source),
+                                 .own = matches_input(job, &job->own),
+                                 .last_try_offset = -1};
+    struct batch_header header = *stored;
+    struct render_sieved sieved;
     struct arena arena = {0};
-    struct record_iter iter;
-    struct record record;
+    struct str batch;
 
-    for (int32_t i = 0; i < job->masks_count; i++) {
-        members[i] =
-            (struct chain_member){.plugin = job->masks[i].state,
-                                  .hooks = PLUGIN_BIT(PLUGIN_ON_FETCH)};
-    }
-    plain.header = *header;
-    plain.payload = payload;
-    if (plan_sample_render(sample, members, job->masks_count, &arena, &plain)) {
-        record_iter_init(&iter, &plain.header, plain.payload);
-        for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
-            if (!peek_wants(&sample->peek, header, &record)) {
-                continue;
-            }
-            if (plain.verdicts != NULL && plain.verdicts[i].is_failure) {
-                job->out->records++;
-                job->out->failed++;
-            } else {
-                matches_count(job, &record, &arena);
-            }
+    if (plan_sample_add_codec(&job->sample, stored, &sieve.source) &&
+        matches_build(&job->sample.peek, &header, payload, &arena, &batch) &&
+        render_sieve(&sieve, batch, &header, &arena, &sieved) == ERR_NONE) {
+        job->out->records += sieved.scanned_count;
+        job->out->shown += sieved.shown_count;
+        job->out->failed += sieved.failures +
+                            matches_count_failures(&sieve.source) +
+                            matches_count_failures(&sieve.own);
+        if (sieved.halt != CHAIN_HALT_NONE) {
+            job->sample.is_over = true;
+            (void)why_set(&job->sample.why, ERR_INVALID,
+                          "it ran out of time or memory at offset %lld",
+                          (long long)sieved.end_offset);
         }
     }
     arena_reset(&arena);
-    return plan_sample_goes_on(sample);
+    return plan_sample_goes_on(&job->sample);
+}
+
+static void matches_close(struct matches_chain *chain)
+{
+    for (int32_t i = 0; i < chain->count; i++) {
+        plan_sample_close(&chain->plugins[i]);
+    }
 }
 
 /* Why the records are not counted; null: they may be. */
@@ -129,12 +192,13 @@ void plan_matches_count(const struct plan_look *look,
 {
     struct plan_matches *out = ARENA_NEW(arena, struct plan_matches);
     struct matches_job job = {.sample = plan_sample_begin(look, used),
-                              .view = item->wanted->view,
+                              .view = *item->wanted->view,
                               .out = out};
 
+    job.view.stops_on_error = false; /* so that all failures are counted */
     out->unknown = matches_refusal(caller, look, item, arena);
     if (str_is_null(out->unknown) && job.sample.records > 0 &&
-        matches_open_masks(&job, arena)) {
+        matches_open_source(&job, arena) && matches_open_own(&job, item)) {
         plan_sample_read(&job.sample, views, matches_take_batch, &job);
     }
     if (job.sample.why.text[0] != '\0') {
@@ -144,8 +208,7 @@ void plan_matches_count(const struct plan_look *look,
     if (out->records > 0 || !str_is_null(out->unknown)) {
         item->matches = out;
     }
-    for (int32_t i = 0; i < job.masks_count; i++) {
-        plan_sample_close(&job.masks[i]);
-    }
+    matches_close(&job.source);
+    matches_close(&job.own);
     plan_sample_end(&job.sample);
 }

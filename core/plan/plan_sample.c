@@ -15,7 +15,6 @@ enum {
     SAMPLE_CPU_MS_IN_ALL = 10000,
     SAMPLE_CPU_MS_OF_JOB = 2000, /* the broker kills a job after 10 s */
     SAMPLE_CPU_MS_MIN = 100,
-    SAMPLE_DECODED_BYTES_MAX = 64 << 20,
 };
 
 static int64_t sample_cpu_ms(void)
@@ -103,37 +102,26 @@ bool plan_sample_open_stored(struct look_sample *sample,
     return is_open;
 }
 
-bool plan_sample_render(struct look_sample *sample,
-                        struct chain_member *members, int32_t count,
-                        struct arena *arena, struct chain_result *batch)
+bool plan_sample_add_codec(struct look_sample *sample,
+                           const struct batch_header *batch,
+                           struct chain_input *input)
 {
     const struct topic *topic = sample->used->topic;
-    const struct batch_header header = batch->header;
     int32_t place = lineup_find_codec(topic->serializers, sample->partition,
-                                      header.leader_epoch);
-    const struct chain_input input = {.members = members,
-                                      .members_count = count + (place >= 0),
-                                      .header = &header,
-                                      .payload = batch->payload,
-                                      .context = &sample->context,
-                                      .partition = sample->partition,
-                                      .record_bytes_max =
-                                          SAMPLE_DECODED_BYTES_MAX,
-                                      .bytes_max = SAMPLE_DECODED_BYTES_MAX};
+                                      batch->leader_epoch);
 
-    if (place >= 0 && place != sample->codec_place) {
+    if (place < 0) {
+        return true;
+    }
+    if (place != sample->codec_place) {
         plan_sample_close(&sample->codec);
         sample->codec_place = place;
         sample->is_over |= !plan_sample_open_stored(
             sample, &topic->serializers->codecs[place].attachment,
             topic->partitions_count, &sample->codec);
     }
-    members[count] = (struct chain_member){.plugin = sample->codec.state,
-                                           .hooks = PLUGIN_BIT(PLUGIN_DECODE)};
-    if (!sample->is_over && input.members_count > 0) {
-        sample->is_over =
-            chain_fetch(&input, arena, batch, &sample->why) != ERR_NONE;
-    }
+    input->members[input->members_count++] = (struct chain_member){
+        .plugin = sample->codec.state, .hooks = PLUGIN_BIT(PLUGIN_DECODE)};
     return !sample->is_over;
 }
 

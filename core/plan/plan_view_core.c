@@ -20,7 +20,7 @@ static bool plan_check_view(struct plan_work *work,
 
     if (err == ERR_NONE ||
         (err == ERR_UNKNOWN_TOPIC_OR_PARTITION &&
-         settings_find_topic(work->input->settings, asked.from) != NULL)) {
+         settings_provides_topic(work->input->settings, asked.from))) {
         return true;
     }
     plan_add(work, PLAN_ERROR, wanted, view, NULL)->why =

@@ -187,6 +187,11 @@ static void steps_order_view(struct steps_item *item, const struct map *topics)
     }
     source =
         str_is_null(step->view_of) ? NULL : map_find(topics, step->view_of);
+    if (source == NULL && step_sets_view(step) &&
+        !str_is_null(topic_name_without_dlq(step->view_of))) {
+        /* Those steps create the dead letters. */
+        source = map_find(topics, topic_name_without_dlq(step->view_of));
+    }
     if (source == NULL) {
         return;
     }

@@ -384,6 +384,8 @@ settings_find_origin(const struct settings *settings, struct str name);
 /* NULL: the settings do not mention the topic. */
 const struct settings_topic *
 settings_find_topic(const struct settings *settings, struct str name);
+/* Whether they declare the topic, or plugins whose dead letters it keeps. */
+bool settings_provides_topic(const struct settings *settings, struct str name);
 /* NULL: the settings do not mention the view. */
 const struct settings_topic *settings_find_view(const struct settings *settings,
                                                 struct str name);

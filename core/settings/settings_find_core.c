@@ -24,6 +24,18 @@ settings_find_topic(const struct settings *settings, struct str name)
     return settings_search(settings->topics, settings->topic_count, name);
 }
 
+bool settings_provides_topic(const struct settings *settings, struct str name)
+{
+    struct str owner_name = topic_name_without_dlq(name);
+    const struct settings_topic *owner =
+        str_is_null(owner_name) ? NULL
+                                : settings_find_topic(settings, owner_name);
+
+    return settings_find_topic(settings, name) != NULL ||
+           (owner != NULL && !owner->absent &&
+            settings_has_dead_letters(owner));
+}
+
 const struct settings_topic *settings_find_view(const struct settings *settings,
                                                 struct str name)
 {

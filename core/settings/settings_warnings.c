@@ -181,7 +181,7 @@ static void warnings_check_sources(const struct settings *settings, FILE *out)
         const struct settings_topic *view = &settings->views[i];
 
         if (!view->absent &&
-            settings_find_topic(settings, view->view->from) == NULL) {
+            !settings_provides_topic(settings, view->view->from)) {
             fprintf(out,
                     "%s:%d: note: views.%s: its source \"%s\" is not declared, "
                     "so it must exist: `tidemark plan` checks that\n",

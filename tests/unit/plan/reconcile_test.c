@@ -46,6 +46,8 @@ static void each_occasion_selects_its_items(void **state)
             expect_actions(at, PLAN_PLUGIN, is_new,
                            rows[at].partitioner[is_new]);
             expect_actions(at, PLAN_LINEUP, is_new, rows[at].lineup[is_new]);
+            expect_actions(at, PLAN_VIEW, is_new,
+                           is_new ? rows[at].create : rows[at].lineup[0]);
             expect_actions(at, PLAN_ERROR, is_new, rows[at].error);
             expect_actions(at, PLAN_UNMANAGED, is_new, "...");
             for (size_t i = 0; i < ARRAY_COUNT(others); i++) {

@@ -1,0 +1,276 @@
+"""Views in config.lua: checks, a start, SIGHUP, plan, apply and export."""
+import json
+import os
+import signal
+
+import pytest
+
+from calls import append, commit, create
+from records import batch
+from secure import running, wait_for
+from test_config import refused, run
+from views import DROPPER, Site
+from wire import Connection
+
+pytestmark = pytest.mark.ours
+
+STORED = ("select name, view_of, view_definition ->> 'select' from topics "
+          "where view_of not null order by 1")
+PLUGINS = "select topic, plugin from plugin_attachments where plugin not null"
+ORDERS = "topics = { orders = {} }\n"
+MASK = "{ 'redact', mask = { 'email' }, on = 'fetch' }"
+VALUES = [b'{"country":"DE","email":"a@b"}', b'{"country":"FR"}', b"not JSON"]
+
+
+def view(text, name="eu"):
+    return f"views = {{ ['{name}'] = {{ from = 'orders', {text} }} }}\n"
+
+
+def hang_up(site, config):
+    """Returns the log of the reload."""
+    before = len(site.broker.log())
+    site.write(config)
+    os.kill(int(site.broker.pid()), signal.SIGHUP)
+    wait_for(lambda: " again: " in site.broker.log()[before:])
+    return site.broker.log()[before:]
+
+
+@pytest.fixture
+def site(tmp_path):
+    return Site(tmp_path)
+
+
+def test_a_check_names_each_mistake(site):
+    site.plugin("check", "return { api = 1, on_produce = function() end }")
+    lines = refused(site.path, """\
+topics = { orders = {}, both = {}, ['a.b'] = {}, old = { state = 'absent' } }
+views = {
+  both = { from = 'a.b' },
+  a_b = { from = 'orders' },
+  ['x.dlq'] = { from = 'orders' },
+  late = { from = 'old' },
+  typo = { from = 'orders', wehre = {} },
+  check = { from = 'orders', serializers = 'check' },
+  mask = { from = 'orders', serializers = { { 'redact', mask = { 'a' } } } },
+  pass = { from = 'orders', serializers = { { 'redact', mask = { 'a' },
+    on = 'fetch', on_fetch_error = 'pass' } } },
+  lost = { from = 'orders', serializers = 'redcat' },
+}
+topics.orders.views = {}
+""", "--set", "views.eu.from=orders")
+    expected = [
+        "--set: views.eu.from: cannot be given with --set",
+        "config.lua:3: views.both: a topic is declared with this name",
+        "config.lua:4: views.a_b: collides with topics.a.b",
+        "config.lua:5: views.x.dlq: names that end in .dlq",
+        'config.lua:6: views.late: its source "old" has state = "absent"',
+        'config.lua:7: views.typo.wehre: unknown key; did you mean "where"?',
+        "config.lua:8: views.check.serializers: a view needs a plugin with on_",
+        "config.lua:9: views.mask.serializers.1: a view needs a plugin with on",
+        "config.lua:11: views.pass.serializers.1.on_fetch_error: is only for",
+        "config.lua:12: views.lost.serializers: ",
+        "config.lua:14: topics.orders.views: views have a table of their own"]
+    assert len(lines) == len(expected), lines
+    for line, start in zip(lines, expected, strict=True):
+        assert line.startswith(start), line
+
+    twice, = refused(site.path, view("select = 'a'") + view("select = 'b'"))
+    assert twice.startswith("config.lua:2: views.eu: is given twice")
+    site.write(view("") + view("", "us"))
+    done = run(site.path, "config", "check")
+    assert "0 topics, 2 views" in done.stdout
+    assert 'its source "orders" is not declared' in done.stderr
+
+
+def test_the_life_of_a_view(site, start_broker):
+    site.start(start_broker, ORDERS)
+    with Connection(site.broker.bootstrap) as raw:
+        append(raw, "orders", batch(VALUES))
+        commit(raw, "g", "orders", 0)
+    first = ORDERS + view("where = { ['value.country'] = 'DE' }", "orders.eu")
+    created, pattern, total = site.plan(first)
+    assert created == ('+ view orders.eu  from "orders", where value.country '
+                       '["DE"]; shows 1 of the last 3 records')
+    assert 'a pattern such as "orders.*"' in pattern
+    assert total == "Plan: 1 to create."
+    site.run("plan", "--out", "saved", code=2)
+    assert "Applied 1 change." in site.run("apply", "saved")
+    assert "stale" in site.run("apply", "saved", code=1)
+    assert site.plan(first, code=0) == ["Nothing to do."]
+
+    second = ORDERS + view(f"select = 'email', serializers = {{ {MASK} }}",
+                           "orders.eu")
+    changed, old_offsets, total = site.plan(second)
+    assert changed.startswith(
+        '~ view orders.eu  where value.country ["DE"] -> not set, select not '
+        'set -> ["email"], serializers none -> redact')
+    assert changed.endswith("shows 2 of the last 3 records; warning: a plugin "
+                            "or select fails for 1")
+    assert "applies to old offsets too" in old_offsets
+    assert total == "Plan: 1 to change."
+    item = json.loads(site.run("plan", "--json", code=2))
+    assert (item["kind"], item["view_of"], item["after"]["select"],
+            item["matches"], item["records"]) == (
+                "view", "orders", ["email"], 2, 3)
+    site.apply(second)
+    assert site.rows(PLUGINS) == [("orders.eu", "redact")]
+    assert site.plan("strict = true\n" + site.run("export"), code=0) == [
+        "Nothing to do."]
+
+    assert site.plan(ORDERS, code=0)[0] == (
+        "? view orders.eu  not in the file, unmanaged")
+    assert site.plan("strict = true\n" + ORDERS)
+    gone = "topics = { orders = { state = 'absent' } }\n"
+    assert 'the view "orders.eu" reads it' in site.plan(gone, code=1)[0]
+    gone += "views = { ['orders.eu'] = { state = 'absent' } }"
+    assert site.plan(gone)[0] == (
+        '- view orders.eu  state = "absent"  [needs --allow-delete]')
+    assert "Applied 2 changes." in site.apply(gone, "--allow-delete", "--force")
+    assert site.rows("select name from topics") == site.rows(PLUGINS) == []
+
+    assert "Applied 2 changes." in site.apply(second)
+    assert site.rows(STORED) == [("orders.eu", "orders", '["email"]')]
+
+
+@pytest.mark.slow
+def test_an_export_keeps_unusual_definitions(site, start_broker):
+    site.start(start_broker, ORDERS + view(r"""
+        on_error = 'stop', tombstones = true, select = { 'a.0.b', 'é' },
+        serializers = { inline 'return { api = 1, on_fetch = function() end }' },
+        where = { key = { 'a\n"b', '\0', '' }, ['header.x y'] = { exists = false },
+          ['value.n'] = { min = -0.1250, max = 1e21 }, ['value.b'] = false,
+          ['value.i'] = { math.mininteger, 2^53, 5.0, 0.1 + 0.2, '5' } }"""))
+    assert site.plan("strict = true\n" + site.run("export"), code=0) == [
+        "Nothing to do."]
+    assert json.loads(site.run("export", "eu", "--json"))["view"] == "eu"
+
+
+def test_a_plan_refuses_what_the_cluster_would(site, start_broker):
+    site.start(start_broker, "topics = { orders = {}, other = {} }\n" + view(""))
+    for config, reason in (
+            ("views = { v = { from = 'odrers' } }", "which does not exist"),
+            ("views = { v = { from = 'eu' } }", "cannot read the view"),
+            ("views = { eu = { from = 'other' } }", "committed offsets"),
+            ("views = { other = { from = 'orders' } }", '"other" is a topic'),
+            ("topics = { eu = {} }", "a view has this name")):
+        line = site.plan(config, code=1)[0]
+        assert line.startswith("! ") and reason in line, line
+    # Neither declaration is about the thing that has its name.
+    site.plan("topics = { eu = { state = 'absent' } }\n"
+              "views = { other = { state = 'absent' } }",
+              "--allow-delete", "--force", code=0)
+    assert "the source is compacted" in site.plan(
+        "topics = { c = { config = { ['cleanup.policy'] = 'compact' } } }\n"
+        "views = { v = { from = 'c' } }")[2]
+
+
+@pytest.mark.slow
+def test_a_view_of_dead_letters_comes_with_their_topic(site, start_broker):
+    def config(name):
+        return (f"topics = {{ {name} = {{ serializers = {{ {MASK} }},\n"
+                "  dead_letter = {} } }\n"
+                f"views = {{ bad_{name} = {{ from = '{name}.dlq' }} }}")
+
+    site.start(start_broker, config("a"))
+    site.apply(config("b"))
+    assert site.rows(STORED) == [("bad_a", "a.dlq", None),
+                                 ("bad_b", "b.dlq", None)]
+
+
+def test_matches_are_those_behind_the_plugins_of_the_source(site, start_broker):
+    site.plugin("flip", "local function flip(value) return value:reverse() end\n"
+                "return { api = 1, encode = flip, decode = flip }")
+    source = f"topics.orders = {{ serializers = {{ {MASK}, 'flip' }} }}\n"
+    source = "topics = {}\n" + source
+    site.start(start_broker, source)
+    with Connection(site.broker.bootstrap) as raw:
+        append(raw, "orders", batch(VALUES[:2]))
+    for where, told in (
+            ("['value.country'] = 'DE'", "shows 1 of the last 2 records"),
+            ("['value.email'] = 'a@b'", "shows 0 of the last 2 records"),
+            ("key = { user = true }", "not counted: they depend on the reader")):
+        lines = site.plan(source + view(f"where = {{ {where} }}"))
+        assert lines[0].endswith(told), lines
+    assert "ACLs are not enforced" in lines[1]
+
+    site.plugin("dropper", DROPPER)
+    with Connection(site.broker.bootstrap) as raw:
+        create(raw, "plain")
+        append(raw, "plain", batch([b"a", b"drop", b"fail", b"b"], gzipped=True))
+    assert site.plan(source + "views = { v = { from = 'plain', on_error = "
+                     "'stop', serializers = 'dropper' } }")[0].endswith(
+        "shows 2 of the last 4 records; warning: a plugin or select fails for 1")
+
+
+def test_the_broker_applies_edits_and_undoes_no_apply(site, start_broker):
+    own = ORDERS + view("select = 'a'")
+    site.start(start_broker, own)
+    assert site.rows(STORED) == [("eu", "orders", '["a"]')]
+    own = ORDERS + view("select = 'b'") + view("select = 'b'", "us")
+    assert "2 views created or changed" in hang_up(site, own)
+
+    elsewhere = Site(site.path / "elsewhere")
+    elsewhere.broker = site.broker
+    elsewhere.apply(view("select = 'c'") + "views.us = { state = 'absent' }",
+                    "--allow-delete")
+    told = hang_up(site, own)
+    assert 'view eu: select ["c"] -> ["b"] (not applied)' in told
+    assert 'view "us" was not created' in told
+    site.broker.restart()
+    assert site.rows(STORED) == [("eu", "orders", '["c"]')]
+
+    told = hang_up(site, own + "views.early = { from = 'later' }")
+    assert 'reads "later", which does not exist' in told
+    with Connection(site.broker.bootstrap) as raw:
+        raw.call("Metadata", 4, Topics=[{"Name": "early"}],
+                 AllowAutoTopicCreation=True)
+        create(raw, "later")
+    hang_up(site, own + "views.early = { from = 'later' }")
+    assert site.rows(STORED)[0] == ("early", "later", None)
+
+
+@pytest.mark.slow
+def test_a_view_is_left_out_if_its_source_fails(site, start_broker):
+    site.plugin("keyed", "return { api = 1, on_fetch = function() end,\n"
+                "options = { key = { type = 'secret' } } }")
+    site.start(start_broker, ORDERS)
+    site.write("topics = { orders = { serializers = {\n"
+               "  { 'keyed', key = secret 'env:ONLY_HERE' } } } }\n" + view(""))
+    done = run(site.path, "apply", "--yes", "--data", site.broker.dir(),
+               ONLY_HERE="x")
+    assert "view eu: left out, because a step of its source" in done.stderr
+    assert site.rows(STORED) == []
+
+
+def test_a_rollback_keeps_the_definition(site, start_broker):
+    site.plugin("mine", "return { api = 1, on_fetch = function() end }")
+    site.start(start_broker, ORDERS + view("serializers = 'mine'"))
+    site.plugin("mine", "return { api = 1, on_fetch = function(_) end }")
+    site.apply(ORDERS + view("serializers = 'mine', select = 'a'"))
+    assert "~ view eu" in site.run("plugin", "rollback", "mine", "--yes")
+    assert site.rows("select generation from plugin_attachments") == [(1,)]
+    assert site.rows(STORED) == [("eu", "orders", '["a"]')]
+
+
+def test_rights_from_another_machine():
+    with running() as secure:
+        secure.run("topic", "create", "orders")
+        secure.run("produce", "orders", VALUES[0].decode())
+        secure.add_user("ci", "--read", "eu")
+        ci = secure.remote("ci")
+        (ci.folder / "config.lua").write_text(
+            view(f"serializers = {{ {MASK} }}"))
+        assert "access denied" in ci.run("apply", "--yes", code=1)[2]
+        secure.run("acl", "allow", "User:ci", "alter", "--cluster")
+        out = ci.run("plan", code=2)[1]
+        assert "not counted: you may not read the topic orders" in out
+        assert "hides nothing" not in out
+        secure.run("acl", "allow", "User:ci", "read", "--topic", "orders")
+        out = ci.run("apply", "--yes", code=0)[1]
+        assert "shows 1 of the last 1 record" in out
+        assert "User:ci may read the view eu and also its source orders" in out
+        assert 'from = "orders"' in ci.run("export", code=0)[1]
+        secure.run("acl", "allow", "User:ci", "describe_configs", "--topic", "*")
+        secure.run("acl", "remove", "User:ci", "alter", "--cluster")
+        _, out, error = ci.run("export", code=0)
+        assert "1 view is left out" in error and "eu = " not in out
