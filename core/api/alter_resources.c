@@ -126,6 +126,14 @@ static void alter_resources_one(struct alter_resources *all,
         alter_resources_broker(all, item);
         return;
     }
+    if (item->type == CONFIGS_OF_GROUP) {
+        alter_resources_refuse(
+            item, ERR_INVALID_REQUEST,
+            STR_LIT("a group has no configs of its own: set "
+                    "coordinator.consumer_session or "
+                    "coordinator.consumer_heartbeat in config.lua"));
+        return;
+    }
     if (item->type != CONFIGS_OF_TOPIC) {
         alter_resources_refuse(
             item, ERR_INVALID_REQUEST,

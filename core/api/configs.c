@@ -171,6 +171,46 @@ configs_show_throttles(const struct api *api, const struct configs_ask *ask,
     return count;
 }
 
+static void configs_show_setting(const struct configs_ask *ask,
+                                 const struct api_setting *setting,
+                                 struct arena *arena,
+                                 struct describe_configs_response_resource *out)
+{
+    describe_configs_response_resource_init(out);
+    out->name = str_of(setting->name);
+    out->value = configs_setting_text(ask, setting, setting->value, arena);
+    out->read_only = true;
+    out->config_type = (int8_t)setting->type;
+    if (ask->documentation) {
+        out->documentation = setting->path == NULL
+                                 ? str_of(setting->about)
+                                 : arena_printf(arena, "%s In config.lua: %s.",
+                                                setting->about, setting->path);
+    }
+    configs_add_setting(ask, setting, arena, out);
+}
+
+int32_t configs_show_group(const struct api *api, const struct configs_ask *ask,
+                           struct arena *arena,
+                           struct describe_configs_response_resource **out)
+{
+    static const char *const names[] = {"consumer.heartbeat.interval.ms",
+                                        "consumer.session.timeout.ms"};
+    int32_t count = 0;
+
+    *out = arena_array(arena, ARRAY_COUNT(names), sizeof(**out));
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        const struct api_setting *setting = configs_find_setting(
+            api, arena_printf(arena, "group.%s", names[i]));
+
+        if (setting != NULL && configs_wants(ask, str_of(names[i]))) {
+            configs_show_setting(ask, setting, arena, &(*out)[count]);
+            (*out)[count++].name = str_of(names[i]);
+        }
+    }
+    return count;
+}
+
 int32_t configs_show_broker(const struct api *api,
                             const struct configs_ask *ask, struct arena *arena,
                             struct describe_configs_response_resource **out)
@@ -185,7 +225,6 @@ int32_t configs_show_broker(const struct api *api,
     for (size_t i = 0; i < all; i++) {
         const struct api_setting *setting = &api->options.broker_settings[i];
         struct api_setting secured;
-        struct describe_configs_response_resource *config = &(*out)[count];
 
         if (!configs_wants(ask, str_of(setting->name))) {
             continue;
@@ -195,21 +234,7 @@ int32_t configs_show_broker(const struct api *api,
             secured.value = secured.initial = setting->with_acls;
             setting = &secured;
         }
-        describe_configs_response_resource_init(config);
-        config->name = str_of(setting->name);
-        config->value =
-            configs_setting_text(ask, setting, setting->value, arena);
-        config->read_only = true;
-        config->config_type = (int8_t)setting->type;
-        if (ask->documentation) {
-            config->documentation =
-                setting->path == NULL
-                    ? str_of(setting->about)
-                    : arena_printf(arena, "%s In config.lua: %s.",
-                                   setting->about, setting->path);
-        }
-        configs_add_setting(ask, setting, arena, config);
-        count++;
+        configs_show_setting(ask, setting, arena, &(*out)[count++]);
     }
     return count + configs_show_throttles(api, ask, arena, *out + count);
 }

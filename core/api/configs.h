@@ -68,6 +68,12 @@ int32_t configs_show_broker(const struct api *api,
                             const struct configs_ask *ask, struct arena *arena,
                             struct describe_configs_response_resource **out);
 
+/* The same for Kafka's configs of a group, which are the same for all groups.
+ */
+int32_t configs_show_group(const struct api *api, const struct configs_ask *ask,
+                           struct arena *arena,
+                           struct describe_configs_response_resource **out);
+
 /* The topic whose configs are shown; all borrowed. */
 struct configs_topic {
     const struct topic_settings *settings; /* what they come to */

@@ -33,28 +33,20 @@ static bool consumer_group_describe_allows(
     return true;
 }
 
-/* False: its assignments have a hidden topic. Hidden topics in Tidemark's own
- * fields are left out instead, so that they do not change who gets an answer.
- */
+/* False: its assignments have a hidden topic. Tidemark's own field only loses
+ * its hidden topics, so that asking for it causes no denial. */
 static bool consumer_group_describe_screen(
     struct consumer_group_describe *d,
     struct consumer_group_describe_response_member *m)
 {
     int32_t topics = 0;
-    int32_t revoking = 0;
 
     for (int32_t i = 0; i < m->topics_count; i++) {
         if (authorize_lists(d->r, ACL_TOPIC, m->topics[i])) {
             m->topics[topics++] = m->topics[i];
         }
     }
-    for (int32_t i = 0; i < m->revoking_count; i++) {
-        if (authorize_lists(d->r, ACL_TOPIC, m->revoking[i].topic_name)) {
-            m->revoking[revoking++] = m->revoking[i];
-        }
-    }
     m->topics_count = topics;
-    m->revoking_count = revoking;
     return consumer_group_describe_allows(
                d, m->assignment.topic_partitions,
                m->assignment.topic_partitions_count) &&

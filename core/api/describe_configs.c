@@ -3,8 +3,8 @@
  * Answers with the configs of topics and the settings of this broker. The name
  * "" stands for defaults of all brokers that clients have set; there are none,
  * because brokers are configured by config.lua. A resource that the request
- * names twice is answered once, which bounds the size of the answer. Groups,
- * loggers and client metrics have no configs here, so their lists are empty.
+ * names twice is answered once, which bounds the size of the answer. All groups
+ * have the same configs. Loggers and client metrics have none.
  *
  * Source: KIP-133, KIP-226 (sources), KIP-569 (types, documentation). */
 #include "api/configs.h"
@@ -131,6 +131,9 @@ describe_configs_answer(struct view_configs *views,
                                 STR_LIT("the name of the resource is empty"));
     } else if (in->resource_type == CONFIGS_OF_BROKER_LOGGER) {
         (void)describe_configs_is_self(r, out);
+    } else if (in->resource_type == CONFIGS_OF_GROUP) {
+        out->configs_count =
+            configs_show_group(r->api, &ask, r->arena, &out->configs);
     }
 }
 

@@ -243,8 +243,8 @@ static const struct args_command cli_table[] = {
      .about = "Shows consumer groups in detail. For each partition it prints "
               "the committed\noffset, the end, how many records lie in between "
               "(the lag), and the member\nthat reads it; and why the group "
-              "rebalanced last. With group.protocol=consumer, it\nalso prints "
-              "the epoch, and which member waits for which partition.",
+              "rebalanced last. With\ngroup.protocol=consumer, it also prints "
+              "the epoch, and which member waits\nfor which partition.",
      .example = "tidemark group describe billing",
      OPTIONS(cli_describe_options),
      .run = group_verb_describe},

@@ -22,21 +22,18 @@ static struct str group_convert_subscription(
     return writer_output(&w);
 }
 
-/* A partition that is being revoked still has its owner. */
 static struct str group_convert_assignment(
     const struct consumer_group_describe_response_member *member,
     struct arena *arena)
 {
-    int32_t kept = member->assignment.topic_partitions_count;
-    int32_t count = kept + member->revoking_count;
+    int32_t count = member->assignment.topic_partitions_count;
     struct consumer_protocol_assignment_topic_partition *topics =
         arena_array(arena, (size_t)count, sizeof(*topics));
     struct writer w;
 
     for (int32_t i = 0; i < count; i++) {
         const struct consumer_group_describe_response_topic_partitions *from =
-            i < kept ? &member->assignment.topic_partitions[i]
-                     : &member->revoking[i - kept];
+            &member->assignment.topic_partitions[i];
 
         topics[i] = (struct consumer_protocol_assignment_topic_partition){
             from->topic_name, from->partitions, from->partitions_count};

@@ -28,7 +28,7 @@ struct group_partition {
 struct group_state {
     struct describe_groups_response_described_group *group;
     /* NULL: the group is classic. Else `group` is made from this, with the same
-     * order of members, and members keep the partitions that they revoke. */
+     * order of members. */
     const struct consumer_group_describe_response_described_group *consumer;
     struct group_partition *partitions; /* sorted by topic and index */
     size_t partitions_count;

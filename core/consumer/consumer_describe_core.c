@@ -74,6 +74,23 @@ consumer_describe_partitions(const struct consumer_group *group,
     return list;
 }
 
+/* As in Kafka, it includes the partitions that are being revoked. */
+static struct consumer_group_describe_response_assignment
+consumer_describe_owned(const struct consumer_group *group,
+                        const struct consumer_partitions *owned,
+                        struct arena *arena)
+{
+    struct consumer_partitions set = {
+        arena_array(arena, (size_t)owned->count, sizeof(*set.items)),
+        owned->count};
+
+    for (int32_t i = 0; i < owned->count; i++) {
+        set.items[i] = owned->items[i];
+        set.items[i].is_revoking = false;
+    }
+    return consumer_describe_partitions(group, &set, arena);
+}
+
 static struct str consumer_describe_text(struct str text)
 {
     return str_is_null(text) ? STR_LIT("") : text;
@@ -99,8 +116,7 @@ consumer_describe_member(const struct consumer_group *group,
         .subscribed_topic_names = (struct str *)profile.names,
         .subscribed_topic_names_count = profile.names_count,
         .subscribed_topic_regex = profile.expression,
-        .assignment =
-            consumer_describe_partitions(group, &record->owned, arena),
+        .assignment = consumer_describe_owned(group, &record->owned, arena),
         .target_assignment =
             consumer_describe_partitions(group, &member->target, arena),
         .member_type = consumer_is_classic(member) ? CONSUMER_TYPE_CLASSIC
@@ -129,26 +145,6 @@ consumer_describe(const struct consumer_group *group, struct arena *arena)
     return out;
 }
 
-static void consumer_describe_revoking(
-    const struct consumer_group *group, const struct consumer_partitions *owned,
-    struct arena *arena, struct consumer_group_describe_response_member *out)
-{
-    struct consumer_partitions set = {
-        arena_array(arena, (size_t)owned->count, sizeof(*set.items)), 0};
-    struct consumer_group_describe_response_assignment list;
-
-    for (int32_t i = 0; i < owned->count; i++) {
-        if (owned->items[i].is_revoking) {
-            set.items[set.count++] = (struct consumer_partition){
-                .topic_id = owned->items[i].topic_id,
-                .index = owned->items[i].index};
-        }
-    }
-    list = consumer_describe_partitions(group, &set, arena);
-    out->revoking = list.topic_partitions;
-    out->revoking_count = list.topic_partitions_count;
-}
-
 void consumer_describe_details(
     const struct consumer_group *group, struct arena *arena,
     struct consumer_group_describe_response_described_group *out)
@@ -160,7 +156,6 @@ void consumer_describe_details(
         const struct consumer_member *member = group->members[i];
         struct consumer_group_describe_response_member *to = &out->members[i];
 
-        consumer_describe_revoking(group, &member->record.owned, arena, to);
         if (member->pattern == NULL) {
             continue;
         }

@@ -24,8 +24,7 @@ const char *consumer_describe_reason(enum consumer_reason reason);
 struct consumer_group_describe_response_described_group
 consumer_describe(const struct consumer_group *group, struct arena *arena);
 /* Adds Tidemark's own fields to the result of consumer_describe(): the reason
- * for the epoch, the partitions being revoked, and the topics of expressions.
- */
+ * for the epoch, and the topics of members with an expression. */
 void consumer_describe_details(
     const struct consumer_group *group, struct arena *arena,
     struct consumer_group_describe_response_described_group *out);

@@ -181,9 +181,22 @@ def test_a_broker_config_has_a_value_of_kafkas_type(raw, bootstrap):
     assert values["log.dirs"] == folders[0]["LogDir"]
 
 
-def test_groups_loggers_and_client_metrics_can_be_described(raw):
+def test_a_group_shows_the_times_of_the_broker(raw):
+    shown = describe(raw, "g", kind=GROUP)
+    assert shown["consumer.session.timeout.ms"]["Value"] == "45000"
+    name = "consumer.heartbeat.interval.ms"
+    assert list(describe(raw, "g", name, kind=GROUP)) == [name]
+    if OURS:
+        refused, = raw.call("IncrementalAlterConfigs", 1, Resources=[{
+            "ResourceType": GROUP, "ResourceName": "g", "Configs": [
+                {"Name": name, "Value": "6000"}]}])["Responses"]
+        assert refused["ErrorCode"] == INVALID_REQUEST
+        assert "coordinator.consumer_heartbeat" in refused["ErrorMessage"]
+
+
+def test_loggers_and_client_metrics_can_be_described(raw):
     node = str(raw.call("Metadata", 9, Topics=[])["Brokers"][0]["NodeId"])
-    for kind in GROUP, LOGGER, CLIENT_METRICS:
+    for kind in LOGGER, CLIENT_METRICS:
         assert describe(raw, node, kind=kind) == {} or not OURS
 
 

@@ -73,7 +73,7 @@ a_partition_moves_only_after_its_owner_has_reported_it_gone(void **state)
                         "    n is at 3, back in 100 ms\n"
                         "0 describe\n"
                         "    Reconciling at 3, target 3 by uniform; in use: a\n"
-                        "    m at 2 has a0 a1, target a0 a1\n"
+                        "    m at 2 has a0 a1 a2 a3, target a0 a1\n"
                         "    n at 3 has nothing, target a2 a3\n"
                         "1 beat m epoch=2\n"
                         "    m is at 2 with a0 a1\n"
@@ -112,7 +112,7 @@ a_member_takes_free_partitions_while_it_waits_for_others(void **state)
                         "    n is at 4 with a5, back in 100 ms\n"
                         "0 describe\n"
                         "    Reconciling at 4, target 4 by uniform; in use: a\n"
-                        "    m at 2 has a0 a1, target a0 a1 a4\n"
+                        "    m at 2 has a0 a1 a2 a3, target a0 a1 a4\n"
                         "    n at 4 has a5, target a2 a3 a5\n");
 }
 
