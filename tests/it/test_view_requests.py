@@ -1,5 +1,6 @@
 """How requests other than Fetch, SQL and the command line treat a view."""
 import json
+import pathlib
 import sys
 
 import pytest
@@ -196,7 +197,7 @@ def test_a_view_grows_with_its_source(site, raw):
                      "where name = 'grown'") == [(3, "grows")]
 
 
-def test_a_source_is_deleted_only_with_its_views(raw):
+def test_a_source_is_deleted_only_with_its_views(site, raw):
     refused, = delete(raw, "goes")
     assert refused["ErrorCode"] == POLICY_VIOLATION
     assert "has 2 views" in refused["ErrorMessage"]
@@ -205,6 +206,10 @@ def test_a_source_is_deleted_only_with_its_views(raw):
     calls.delete(raw, "gone1")
     assert calls.committed(raw, "leaver") == {("goes", 0): 0}
     assert [r["ErrorCode"] for r in delete(raw, "goes", "gone2")] == [0, 0]
+    calls.create(raw, "other", 2)
+    site.apply('views = { goes = { from = "other" } }')
+    assert len(described(raw, "goes")["Partitions"]) == 2
+    assert not pathlib.Path(site.broker.dir(), "log", "goes-0").exists()
 
 
 def test_commands_and_sql_tell_a_view_from_a_topic(site):
