@@ -9,6 +9,7 @@
 #include "api/authorize.h"
 #include "api/dispatch.h"
 #include "api/session.h"
+#include "base/fingerprint.h"
 #include "consumer/consumer_heartbeat_core.h"
 #include "regex/regex.h"
 
@@ -16,6 +17,30 @@ struct consumer_group_heartbeat {
     struct api_request *r;
     struct coordinator_consumer_heartbeat beat;
 };
+
+/* @platformatic/kafka joins again only after FENCED_MEMBER_EPOCH. After
+ * UNKNOWN_MEMBER_ID it repeats the heartbeat forever, and reads partitions that
+ * it has lost. Other clients never repeat it, so the repetition is fenced. */
+static enum err
+consumer_group_heartbeat_fence_repeat(const struct consumer_group_heartbeat *h)
+{
+    const struct consumer_group_heartbeat_request *body = &h->beat.request;
+    uint64_t *last = session_unknown_member(h->r);
+    uint64_t member = 0;
+
+    if (h->beat.ask.err != ERR_UNKNOWN_MEMBER_ID || body->member_epoch <= 0 ||
+        body->topic_partitions_count < 0) {
+        return h->beat.ask.err;
+    }
+    fingerprint_text(&member, body->group_id);
+    fingerprint_text(&member, body->member_id);
+    fingerprint_int(&member, body->member_epoch);
+    if (*last == member) {
+        return ERR_FENCED_MEMBER_EPOCH;
+    }
+    *last = member;
+    return ERR_UNKNOWN_MEMBER_ID;
+}
 
 static void consumer_group_heartbeat_done(struct coordinator_ask *ask)
 {
@@ -26,13 +51,27 @@ static void consumer_group_heartbeat_done(struct coordinator_ask *ask)
 
     if (ask->err != ERR_NONE) {
         consumer_group_heartbeat_response_init(response);
-        response->error_code = err_wire(ask->err);
+        response->error_code =
+            err_wire(consumer_group_heartbeat_fence_repeat(h));
         response->error_message =
             message[0] == '\0' ? STR_NULL : str_of(message);
     }
     consumer_group_heartbeat_response_encode(api_answer_begin(h->r, 128),
                                              h->r->version, response);
     api_answer_end(h->r);
+}
+
+/* A static member of franz-go leaves without its instance id. Kafka refuses
+ * that, and so also refuses the restarted member until the session expires. */
+static enum err consumer_group_heartbeat_check_fields(
+    const struct api_request *r, struct consumer_group_heartbeat_request body,
+    struct why *why)
+{
+    if (body.member_epoch == CONSUMER_EPOCH_AWAY &&
+        conn_mark(r->request->conn) == API_CLIENT_KEEPS_NO_OFFSET) {
+        body.member_epoch = CONSUMER_EPOCH_LEAVE;
+    }
+    return consumer_heartbeat_check(&body, r->version, why);
 }
 
 /* The checks that need no group, in Kafka's order. */
@@ -50,7 +89,7 @@ static enum err consumer_group_heartbeat_check(
     if (err) {
         return why_set(why, err, "%.*s", STR_ARG(denial));
     }
-    err = consumer_heartbeat_check(body, r->version, why);
+    err = consumer_group_heartbeat_check_fields(r, *body, why);
     if (!err && body->subscribed_topic_regex.len > 0) {
         err =
             regex_compile(body->subscribed_topic_regex, r->arena, &regex, why);

@@ -239,3 +239,8 @@ struct verb_answer **session_verb_answer(const struct api_request *r)
 {
     return &session_of(r)->verb_answer;
 }
+
+uint64_t *session_unknown_member(const struct api_request *r)
+{
+    return &session_of(r)->unknown_member;
+}

@@ -20,6 +20,10 @@ struct verb_answer **session_verb_answer(const struct api_request *r);
 /* How the connection's client follows the markers of views. */
 struct skip_client *session_skip_client(const struct api_request *r);
 
+/* Where ConsumerGroupHeartbeat keeps a fingerprint of the last member that got
+ * UNKNOWN_MEMBER_ID on this connection. It starts at 0. */
+uint64_t *session_unknown_member(const struct api_request *r);
+
 /* After SaslHandshake 0, frames are bare SASL messages without a header. True:
  * this frame was one, and the request is void. */
 MUST_USE bool session_take_bare_message(struct api_request *r);

@@ -59,6 +59,7 @@ struct session {
     struct list node;
     struct verb_answer *verb_answer; /* owned */
     struct skip_client skip_client;
+    uint64_t unknown_member;
     struct env_timer timer; /* the end of its password, or of the connection */
 };
 

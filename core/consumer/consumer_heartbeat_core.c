@@ -370,7 +370,8 @@ static enum err consumer_heartbeat_leave(struct consumer_beat *beat)
     if (err) {
         return err;
     }
-    if (beat->request->member_epoch == CONSUMER_EPOCH_AWAY) {
+    if (beat->request->member_epoch == CONSUMER_EPOCH_AWAY &&
+        !str_is_null(beat->member->record.profile.instance_id)) {
         beat->member->record.is_away = true;
         consumer_owner_release(group, beat->member, true);
         consumer_owner_set_stable(group, beat->member, false);

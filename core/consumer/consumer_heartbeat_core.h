@@ -27,7 +27,8 @@ MUST_USE enum err
 consumer_heartbeat_check(const struct consumer_group_heartbeat_request *request,
                          int16_t version, struct why *why);
 
-/* request: has passed consumer_heartbeat_check(). Without an error, the member
+/* request: has passed consumer_heartbeat_check(), except that the epoch -2 may
+ * lack the instance id. Without an error, the member
  * id, epoch, interval and assignment of the response are set. After an error
  * the group is unchanged and there are no effects.
  * Errors: ERR_UNKNOWN_MEMBER_ID, ERR_FENCED_MEMBER_EPOCH,

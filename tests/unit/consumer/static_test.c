@@ -53,6 +53,21 @@ an_instance_id_in_use_is_refused_except_to_its_own_member(void **state)
            "session or its rebalance time-out may have expired\n");
 }
 
+static void only_a_static_member_goes_away_without_an_instance_id(void **state)
+{
+    replay("0 join m static=i\n"
+           "    m is at 1 with nothing, back in 100 ms\n"
+           "    epoch 2: a member joined\n"
+           "0 join n\n"
+           "    n is at 2 with nothing, back in 100 ms\n"
+           "    epoch 3: a member joined\n"
+           "0 beat m epoch=-2 unchecked\n"
+           "    m is at -2\n"
+           "0 beat n epoch=-2 unchecked\n"
+           "    n is at -2\n"
+           "    epoch 4: a member left\n");
+}
+
 static void
 a_member_that_is_away_keeps_its_partitions_for_its_session(void **state)
 {
@@ -169,6 +184,7 @@ int main(void)
         cmocka_unit_test(a_restart_moves_nothing_and_keeps_the_epoch),
         cmocka_unit_test(
             an_instance_id_in_use_is_refused_except_to_its_own_member),
+        cmocka_unit_test(only_a_static_member_goes_away_without_an_instance_id),
         cmocka_unit_test(
             a_member_that_is_away_keeps_its_partitions_for_its_session),
         cmocka_unit_test(

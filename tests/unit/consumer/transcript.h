@@ -12,6 +12,7 @@
  *   0 join m FIELDS          a heartbeat with epoch 0; names=a unless said
  *   0 beat m epoch=2 FIELDS  FIELDS: names=ab regex=ab owns=a0,b1 static=i
  *                            assignor= rebalance= rack= user=1 v=0 short
+ *                            unchecked
  *   0 plan [fail] [last]     the oldest plan ends, or the last one
  *   0 stored [err=7]   0 match ab
  *   0 commit m epoch=2 [of=a0] [v=8] [txn]     0 fetch m epoch=2
@@ -310,8 +311,11 @@ static void transcript_beat(struct transcript *t)
         transcript_request(t, transcript_has(t->line, " join "));
     struct consumer_group_heartbeat_response response;
     struct consumer_call call = transcript_call(t);
-    enum err err = consumer_heartbeat_check(
-        &request, (int16_t)transcript_number(t, "v", 1), &call.why);
+    enum err err =
+        transcript_has(t->line, " unchecked")
+            ? ERR_NONE
+            : consumer_heartbeat_check(
+                  &request, (int16_t)transcript_number(t, "v", 1), &call.why);
 
     err = err ? err : transcript_convert(t, &call.why);
     err = err ? err
