@@ -12,7 +12,7 @@ def group_on(cluster, count):
     cluster.wait_in_sync("t")
     return LiveGroup(
         cluster.bootstrap, "t", count, "g",
-        append=lambda topic, index, values: cluster.produce(topic, values, index))
+        append=lambda topic, at, values: cluster.produce(topic, values, at))
 
 
 def with_plugin(new_cluster, name, **settings):

@@ -1,4 +1,4 @@
-"""The example of core/docs/consumer-groups.md works as it stands in the page."""
+"""The example of core/docs/consumer-groups.md works as it is printed."""
 import contextlib
 
 import pytest

@@ -41,7 +41,8 @@ PLUGINS = {
 STEPS = [0], [1], [2, 3, 4, 5]
 ASSIGNORS = """groups = {
   ["steps*"] = { assignor = "steps" }, ["raises*"] = { assignor = "raises" },
-  ["canary*"] = { assignor = { "canary", match = "^kgo$", partitions = { 4 } } },
+  ["canary*"] = { assignor = {
+    "canary", match = "^kgo$", partitions = { 4 } } },
   ["lag*"] = { assignor = { "lag-aware", horizon = "100h" } } }"""
 
 
@@ -287,7 +288,7 @@ def test_100_partitions(client, new_group):
 def test_a_member_sends_its_offsets_in_a_transaction(
         client, bootstrap, raw, topic, create, tmp_path):
     """@platformatic/kafka cannot: it sends the epoch 0, which Kafka refuses."""
-    calls.append(raw, create(topic), *(records.batch([v]) for v in (b"a", b"b")))
+    calls.append(raw, create(topic), records.batch([b"a", b"b"]))
     if client is JAVA:
         (tmp_path / "settings").write_text("group.protocol=consumer\n")
         client = dataclasses.replace(
@@ -333,8 +334,11 @@ def test_a_new_owner_waits_for_the_offsets_of_an_open_transaction(
 def test_a_member_slows_down_after_it_has_waited(client, bootstrap, new_group):
     """It is told to come back every 100 ms while it waits for a partition."""
     told = []
-    with Proxy(bootstrap, answers={"ConsumerGroupHeartbeat": lambda a: told.append(
-            (time.monotonic(), a["HeartbeatIntervalMs"]))}) as proxy:
+
+    def note(answer):
+        told.append((time.monotonic(), answer["HeartbeatIntervalMs"]))
+
+    with Proxy(bootstrap, answers={"ConsumerGroupHeartbeat": note}) as proxy:
         group = new_group(2, proxy.bootstrap)
         group.join(client)
         group.settle(2)
@@ -367,7 +371,8 @@ def test_a_restart_of_the_broker_moves_nothing(start_broker):
 @pytest.mark.ours
 @each_client
 @pytest.mark.parametrize("is_deleted", (False, True), ids=("left", "deleted"))
-def test_a_member_that_was_removed_joins_again(client, is_deleted, start_broker):
+def test_a_member_that_was_removed_joins_again(
+        client, is_deleted, start_broker):
     """It is paused for longer than its session."""
     broker = start_broker(**SHORT_SESSION)
     with group_on(broker.bootstrap, 2) as group, \
@@ -377,7 +382,8 @@ def test_a_member_that_was_removed_joins_again(client, is_deleted, start_broker)
         group.flow()
         wait_committed(group)
         os.killpg(member.process.pid, signal.SIGSTOP)
-        group.wait("removed", lambda: not (group.describe() or {}).get("Members"))
+        group.wait("removed",
+                   lambda: not (group.describe() or {}).get("Members"))
         if is_deleted:
             result, = raw.call("DeleteGroups", 2,
                                GroupsNames=[group.name])["Results"]
