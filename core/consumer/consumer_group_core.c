@@ -10,8 +10,9 @@
 #include "consumer/consumer_plan_core.h"
 #include "consumer/consumer_private.h"
 
-/* In memory, a partition is in its owner's list, in a target and in a map. */
-enum { CONSUMER_PARTITION_BYTES = 160 };
+/* In memory, a partition is in its owner's list, in a target and in a map. A
+ * topic has its name and a place in a map. */
+enum { CONSUMER_PARTITION_BYTES = 160, CONSUMER_TOPIC_BYTES = 200 };
 
 struct consumer_group *
 consumer_group_open(struct str id, int32_t epoch,
@@ -181,6 +182,7 @@ uint64_t consumer_group_bytes(const struct consumer_group *group)
     return group->members_count * sizeof(struct consumer_member) +
            group->profile_bytes + group->matched_bytes +
            group->storing.left_bytes + group->subscriptions * sizeof(void *) +
+           map_count(&group->topics) * CONSUMER_TOPIC_BYTES +
            map_count(&group->owners) * CONSUMER_PARTITION_BYTES;
 }
 

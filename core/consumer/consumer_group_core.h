@@ -59,6 +59,8 @@ struct consumer_plugin {
  * borrowed until the event ends. */
 struct consumer_context {
     struct consumer_limits limits;
+    /* Members keep what they have, but get no more topics or partitions. */
+    bool is_memory_spent;
     /* False: clients cannot read such a topic. */
     bool (*find_topic)(const struct consumer_context *context, struct str name,
                        struct consumer_topic *out);

@@ -146,8 +146,10 @@ consumer_owner_find_lack(const struct consumer_group *group,
                          const struct consumer_member *member,
                          struct consumer_partition *into)
 {
-    int64_t room = (int64_t)group->context->limits.partitions -
-                   (int64_t)map_count(&group->owners);
+    int64_t room = group->context->is_memory_spent
+                       ? 0
+                       : (int64_t)group->context->limits.partitions -
+                             (int64_t)map_count(&group->owners);
     struct consumer_lack lack = {0};
 
     for (int32_t i = 0; i < member->target.count; i++) {

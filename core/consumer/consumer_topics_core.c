@@ -131,8 +131,11 @@ static void consumer_topics_resolve(struct consumer_group *group,
 {
     const struct consumer_context *context = group->context;
     struct consumer_profile named = member->record.profile;
-    int64_t room = (int64_t)context->limits.subscriptions -
-                   group->subscriptions + member->topics_count;
+    int64_t room =
+        member->topics_count +
+        (context->is_memory_spent
+             ? 0
+             : (int64_t)context->limits.subscriptions - group->subscriptions);
     struct consumer_followed **topics = mem_alloc(
         (size_t)(named.names_count + matched.names_count) * sizeof(*topics));
     int32_t count = 0;
@@ -248,6 +251,9 @@ static void consumer_topics_keep_matches(struct consumer_group *group,
 {
     struct consumer_profile found = {0};
     struct arena arena = {0};
+    uint64_t bytes_max = group->context->is_memory_spent
+                             ? group->matched_bytes
+                             : group->context->limits.bytes;
 
     consumer_profile_set_names(&found, names, count, &arena);
     group->matched_bytes -= pattern->bytes;
@@ -255,7 +261,7 @@ static void consumer_topics_keep_matches(struct consumer_group *group,
     for (int32_t i = 0; i < found.names_count; i++) {
         uint64_t bytes = sizeof(struct str) + found.names[i].len;
 
-        if (group->matched_bytes + bytes > group->context->limits.bytes) {
+        if (group->matched_bytes + bytes > bytes_max) {
             group->is_cut = true;
             found.names_count = i;
             break;

@@ -24,6 +24,16 @@ struct hosted_save {
     struct list held; /* answers that leave when it is done */
 };
 
+static void hosted_count_bytes(struct hosted *hosted, uint64_t bytes)
+{
+    struct coordinator *coordinator = hosted->coordinator;
+
+    coordinator->bytes += bytes - hosted->bytes;
+    hosted->bytes = bytes;
+    coordinator->context.is_memory_spent =
+        coordinator->bytes > COORDINATOR_GROWN_BYTES_MAX;
+}
+
 struct hosted *hosted_open(struct coordinator *coordinator, struct group *group,
                            struct consumer_group *consumer)
 {
@@ -49,7 +59,7 @@ void hosted_close(struct hosted *hosted)
     must(map_remove(&coordinator->groups, hosted_id(hosted)) == hosted);
     roster_remove(&coordinator->roster, hosted->number);
     heap_remove(&coordinator->deadlines, &hosted->deadline);
-    coordinator->bytes -= hosted->bytes;
+    hosted_count_bytes(hosted, 0);
     if (hosted->consumer != NULL) {
         coordinator->consumer_groups--;
         matcher_leave(&coordinator->matcher, &hosted->matching);
@@ -214,8 +224,7 @@ void hosted_account(struct hosted *hosted, int64_t due_ms, uint64_t bytes)
 {
     struct coordinator *coordinator = hosted->coordinator;
 
-    coordinator->bytes += bytes - hosted->bytes;
-    hosted->bytes = bytes;
+    hosted_count_bytes(hosted, bytes);
     if (due_ms == INT64_MAX) {
         heap_remove(&coordinator->deadlines, &hosted->deadline);
     } else {

@@ -74,7 +74,14 @@ static void hosted_consumer_report(struct hosted *hosted,
     if (state == CONSUMER_STABLE || state == CONSUMER_EMPTY) {
         hosted_finish_rebalance(hosted);
     }
-    if (effects->limit_reached) {
+    if (effects->limit_reached && coordinator->context.is_memory_spent) {
+        trace_gated(
+            &coordinator->refusals, hosted_now_ms(hosted), 1,
+            "group \"%.*s\" leaves partitions unassigned, because all "
+            "groups together take %d MiB: stop some groups, or let them "
+            "subscribe to fewer topics",
+            STR_ARG(group->id), COORDINATOR_GROWN_BYTES_MAX >> 20);
+    } else if (effects->limit_reached) {
         trace_gated(&coordinator->refusals, hosted_now_ms(hosted), 1,
                     "group \"%.*s\" leaves partitions unassigned, because it "
                     "has reached %u partitions, %u subscriptions or %u MiB of "

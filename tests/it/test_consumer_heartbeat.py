@@ -335,6 +335,28 @@ def test_lua_assignors_plan_and_uniform_replaces_one_that_fails(groups):
 
 
 @pytest.mark.ours
+def test_a_view_has_the_partitions_of_its_source(groups):
+    groups.plugin("nosy", test_assignors.script("""
+      assert(topics.v.partitions[2].end_offset == 1)
+      return tm.assign.range(group, topics)"""))
+    groups.config("""topics = { t = { partitions = 4 } }
+      views = { v = { from = "t", where = { key = "k" } } }
+      groups = { named = { assignor = "nosy" } }""")
+    groups.start()
+    raw = groups.connect()
+    view = until(lambda: calls.topic_id(raw, "v").int)
+    calls.append(raw, "t", records.batch([b"v"]), partition=1)
+    members = (Member(raw, "named", ["v"]),
+               Member(raw, "matched", SubscribedTopicRegex="v.*"))
+    for one in members:
+        assert {t.int for t in settle([one], 4)[0].topics} == {view}
+    grow(raw, "t", 6)
+    for one in members:
+        assert settle([one], 6)[0].commit("v", 5) == 0
+    assert "assertion failed" not in groups.broker.log()
+
+
+@pytest.mark.ours
 def test_restarts_limits_and_changes_of_the_type(groups):
     groups.declare().start(**{"coordinator.group_members": 2,
                               "limits.groups": 2})

@@ -212,9 +212,29 @@ static void matches_beyond_the_limit_of_bytes_are_dropped(void **state)
            "    m at 1 has nothing, target a0 b0\n");
 }
 
+static void without_memory_a_member_keeps_what_it_has(void **state)
+{
+    replay("0 set a=1\n"
+           "0 join m names=ab\n"
+           "    m is at 1 with nothing, back in 100 ms\n"
+           "    epoch 2: a member joined\n"
+           "0 beat m epoch=1\n"
+           "    m is at 2 with a0\n"
+           "0 set spent=1 a=2 b=1\n"
+           "    epoch 3: topics or rights changed\n"
+           "    a limit is reached\n"
+           "0 beat m epoch=2 owns=a0\n"
+           "    m is at 3, back in 100 ms\n"
+           "    a limit is reached\n"
+           "0 describe\n"
+           "    Reconciling at 3, target 3 by uniform; in use: a\n"
+           "    m at 3 has a0, target a0 a1\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(without_memory_a_member_keeps_what_it_has),
         cmocka_unit_test(topics_that_appear_grow_and_go_raise_the_epoch),
         cmocka_unit_test(a_topic_that_is_created_again_has_other_partitions),
         cmocka_unit_test(

@@ -6,7 +6,7 @@
  *
  *   0 set [a=4] [deny=b] [plugin=p] [members=] [bytes=] [subscriptions=]
  *         [partitions=]      a=0 deletes a topic; deny is for user 1;
- *         [unseen]           unseen: the group is not told
+ *         [spent=1] [unseen] unseen: the group is not told
  *   0 manual [plans] [stores] [matches]    otherwise they end at once
  *   0 show stores            prints each delta; "!" marks a revoking partition
  *   0 join m FIELDS          a heartbeat with epoch 0; names=a unless said
@@ -525,6 +525,8 @@ static void transcript_set(struct transcript *t)
         rig->plugin.name = plugin.len == 0 ? STR_NULL : plugin;
         rig->plugin.version = plugin.len == 0 ? 0 : rig->plugin.version + 1;
     }
+    rig->context.is_memory_spent =
+        transcript_number(t, "spent", rig->context.is_memory_spent) != 0;
     limits->members =
         (uint32_t)transcript_number(t, "members", limits->members);
     limits->bytes =
