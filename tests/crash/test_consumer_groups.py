@@ -1,18 +1,18 @@
 """Consumer groups of KIP-848 through kills between a store and its answer, and
 on a full volume."""
 import itertools
-import os
 
 import pytest
 
 import calls
-from heartbeats import NOT_AVAILABLE, Member, settle
+from heartbeats import NOT_AVAILABLE, UNKNOWN_MEMBER, Member, settle
 from node import Node
+from suite import FAST
 from test_full import fill, soon
 from test_full_transactions import start_on_a_volume
 from wire import Closed
 
-STEP = 5 if os.environ.get("FAST") == "1" else 1
+STEP = 5 if FAST else 1
 
 
 class Retrying:
@@ -46,7 +46,7 @@ def rebalance_with_a_kill(at):
         one, = settle([Member(raw, "g", ["t"])], 4)
         _, two = settle([one, Member(raw, "g", ["t"])], 2, 2)
         # The repeated leave may find the member gone.
-        assert one.error(MemberEpoch=-1) in (0, 25)
+        assert one.error(MemberEpoch=-1) in (0, UNKNOWN_MEMBER)
         settle([two], 4)
         raw.close()
         return node.starts > 1

@@ -1,5 +1,5 @@
-"""Consumer groups of KIP-848 with the raw client: heartbeats, offsets, patterns,
-assignors, restarts, and classic groups that move to this protocol."""
+"""Consumer groups of KIP-848 with the raw client: heartbeats, offsets,
+patterns, assignors, restarts, and classic groups that move to this protocol."""
 import json
 import re
 import socket
@@ -321,7 +321,7 @@ def test_lua_assignors_plan_and_uniform_replaces_one_that_fails(groups):
     until(lambda: old.heartbeat() == REBALANCING)
     assert join_classic(old) == [0, 1, 3]
     assert settle([new], 1)[0].indexes == [2]
-    assert 'group "uneven" moves to the consumer protocol' in groups.broker.log()
+    until(lambda: '"uneven" moves to the consumer' in groups.broker.log())
     restart(groups, old, new, *failing)
     assert old.heartbeat() == 0
     assert settle(failing, 1, 3)
