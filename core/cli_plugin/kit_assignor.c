@@ -248,6 +248,7 @@ static enum err kit_read_group(struct client *client, struct str name,
                         name.ptr);
     }
     round_begin_described(round, live.described);
+    round->seating.is_consumer = !live.is_classic;
     err = round_read(round, why);
     err = err ? err
               : live_group_survey(client, &live, &round->seating, &round->arena,
