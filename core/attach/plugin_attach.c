@@ -9,6 +9,7 @@
 #include "attach/internal_topics.h"
 #include "script/data_file.h"
 #include "script/lexer.h"
+#include "view/view_read.h"
 
 /* How often others may be faster with the next generation of a plugin. */
 enum { PLUGIN_ATTACH_TRIES_MAX = 100 };
@@ -115,6 +116,28 @@ static enum err plugin_attach_check_level(const struct attachment_spec *spec,
                    STR_ARG(spec->plugin), STATE_SCHEMA_OF_FEATURES, reason);
 }
 
+/* The state stores the definition without reading it. */
+static enum err plugin_attach_check_view(const struct state *state,
+                                         struct str name,
+                                         const struct view_wanted *wanted,
+                                         struct why *why)
+{
+    struct arena arena = {0};
+    struct topic_view view;
+    enum err err;
+
+    err = view_read(wanted->definition, &arena, &view, why);
+    if (err == ERR_NONE && !str_eq(view.from, wanted->from)) {
+        err = why_set(why, ERR_INVALID, "the definition names another source");
+    }
+    arena_reset(&arena);
+    if (err != ERR_NONE) {
+        return why_wrap(why, ERR_INVALID_CONFIG, "view \"%.*s\"",
+                        STR_ARG(name));
+    }
+    return view_set_check(state, name, wanted, why);
+}
+
 /* Whether the topic may have the plugins. Only a partitioner needs it to exist.
  */
 static enum err plugin_attach_check(const struct plugin_attach *attach,
@@ -128,7 +151,8 @@ static enum err plugin_attach_check(const struct plugin_attach *attach,
 
     if (spec == NULL) {
         if (attach->lineup->view != NULL) {
-            err = view_set_check(state, name, attach->lineup->view, why);
+            err = plugin_attach_check_view(state, name, attach->lineup->view,
+                                           why);
         }
         for (int32_t i = 0; i < attach->lineup->count && err == ERR_NONE; i++) {
             err = plugin_attach_allows_item(

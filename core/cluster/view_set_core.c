@@ -1,30 +1,15 @@
 /* view_set_core.c - see view_set_core.h. */
 #include "cluster/view_set_core.h"
 
-#include "view/view_read.h"
-
 enum err view_set_check(const struct state *state, struct str name,
                         const struct view_wanted *wanted, struct why *why)
 {
-    struct arena arena = {0};
-    struct topic_view view;
-    enum err err;
-
     if (state->schema_version < STATE_SCHEMA_OF_FEATURES) {
         return why_set(why, ERR_UNSUPPORTED_VERSION,
                        "views need feature level %d, and the cluster is at %d: "
                        "`tidemark cluster status` names the brokers that hold "
                        "it back",
                        STATE_SCHEMA_OF_FEATURES, (int)state->schema_version);
-    }
-    err = view_read(wanted->definition, &arena, &view, why);
-    if (err == ERR_NONE && !str_eq(view.from, wanted->from)) {
-        err = why_set(why, ERR_INVALID, "the definition names another source");
-    }
-    arena_reset(&arena);
-    if (err != ERR_NONE) {
-        return why_wrap(why, ERR_INVALID_CONFIG, "view \"%.*s\"",
-                        STR_ARG(name));
     }
     return topics_check_view(&state->topics, name, wanted->from, why);
 }

@@ -12,9 +12,10 @@ struct view_wanted {
     const char *source;    /* "config.lua" */
 };
 
-/* Whether the view can be created or changed in this state.
- * Errors: ERR_UNSUPPORTED_VERSION (the feature level), ERR_INVALID_CONFIG (the
- *         definition), those of topics_check_view(). */
+/* Whether the view can be created or changed in this state. It does not read
+ * the definition.
+ * Errors: ERR_UNSUPPORTED_VERSION (the feature level), those of
+ *         topics_check_view(). */
 MUST_USE enum err view_set_check(const struct state *state, struct str name,
                                  const struct view_wanted *wanted,
                                  struct why *why);
