@@ -176,7 +176,6 @@ static bool fetch_read_range(struct fetch *f, struct fetch_item *item)
 {
     enum err err = fetch_read_log(item, f->read_bytes == 0);
 
-    item->rendered = NULL; /* a request with views may read an item again */
     if (err) {
         fetch_read_fail(item, err);
         return false;
@@ -203,6 +202,7 @@ static enum flow_verdict fetch_read_item(struct fetch *f,
     if (item->err != ERR_NONE || item->diverging_epoch != -1) {
         return FLOW_NEXT;
     }
+    item->rendered = NULL; /* a request with views may read an item again */
     if (item->is_view || item->scan != NULL) {
         return fetch_view_read(item);
     }

@@ -7,6 +7,9 @@
  *    its position, and scans only the new batches afterwards.
  * 4. fetch_view_finish() ends each partition with a marker, if it needs one.
  *
+ * If a partition's first range passes unchanged, it stays pinned and leaves by
+ * sendfile, as that of a topic does. That ends the partition's scan.
+ *
  * A scan holds for one version of the view, of its source's serializers and of
  * the roles. After a change, the answer leaves the scan out, and the consumer's
  * next fetch repeats it. */
@@ -29,7 +32,7 @@
 enum {
     /* The partitions of a request share its limit in ranges of this size. */
     FETCH_RANGE_BYTES_MIN = 64 << 10,
-    FETCH_RANGE_BYTES_MAX = 512 << 10,
+    FETCH_RANGE_BYTES_MAX = 1 << 20,
     FETCH_OVERRUNS_MAX = 3, /* for one record; the last one is a failure */
     /* Nothing wakes a request when a halted view could go on. So it is answered
      * after this time, and the consumer asks again. */
@@ -63,7 +66,7 @@ struct fetch_scan {
     int64_t shown_count;
     int32_t overruns;           /* of the record behind the scanned ones */
     struct fetch_piece *pieces; /* the latest first */
-    uint32_t bytes;             /* of the pieces */
+    uint32_t bytes;             /* of the pieces, or of the item's range */
 };
 
 /* The state that all scans of a request share. */
@@ -170,7 +173,7 @@ static void fetch_view_judge(struct fetch_item *item,
 
     scan->err = render->err;
     scan->overruns += render->halt == CHAIN_HALT_OVERRUN;
-    if (render->err || render->is_full ||
+    if (render->err || render->is_full || item->range.bytes > 0 ||
         (render->halt != CHAIN_HALT_NONE && scan->bytes > 0)) {
         scan->state = FETCH_SCAN_DONE; /* no batch comes in two parts */
     } else if (render->halt == CHAIN_HALT_OVERRUN) {
@@ -184,30 +187,40 @@ static void fetch_view_judge(struct fetch_item *item,
     }
 }
 
+/* Takes the result of a range, and releases the range unless it is sent. */
 static void fetch_view_keep(struct fetch_item *item,
                             const struct render_view *render)
 {
     struct fetch_views *views = item->fetch->views;
     struct fetch_scan *scan = item->scan;
-    struct fetch_piece *piece;
 
     if (render->scanned_end > scan->covered.scanned_end) {
         scan->covered.scanned_end = render->scanned_end;
         scan->covered.leader_epoch = render->leader_epoch;
         scan->overruns = 0;
     }
-    if (render->shown_count == 0) {
-        return;
+    if (render->batches == NULL && render->bytes > 0) {
+        aborted_list_fini(&item->aborted);
+        item->range.bytes = render->bytes;
+    } else {
+        fetch_read_drop(item);
     }
-    piece = ARENA_NEW(&views->pieces, struct fetch_piece);
-    *piece = (struct fetch_piece){render->batches, scan->pieces};
-    scan->pieces = piece;
-    scan->covered.sent_end = render->sent_end;
-    scan->shown_end = render->shown_end;
-    scan->shown_count += render->shown_count;
-    scan->bytes += (uint32_t)render->batches.len;
-    views->shown_bytes += render->batches.len;
-    item->fetch->read_bytes += (uint32_t)render->batches.len;
+    if (render->batches != NULL) {
+        struct fetch_piece *piece =
+            ARENA_NEW(&views->pieces, struct fetch_piece);
+
+        *piece = (struct fetch_piece){str_sub(render->batches, render->bytes),
+                                      scan->pieces};
+        scan->pieces = piece;
+    }
+    if (render->bytes > 0) {
+        scan->covered.sent_end = render->sent_end;
+        scan->shown_end = render->shown_end;
+        scan->shown_count += render->shown_count;
+        scan->bytes += render->bytes;
+        views->shown_bytes += render->bytes;
+        item->fetch->read_bytes += render->bytes;
+    }
 }
 
 /* Lag leaves out the stretch behind the last shown record, also while this
@@ -242,7 +255,6 @@ static void fetch_view_done(struct work *work)
 
     plugin_set_unref(render->plugins);
     plugin_set_unref(render->source_plugins);
-    fetch_read_drop(item);
     views->has_worked = true;
     views->scanned_bytes += render->scanned_bytes;
     if (f->quota.rate > 0) {
@@ -305,6 +317,7 @@ static struct render_view fetch_view_describe(struct fetch_item *item)
         .takes_zstd = f->r->version >= FETCH_ZSTD_VERSION,
         .max_bytes = fetch_view_room(item),
         .whole_first = f->read_bytes == 0,
+        .takes_range = scan->bytes == 0,
         .now_ms = env_now_ms(fetch_env(f)),
         .arena = &views->pieces};
 }
@@ -444,43 +457,50 @@ enum fetch_view_step fetch_view_decide(struct fetch *f)
     return is_due ? FETCH_VIEW_ANSWER : FETCH_VIEW_WAIT;
 }
 
-/* Gives the item its batches and its marker in one run of bytes. */
-static void fetch_view_join(struct fetch_item *item)
+/* Gives the item its pieces and a marker in one run of bytes. marker: may be
+ * empty. */
+static void fetch_view_join(struct fetch_item *item, struct str marker)
 {
-    struct fetch *f = item->fetch;
-    const struct fetch_scan *scan = item->scan;
-    uint8_t *bytes = arena_raw(&f->rendered, scan->bytes + MARKER_BYTES);
-    size_t at = scan->bytes;
-    bool has_marker = skip_marker_write(
-        session_skip_client(f->r), f->r->version, &scan->covered, bytes + at);
+    size_t at = item->scan->bytes;
+    char *bytes = arena_raw(&item->fetch->rendered, at + marker.len);
 
-    for (const struct fetch_piece *piece = scan->pieces; piece != NULL;
+    item->rendered = bytes;
+    item->range.bytes = (uint32_t)(at + marker.len);
+    memcpy(bytes + at, marker.ptr, marker.len);
+    for (const struct fetch_piece *piece = item->scan->pieces; piece != NULL;
          piece = piece->earlier) {
         at -= piece->batches.len;
         memcpy(bytes + at, piece->batches.ptr, piece->batches.len);
     }
-    item->rendered = (const char *)bytes;
-    item->range.bytes = scan->bytes + (has_marker ? MARKER_BYTES : 0);
-    /* The source's counter of sent records gets the shown ones. */
-    item->range.end_offset = item->wish->fetch_offset + scan->shown_count;
 }
 
 static void fetch_view_finish_item(struct fetch_item *item)
 {
+    const struct api_request *r = item->fetch->r;
     const struct fetch_scan *scan = item->scan;
+    uint8_t marker[MARKER_BYTES];
+    bool has_marker;
 
     (void)fetch_look(item, 1);
     if (item->err != ERR_NONE || item->diverging_epoch != -1 ||
         fetch_view_source(item) == NULL) {
+        fetch_read_drop(item);
         return;
     }
-    if (scan->covered.scanned_end > scan->covered.fetch_offset) {
-        fetch_view_join(item);
-        replica_note_fetch(item->replica, item->wish->fetch_offset,
-                           &item->range);
-    } else if (scan->err) {
-        fetch_read_fail(item, scan->err);
+    if (scan->covered.scanned_end == scan->covered.fetch_offset) {
+        if (scan->err) {
+            fetch_read_fail(item, scan->err);
+        }
+        return;
     }
+    has_marker = skip_marker_write(session_skip_client(r), r->version,
+                                   &scan->covered, marker);
+    if (item->range.bytes == 0) { /* a range ends with the last scanned batch */
+        fetch_view_join(item, str_sub(marker, has_marker ? MARKER_BYTES : 0));
+    }
+    /* The source's counter of sent records gets the shown ones. */
+    item->range.end_offset = item->wish->fetch_offset + scan->shown_count;
+    replica_note_fetch(item->replica, item->wish->fetch_offset, &item->range);
 }
 
 void fetch_view_finish(struct fetch *f)

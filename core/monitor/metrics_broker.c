@@ -153,7 +153,6 @@ bool metrics_gather_broker(struct metrics *m)
     uint64_t refused;
 
     net_count_connections(m->options->net, &accepted, &refused);
-    m->broker[BROKER_TOPICS] = (double)m->topics.count;
     m->broker[BROKER_CONNECTIONS] = net_connections(m->options->net);
     m->broker[BROKER_CONNECTIONS_ACCEPTED] = (double)accepted;
     m->broker[BROKER_CONNECTIONS_REFUSED] = (double)refused;

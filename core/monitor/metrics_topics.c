@@ -109,6 +109,7 @@ bool metrics_gather_topics(struct metrics *m)
         } else {
             is_enough = metrics_end_topic(m, topic);
         }
+        m->broker[BROKER_TOPICS] += !topic_is_view(topic);
         m->topic++;
         m->partition = 0;
         memset(m->sums, 0, sizeof(m->sums));

@@ -46,8 +46,9 @@ static enum err render_one(struct render *render, struct str stored,
     return err;
 }
 
-enum err render_read(struct log_range range, struct arena *arena,
-                     struct str *out)
+/* Reads the start of the range: at least its first batch. */
+static enum err render_read(struct log_range range, struct arena *arena,
+                            struct str *out)
 {
     uint8_t prefix[BATCH_PREFIX_BYTES];
     uint32_t all = range.bytes;

@@ -34,10 +34,6 @@ struct render {
 /* Any thread. False once only the last quarter of the budget is free: consumers
  * that are slow to take their answers must leave room for other requests. */
 bool render_has_memory(struct budget *budget);
-/* Reads the start of the range: at least its first batch. out: in the arena.
- * Errors: ERR_DISK. */
-MUST_USE enum err render_read(struct log_range range, struct arena *arena,
-                              struct str *out);
 /* On a plugin thread. Renders nothing unless render_has_memory().
  * Errors (in render->err): ERR_DAMAGED, ERR_DISK. */
 void render_run(struct render *render);

@@ -14,6 +14,7 @@ enum {
     VIEW_CPU_NS = 4000000, /* then other readers get the thread */
     /* Reading the clock takes longer than scanning a small plain batch. */
     VIEW_CLOCK_BYTES = 32 << 10,
+    VIEW_READ_BYTES = 64 << 10,
     VIEW_LENT_BYTES = 4096, /* a small batch needs no allocation */
 };
 
@@ -25,6 +26,11 @@ struct view_run {
     struct render_chain source;
     struct render_chain own;
     struct render_sieve sieve;
+    char *stored;    /* has room for the range ... */
+    uint32_t filled; /* ... and so many of its bytes */
+    uint32_t next;   /* where the next batch begins in it */
+    bool
+        is_unchanged; /* so far the reader gets all of it, and `out` is empty */
     struct writer out;
     int64_t scanned_count;
     int64_t until_ns;
@@ -128,21 +134,36 @@ static enum err view_sieve(struct view_run *run, struct str stored,
     return err;
 }
 
+/* batch: null for one that is left out. */
+static void view_append(struct view_run *run, struct str batch)
+{
+    struct render_view *render = run->render;
+
+    if (run->is_unchanged && batch.ptr != run->stored + render->bytes) {
+        run->is_unchanged = false;
+        writer_raw(&run->out, run->stored, render->bytes);
+    }
+    if (!run->is_unchanged && batch.len > 0) {
+        writer_raw(&run->out, batch.ptr, batch.len);
+    }
+    render->bytes += (uint32_t)batch.len;
+}
+
 /* Adds the result of a batch to the output, if it fits. */
 static void view_take(struct view_run *run, const struct batch_header *header,
                       const struct render_sieved *sieved)
 {
     struct render_view *render = run->render;
-    size_t written = writer_total(&run->out);
 
     render->scanned_bytes += (size_t)header->bytes;
+    render->is_full = sieved->shown_count > 0 &&
+                      render->bytes + sieved->batch.len > render->max_bytes &&
+                      (render->bytes > 0 || !render->whole_first);
+    if (render->is_full) {
+        return;
+    }
+    view_append(run, sieved->batch);
     if (sieved->shown_count > 0) {
-        render->is_full = written + sieved->batch.len > render->max_bytes &&
-                          (written > 0 || !render->whole_first);
-        if (render->is_full) {
-            return;
-        }
-        writer_raw(&run->out, sieved->batch.ptr, sieved->batch.len);
         render->sent_end = sieved->end_offset;
         render->shown_end = sieved->shown_end;
         render->shown_count += sieved->shown_count;
@@ -178,8 +199,42 @@ static bool view_may_go_on(struct view_run *run,
            watchdog_cpu_ns() < run->until_ns;
 }
 
-/* Scans the first batch of `rest`. Returns whether the scan goes on. */
-static bool view_next(struct view_run *run, struct str *rest)
+/* Reads the range up to `end`, and a little ahead. The scan may end early, and
+ * a range may end with most of a large batch, so reading all is wasteful.
+ * Errors: ERR_TORN (the range is shorter), ERR_DISK. */
+static enum err view_fill(struct view_run *run, uint64_t end)
+{
+    struct log_range part = *run->render->range;
+    uint32_t from = run->filled;
+
+    if (end > part.bytes) {
+        return ERR_TORN;
+    }
+    if (end <= from) {
+        return ERR_NONE;
+    }
+    run->filled = (uint32_t)MIN(
+        MAX(end + BATCH_PREFIX_BYTES, (uint64_t)from + VIEW_READ_BYTES),
+        (uint64_t)part.bytes);
+    part.position += from;
+    part.bytes = run->filled - from;
+    return log_range_read(&part, run->stored + from, NULL) ? ERR_DISK
+                                                           : ERR_NONE;
+}
+
+/* Reads the next batch. Errors: those of view_fill() and batch_header_parse().
+ */
+static enum err view_read_batch(struct view_run *run, struct batch_header *out)
+{
+    const char *batch = run->stored + run->next;
+    enum err err = view_fill(run, (uint64_t)run->next + BATCH_PREFIX_BYTES);
+
+    err = err ? err : view_fill(run, (uint64_t)run->next + batch_bytes(batch));
+    return err ? err : batch_header_parse(batch, run->filled - run->next, out);
+}
+
+/* Scans the next batch. Returns whether the scan goes on. */
+static bool view_next(struct view_run *run)
 {
     /* This arena has no budget, which could refuse one batch for ever. The
      * number of view threads bounds its memory. */
@@ -188,40 +243,42 @@ static bool view_next(struct view_run *run, struct str *rest)
     struct render_view *render = run->render;
     struct render_sieved sieved;
     struct batch_header header;
+    enum err err = view_read_batch(run, &header);
 
-    if (batch_header_parse(rest->ptr, rest->len, &header)) {
+    if (err) {
         /* A range may end inside a batch, but not inside its first one. */
-        render->err = render->scanned_bytes == 0 ? ERR_DAMAGED : ERR_NONE;
+        if (run->next == 0) {
+            render->err = err == ERR_DISK ? err : ERR_DAMAGED;
+        }
         return false;
     }
     arena_lend(&arena, lent, sizeof(lent));
-    if (view_sieve(run, str_sub(rest->ptr, (size_t)header.bytes), &header,
-                   &arena, &sieved)) {
+    if (view_sieve(run, str_sub(run->stored + run->next, (size_t)header.bytes),
+                   &header, &arena, &sieved)) {
         render->err = ERR_DAMAGED;
     } else {
         view_take(run, &header, &sieved);
     }
     arena_reset(&arena);
-    *rest = str_sub(rest->ptr + header.bytes, rest->len - (size_t)header.bytes);
+    run->next += (uint32_t)header.bytes;
     return view_may_go_on(run, &header);
 }
 
 void render_view_run(struct render_view *render)
 {
     struct arena arena = {.budget = render->arena->budget};
-    struct view_run run = {.render = render};
-    struct str rest = STR_NULL;
-    bool goes_on;
+    struct view_run run = {.render = render,
+                           .stored = arena_raw(&arena, render->range->bytes),
+                           .is_unchanged = render->takes_range};
+    bool goes_on = true;
 
     view_begin(&run);
-    render->err = render_read(*render->range, &arena, &rest);
-    writer_init(&run.out, &arena, rest.len);
-    goes_on = !render->err;
+    writer_init(&run.out, &arena, render->range->bytes);
     while (goes_on) {
-        goes_on = view_next(&run, &rest);
+        goes_on = view_next(&run);
     }
-    if (render->shown_count > 0) {
-        render->batches = arena_str(render->arena, writer_output(&run.out));
+    if (render->bytes > 0 && !run.is_unchanged) {
+        render->batches = arena_str(render->arena, writer_output(&run.out)).ptr;
     }
     arena_reset(&arena);
     atomic_fetch_add(&run.counts->scanned, (uint64_t)run.scanned_count);

@@ -29,13 +29,15 @@ struct render_view {
     bool takes_zstd;               /* otherwise such batches are decompressed */
     uint32_t max_bytes;
     bool whole_first;    /* the first batch may exceed max_bytes */
+    bool takes_range;    /* the caller can send the start of the range itself */
     int64_t now_ms;      /* monotonic */
     struct arena *arena; /* for the result; it has a budget */
     /* Out. The offsets are 0 if there is no such record or batch. */
     enum err err;         /* of the batch behind the scanned ones */
     enum chain_halt halt; /* of the record at scanned_end */
     bool is_full;         /* the next batch does not fit */
-    struct str batches;   /* may be empty */
+    uint32_t bytes;       /* of the batches that the reader gets */
+    const char *batches;  /* NULL: none, or they are the start of the range */
     int64_t scanned_end;  /* it has decided about all records below it */
     int32_t leader_epoch; /* of the last of them */
     int64_t sent_end;     /* behind the last of the batches */

@@ -25,7 +25,8 @@ SOURCE_RATIO_MIN = 0.95
 # A view's title, its keys, the percent of the records that it shows, its goal.
 VIEWS = (
     ("header, no match", 'where = { ["header.tenant"] = "b" }', 0, HEADER_US),
-    ("header, all match", 'where = { ["header.tenant"] = "a" }', 100, None),
+    ("header, all match", 'where = { ["header.tenant"] = "a" }', 100,
+     HEADER_US),
     ("JSON field, no match", 'where = { ["value.country"] = "IT" }', 0,
      FIELD_US),
     ("JSON field, 10 % match", 'where = { ["value.country"] = "DE" }', 10,

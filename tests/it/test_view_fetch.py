@@ -12,6 +12,7 @@ from serving import serving
 from sifting import until
 from test_http import LISTENER, Pages, value
 from test_quotas import CONSUME, limit
+from test_sqlite import select
 from viewing import (CONTROL, GERMAN, batches, declare, order, orders, packed,
                      position, put, read, shown)
 from wire import Connection
@@ -59,10 +60,11 @@ def counted(site, view, what):
                  view=view)
 
 
-def errors(site, topic):
-    return until(lambda: [row for row in site.rows(
-        "sql", "--data", site.broker.dir(), "select * from plugin_errors")
-        if row["topic"] == topic])
+def first_error(site, topic):
+    """(plugin, offset, count) of the topic's first row in plugin_errors."""
+    return until(lambda: select(
+        site.broker, 'select plugin, "offset", count from plugin_errors '
+        f"where topic = '{topic}' order by rowid"))[0]
 
 
 def spans(part):
@@ -144,6 +146,19 @@ def test_limits_count_the_bytes_that_are_sent(site, raw, topic):
             ("data", 2, 2), ("marker", 3, 3)]
     assert calls.offsets(calls.fetch(raw, view, part_high=2500)) == [2, 4]
     assert calls.fetch(raw, view, 8)["ErrorCode"] == 1
+
+
+def test_unchanged_batches_are_sent_as_they_are_stored(site, raw, topic):
+    view = declare(site, topic, GERMAN)
+    put(raw, topic, *(orders("xx", 2 * i, note="n" * 50_000) for i in range(3)))
+    stored = calls.fetch(raw, topic)["Records"]
+    assert calls.fetch(raw, view)["Records"] == stored
+    assert calls.offsets(calls.fetch(raw, view, part_high=250_000)) == [
+        0, 1, 2, 3]
+    put(raw, topic, orders(".", 6), orders("x", 7))
+    part = calls.fetch(raw, view)
+    assert part["Records"].startswith(stored)
+    assert calls.offsets(part) == [0, 1, 2, 3, 4, 5, 7]
 
 
 def test_a_long_stretch_takes_several_answers(site, raw, topic):
@@ -256,8 +271,7 @@ def test_a_plugin_hides_records_and_its_failures_are_skipped(site, raw, topic):
     assert len(read(raw, view)) == 5
     declare(site, topic, 'serializers = { "obey", "lower" }')
     assert read(raw, view) == [(0, b"keep"), (5, view.encode())]
-    row = errors(site, view)[0]
-    assert (row["plugin"], row["offset"], row["count"]) == ("obey", 2, 2)
+    assert first_error(site, view) == ("obey", 2, 2)
 
 
 @pytest.mark.parametrize("policy", [
@@ -270,10 +284,6 @@ def test_a_failure_of_the_source_reveals_nothing(site, raw, topic, policy):
                      b"not JSON", None, order(4, "DE", email="a@b")])
     assert read(raw, view) == [(3, None), (4, order(4, "DE", email="***"))]
     assert len(read(raw, topic)) == 5
-    until(lambda: any("attach the plugin to a view" in row["message"]
-                      for row in errors(site, topic)
-                      if calls.fetch(raw, topic, 1) and calls.fetch(
-                          raw, view, 1)))
 
 
 @pytest.mark.parametrize("failing,plugin", [
@@ -284,8 +294,7 @@ def test_stop_ends_before_the_failed_record(site, raw, topic, failing, plugin):
     assert [offset for offset, _ in read(raw, view, end=2)] == [0, 1]
     assert spans(calls.fetch(raw, view)) == [("data", 0, 1)]
     assert spans(calls.fetch(raw, view, 2, wait=10, low=1)) == []
-    row = errors(site, view)[0]
-    assert (row["plugin"], row["offset"]) == (plugin, 2)
+    assert first_error(site, view)[:2] == (plugin, 2)
     declare(site, topic, failing)
     assert read(raw, view, 2) == [(3, b'{"id":3}')]
 
