@@ -230,3 +230,6 @@ def test_ci_declares_users_and_the_broker_reads_no_password(site):
         site.ci.run("apply", "--yes", code=0)
         assert site.both("plan")[0] == 0
         site.secure.connect("shop", password).close()
+    # Other tests may come later, and their files lack this right.
+    site.write("security = { acls = {} }")
+    site.ci.run("apply", "--yes", code=0)
