@@ -11,8 +11,9 @@ STORED = ("select name, view_definition ->> 'select' from topics "
 
 def config(path):
     return ("topics = { orders = { partitions = 3 } }\n"
-            f"views = {{ eu = {{ from = 'orders', select = '{path}', serializers"
-            " = { { 'redact', mask = { 'email' }, on = 'fetch' } } } }\n")
+            f"views = {{ eu = {{ from = 'orders', select = '{path}',\n"
+            "  serializers = { { 'redact', mask = { 'e' }, on = 'fetch' } } }\n"
+            "}\n")
 
 
 def all_have(cluster, path):

@@ -195,7 +195,7 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
                                      re.M)
     assignor, unassigned = examples.pop("Groups")
     retention, = examples.pop("Dead letters")
-    assert [len(lines) > 2 for lines in examples.values()] == [True] * 9
+    assert [len(lines) > 2 for lines in examples.values()] == [True] * 10
     join = ", ".join
     who, *resources, allow, deny, host = examples["ACLs"]
     acls = [f"{{ {who}, {what}, {deny}, {host} }}" for what in resources]
@@ -214,6 +214,9 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
     shutil.copytree(clients.ROOT / "plugins", tmp_path / "my-plugins")
     (tmp_path / "my-plugins/by-country.lua").write_text(
         "return function(key, all) return all[1] end")
+    (tmp_path / "my-plugins/large.lua").write_text(
+        "return { api = 1, on_fetch = function() end }")
+    *view, absent = examples["Views"]
     (tmp_path / "config.lua").write_text("\n".join([
         *examples["Broker"],
         f"security.users.a = {{ {password}, {roles} }}",
@@ -229,6 +232,8 @@ def test_the_page_of_settings_is_up_to_date_and_its_examples_work(tmp_path):
         f"  d = {{ dead_letter = {{ {retention} }}, serializers = {{ {{",
         f"  'redact', mask = {{ 'a' }}, {join(examples['Serializers'])} }} }} }},",
         f"  b = {{ config = {{ {join(examples['Topic configs'])} }} }} }}",
+        "topics.orders = {}",
+        f"views = {{ v = {{ {join(view)} }}, w = {{ {absent} }} }}",
         f"groups = {{ a = {{ {assignor} }},",
         f"  b = {{ assignor = {{ 'lag-aware', {unassigned} }} }} }}"]))
     done = run(tmp_path, "config", "check")

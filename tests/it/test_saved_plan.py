@@ -60,7 +60,7 @@ def test_a_saved_plan_is_refused_as_a_whole(site, start_broker):
     for text, said in ((good.replace("777600000", "777600001"), "is damaged"),
                        (good[:len(good) // 2], "is damaged"),
                        (good[:20], "is damaged"),
-                       (good.replace("plan 1", "plan 2"), "another version"),
+                       (good.replace("plan 2", "plan 1"), "another version"),
                        ("", "is not a saved plan"),
                        ("topics = {}", "is not a saved plan")):
         (site.path / "bad").write_text(text)

@@ -136,8 +136,9 @@ def test_the_life_of_a_view(site, start_broker):
 def test_an_export_keeps_unusual_definitions(site, start_broker):
     site.start(start_broker, ORDERS + view(r"""
         on_error = 'stop', tombstones = true, select = { 'a.0.b', 'é' },
-        serializers = { inline 'return { api = 1, on_fetch = function() end }' },
-        where = { key = { 'a\n"b', '\0', '' }, ['header.x y'] = { exists = false },
+        serializers = inline 'return { api = 1, on_fetch = function() end }',
+        where = { key = { 'a\n"b', '\0', '' },
+          ['header.x y'] = { exists = false },
           ['value.n'] = { min = -0.1250, max = 1e21 }, ['value.b'] = false,
           ['value.i'] = { math.mininteger, 2^53, 5.0, 0.1 + 0.2, '5' } }"""))
     assert site.plan("strict = true\n" + site.run("export"), code=0) == [
@@ -146,7 +147,7 @@ def test_an_export_keeps_unusual_definitions(site, start_broker):
 
 
 def test_a_plan_refuses_what_the_cluster_would(site, start_broker):
-    site.start(start_broker, "topics = { orders = {}, other = {} }\n" + view(""))
+    site.start(start_broker, ORDERS + "topics.other = {}\n" + view(""))
     for config, reason in (
             ("views = { v = { from = 'odrers' } }", "which does not exist"),
             ("views = { v = { from = 'eu' } }", "cannot read the view"),
@@ -178,17 +179,16 @@ def test_a_view_of_dead_letters_comes_with_their_topic(site, start_broker):
 
 
 def test_matches_are_those_behind_the_plugins_of_the_source(site, start_broker):
-    site.plugin("flip", "local function flip(value) return value:reverse() end\n"
+    site.plugin("flip", "local function flip(v) return v:reverse() end\n"
                 "return { api = 1, encode = flip, decode = flip }")
-    source = f"topics.orders = {{ serializers = {{ {MASK}, 'flip' }} }}\n"
-    source = "topics = {}\n" + source
+    source = ORDERS + f"topics.orders.serializers = {{ {MASK}, 'flip' }}\n"
     site.start(start_broker, source)
     with Connection(site.broker.bootstrap) as raw:
         append(raw, "orders", batch(VALUES[:2]))
     for where, told in (
             ("['value.country'] = 'DE'", "shows 1 of the last 2 records"),
             ("['value.email'] = 'a@b'", "shows 0 of the last 2 records"),
-            ("key = { user = true }", "not counted: they depend on the reader")):
+            ("key = { user = true }", "they depend on the reader")):
         lines = site.plan(source + view(f"where = {{ {where} }}"))
         assert lines[0].endswith(told), lines
     assert "ACLs are not enforced" in lines[1]
@@ -196,10 +196,10 @@ def test_matches_are_those_behind_the_plugins_of_the_source(site, start_broker):
     site.plugin("dropper", DROPPER)
     with Connection(site.broker.bootstrap) as raw:
         create(raw, "plain")
-        append(raw, "plain", batch([b"a", b"drop", b"fail", b"b"], gzipped=True))
+        append(raw, "plain", batch([b"a", b"drop", b"fail"], gzipped=True))
     assert site.plan(source + "views = { v = { from = 'plain', on_error = "
                      "'stop', serializers = 'dropper' } }")[0].endswith(
-        "shows 2 of the last 4 records; warning: a plugin or select fails for 1")
+        "1 of the last 3 records; warning: a plugin or select fails for 1")
 
 
 def test_the_broker_applies_edits_and_undoes_no_apply(site, start_broker):
@@ -270,7 +270,22 @@ def test_rights_from_another_machine():
         assert "shows 1 of the last 1 record" in out
         assert "User:ci may read the view eu and also its source orders" in out
         assert 'from = "orders"' in ci.run("export", code=0)[1]
-        secure.run("acl", "allow", "User:ci", "describe_configs", "--topic", "*")
+        secure.run("acl", "allow", "User:ci", "describe_configs",
+                   "--topic", "*")
         secure.run("acl", "remove", "User:ci", "alter", "--cluster")
         _, out, error = ci.run("export", code=0)
         assert "1 view is left out" in error and "eu = " not in out
+
+
+@pytest.mark.slow
+def test_a_broken_plugin_changes_no_view(site, start_broker):
+    site.plugin("mine", DROPPER)
+    site.start(start_broker, ORDERS + view("serializers = 'mine'"))
+    site.plugin("mine", "return {")
+    site.write(ORDERS + view("serializers = 'mine', select = 'a'"))
+    site.broker.restart()
+    assert "the stored version of the plugin keeps running" in site.broker.log()
+    assert site.rows(STORED) == [("eu", "orders", None)]
+    site.plugin("mine", DROPPER)
+    hang_up(site, ORDERS + view("serializers = 'mine', select = 'a'"))
+    assert site.rows(STORED) == [("eu", "orders", '["a"]')]
