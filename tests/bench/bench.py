@@ -13,6 +13,7 @@ import assignors
 import cases
 import cluster
 import compare
+import group_join
 import growth
 import machine
 import operator_goals
@@ -52,6 +53,7 @@ CASES = {
     "view_source": views.run_source,
     "view_beside": views.run_beside,
     "assignors": assignors.run,
+    "group_join": group_join.run,
     "records": records.run,
     "scrub": scrub.run,
     **{name: partial(operator_goals.run, name)
