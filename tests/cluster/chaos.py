@@ -23,10 +23,12 @@ import network
 import txn
 from chaos_check import Stored
 from chaos_faults import Faults
+from chaos_group import ReadingGroup
 from chaos_load import END, Witness, end_of, look_up, start_producers
 from chaos_pipeline import start_pipelines
 from chaos_power import PoweredCluster
-from chaos_topics import ALL_PARTITIONS, SOURCE, TARGETS, TOPICS, topic_of
+from chaos_topics import (ALL_PARTITIONS, GROUP, GROUP_TOPIC, SOURCE, TARGETS,
+                          TOPICS, topic_of)
 from cluster import until
 
 ROUND_S = 30  # of faults, before the cluster recovers and is checked
@@ -52,7 +54,7 @@ class Run:
         self.cluster, self.seed = cluster, seed
         self.began = time.monotonic()
         self.chance = random.Random(seed)
-        self.producers, self.pipelines = [], []
+        self.producers, self.pipelines, self.group = [], [], None
         self.witness = Witness(cluster)
         self.faults = Faults(cluster, self.chance, self.witness)
         self.memory = []  # of broker 1, after each round that it ran through
@@ -109,7 +111,9 @@ class Run:
         self.wait_recovered()
         self.producers += start_producers(self.cluster, self.chance)
         self.pipelines += start_pipelines(self.cluster)
-        self.faults.workers += [w for p in self.pipelines for w in p.workers]
+        self.group = ReadingGroup(self.cluster)
+        self.faults.workers += [w for p in (*self.pipelines, self.group)
+                                for w in p.workers]
         self.say(f"{len(self.cluster.nodes)} brokers with "
                  f"{self.cluster.settings['limits.loops']} loops; " +
                  "; ".join(producer.about for producer in self.producers))
@@ -215,7 +219,22 @@ class Run:
         self.fail_for(problems)
         for pipeline in self.pipelines:
             self.check_pipeline(pipeline)
+        self.check_group()
         return sum(unread.values())
+
+    def check_group(self):
+        stored = self.witness.stored([GROUP_TOPIC])
+        with contextlib.suppress(TimeoutError):
+            while before := self.group.unread(stored):
+                self.wait("the group reads on",
+                          lambda old=before: self.group.unread(stored) != old)
+        if unread := self.group.unread(stored):
+            pytest.fail("\n".join([
+                f"GROUP {GROUP}: {len(unread)} records are unread",
+                *map(str, unread[:12]), str(self.group.describe())]),
+                pytrace=False)
+        self.wait("the group is stable, with its protocol and its assignor",
+                  self.group.is_stable)
 
     def check_pipeline(self, pipeline):
         ends = {lane[1]: self.end_offset(lane) for lane in SOURCE.lanes()}
@@ -293,7 +312,7 @@ class Run:
             if not topic.is_trimmed:
                 self.wait(f"the copies of {partition} are equal",
                           lambda p=partition: self.are_copies_equal(p))
-        for worker in self.faults.workers:
+        for worker in (w for p in self.pipelines for w in p.workers):
             idle = chaos_sum.check_worker(worker.name, worker.pipeline.outcomes)
             assert self.rounds < BUSY_ROUNDS or not idle, idle
         for producer in self.producers:
@@ -306,6 +325,7 @@ class Run:
             self.say(f"the workers of {pipeline.group} reported " + ", ".join(
                 f"{count} x {name}" for name, count in
                 pipeline.counts.most_common()))
+        self.say(self.group.summary())
         self.say(f"{self.hangs.total()} watchdog exits" + "".join(
             f", {count} in {name}" for name, count in self.hangs.items()))
 

@@ -18,7 +18,7 @@ from node import Closed
 
 SECONDS = (0.1, 1, 2, 3, 4, 6)  # that a fault lasts
 INTERVALS = (0.1, 0.3, 0.5, 1, 1.5)  # between two faults
-WORKER_INTERVALS = (1, 4, 8, 12)  # between two faults of pipelines' workers
+WORKER_INTERVALS = (1, 4, 8, 12)  # between two faults of workers
 Active = collections.namedtuple("Active", "until name nodes end")
 
 
@@ -51,7 +51,7 @@ class Faults:
 
     def __init__(self, cluster, chance, witness):
         self.cluster, self.chance, self.witness = cluster, chance, witness
-        self.workers = []  # of the pipelines
+        self.workers = []  # of the pipelines and the reading group
         self.history = []  # (time, text)
         self.counts = collections.Counter()
         self.active = []

@@ -99,6 +99,8 @@ TOPICS = {topic.name: topic for topic in (
     # So many logs wait for a sync at once that they share the write-ahead log.
     Topic("wide", width=24),
     Topic("scattered", width=12, moves=True))}
+# A group with the consumer protocol reads this topic.
+GROUP, GROUP_TOPIC, ASSIGNOR = "readers", TOPICS["scattered"], "lag-aware"
 ALL_PARTITIONS = [p for topic in TOPICS.values() for p in topic.partitions()]
 
 
@@ -115,11 +117,15 @@ def by_topic(values):
 
 
 def config(lineup=LINEUPS[0]):
-    return ('storage = { retention_check = "1s" }\ntopics = {}\n' +
+    return ('storage = { retention_check = "1s" }\n'
+            'coordinator = { consumer_session = "10s" }\n'
+            f'groups = {{ {GROUP} = {{ assignor = "{ASSIGNOR}" }} }}\n'
+            'topics = {}\n' +
             "".join(topic.declaration(lineup) for topic in TOPICS.values()))
 
 
 def write_plugins(folder):
-    shutil.copy(ROOT / "plugins/msgpack.lua", folder)
+    for name in "msgpack", ASSIGNOR:
+        shutil.copy(ROOT / f"plugins/{name}.lua", folder)
     for name, text in PLUGINS.items():
         (folder / f"{name}.lua").write_text(text + "\n")
