@@ -236,7 +236,8 @@ const struct setting settings_scalars[] = {
             "old and holds consumers back."),
     SETTING("limits.plugin_threads", INT, limits.plugin_threads, "0", 0, 64,
             NULL, "2",
-            "Number of threads that run plugins; 0: as many as network "
+            "Number of threads that run plugins, and of those that scan for "
+            "views; 0: as many as network "
             "threads."),
     SETTING(
         "limits.plugin_memory", SIZE, limits.plugin_memory_bytes, "4MiB",

@@ -2,9 +2,10 @@
 import pytest
 
 import clients
-from viewing import GERMAN, order, orders
+from viewing import GERMAN, orders
 
-CONFIG = f"""topics = {{ orders = {{ partitions = 1 }} }}
+CONFIG = f"""coordinator = {{ initial_rebalance_delay = 0 }}
+topics = {{ orders = {{ partitions = 1 }} }}
 views = {{ german = {{ from = "orders", {GERMAN} }} }}"""
 
 
@@ -14,21 +15,21 @@ views = {{ german = {{ from = "orders", {GERMAN} }} }}"""
 def test_the_leader_is_killed(new_cluster, client):
     """Each leader epoch ends and begins with records that are skipped."""
     cluster = new_cluster(3, CONFIG).start()
-    cluster.leader("german")
+    leader = cluster.leader("german")
     cluster.wait_in_sync("orders", copies=3)
-    wanted = []
 
-    def write_and_read():
-        first = cluster.produce("orders", orders("...")) + 3
-        wanted.append((0, cluster.produce("orders", orders(".x.", first)) + 1,
-                       order(first + 1, "DE")))
-        cluster.produce("orders", orders(".."))
+    def write_and_read(number):
+        for pattern in ("...", ".x.", ".."):
+            cluster.produce("orders", orders(pattern, number))
+        wanted = [(0, offset, value) for offset, value in cluster.read("orders")
+                  if b"DE" in value]
         member.wait("the new record", lambda: wanted[-1] in member.records, 120)
+        # After a rebalance, a member repeats records that it did not commit.
+        assert list(dict.fromkeys(member.records)) == wanted
 
-    with clients.Member(client, cluster.bootstrap, "german", "g") as member:
-        write_and_read()
-        cluster.leader("orders").kill()
-        write_and_read()
-        write_and_read()
-    # After a rebalance, a member repeats the records that it did not commit.
-    assert list(dict.fromkeys(member.records)) == wanted
+    with clients.Member(client, cluster.others(leader)[0].bootstrap, "german",
+                        "g") as member:
+        write_and_read(10)
+        leader.kill()
+        write_and_read(20)
+        write_and_read(30)

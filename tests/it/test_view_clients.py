@@ -25,7 +25,8 @@ slow = pytest.mark.slow
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     with serving(tmp_path_factory.mktemp("views"), {},
-                 **{"storage.retention_check": "100ms"}) as served:
+                 **{"storage.retention_check": "100ms",
+                    "coordinator.initial_rebalance_delay": 0}) as served:
         yield served
 
 
