@@ -150,10 +150,10 @@ def test_limits_count_the_bytes_that_are_sent(site, raw, topic):
 
 def test_unchanged_batches_are_sent_as_they_are_stored(site, raw, topic):
     view = declare(site, topic, GERMAN)
-    put(raw, topic, *(orders("xx", 2 * i, note="n" * 50_000) for i in range(3)))
+    put(raw, topic, *(orders("xx", 2 * i, note="n" * 4000) for i in range(3)))
     stored = calls.fetch(raw, topic)["Records"]
     assert calls.fetch(raw, view)["Records"] == stored
-    assert calls.offsets(calls.fetch(raw, view, part_high=250_000)) == [
+    assert calls.offsets(calls.fetch(raw, view, part_high=20_000)) == [
         0, 1, 2, 3]
     put(raw, topic, orders(".", 6), orders("x", 7))
     part = calls.fetch(raw, view)
@@ -174,7 +174,7 @@ def test_a_long_stretch_takes_several_answers(site, raw, topic):
             return slow.call("Fetch", 11, **calls.to_fetch(
                 view))["ThrottleTimeMs"]
 
-        assert until(throttle_ms) > 0 and slow.received < 100_000
+        assert until(throttle_ms) > 1000 and slow.received < 100_000
 
 
 def test_a_session_by_id_reads_a_view_and_its_source(site, raw, topic):
@@ -210,9 +210,9 @@ def test_old_clients_get_no_zstd(site, raw, topic):
     view = declare(site, topic, GERMAN)
     calls.append(raw, topic, packed(orders("xx"), "zstd"),
                  packed(orders("x.", 2), "zstd"))
-    assert [b.codec for b in batches(calls.fetch(raw, view))] == [4, 4]
-    assert shown(calls.fetch(raw, view, version=9)) == list(
-        enumerate(orders("xxx")))
+    for offset in (0, 2):
+        assert batches(calls.fetch(raw, view, offset))[0].codec == 4
+    assert read(raw, view, version=9) == list(enumerate(orders("xxx")))
 
 
 def test_transactions_are_decided_in_the_broker(site, raw, topic):
