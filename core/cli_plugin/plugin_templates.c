@@ -82,6 +82,19 @@ static const char partitioner_tests[] =
     "  t.plugin { feild = \"city\" }\n"
     "end, \"did you mean\")\n";
 
+/* The start of a serializer's table, up to its first option. */
+#define SERIALIZER_HEAD                                                        \
+    "\n"                                                                       \
+    "---@type tidemark.Serializer\n"                                           \
+    "return {\n"                                                               \
+    "  api = 1, -- the version of this interface\n"                            \
+    "  kind = \"serializer\",\n"                                               \
+    "  name = \"%s\",\n"                                                       \
+    "  version = \"1.0.0\",\n"                                                 \
+    "\n"                                                                       \
+    "  -- The options that config.lua may set.\n"                              \
+    "  options = {\n"
+
 static const char serializer_source[] =
     "-- %s.lua checks each record of a topic before it is stored.\n"
     "--\n"
@@ -99,17 +112,7 @@ static const char serializer_source[] =
     "--\n"
     "--   serializers = { { \"%s\", on_error = \"dead_letter\" } }\n"
     "\n"
-    "local field -- init() sets it\n"
-    "\n"
-    "---@type tidemark.Serializer\n"
-    "return {\n"
-    "  api = 1, -- the version of this interface\n"
-    "  kind = \"serializer\",\n"
-    "  name = \"%s\",\n"
-    "  version = \"1.0.0\",\n"
-    "\n"
-    "  -- The options that config.lua may set.\n"
-    "  options = {\n"
+    "local field -- init() sets it\n" SERIALIZER_HEAD
     "    field = { type = \"string\", default = \"id\" },\n"
     "  },\n"
     "\n"
@@ -161,17 +164,7 @@ static const char view_source[] =
     "--\n"
     "--   views = { large = { from = \"orders\", serializers = { \"%s\" } } }\n"
     "\n"
-    "local least -- init() sets it\n"
-    "\n"
-    "---@type tidemark.Serializer\n"
-    "return {\n"
-    "  api = 1, -- the version of this interface\n"
-    "  kind = \"serializer\",\n"
-    "  name = \"%s\",\n"
-    "  version = \"1.0.0\",\n"
-    "\n"
-    "  -- The options that config.lua may set.\n"
-    "  options = {\n"
+    "local least -- init() sets it\n" SERIALIZER_HEAD
     "    least = { type = \"number\", default = 100 },\n"
     "  },\n"
     "\n"

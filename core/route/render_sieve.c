@@ -1,8 +1,7 @@
 /* render_sieve.c - see render_sieve.h.
  *
- * Each stage hides more records, or moves the end of the decided ones forward
- * in the batch. Records keep their index until the last stage builds the batch.
- */
+ * Each stage hides more records, or halts at an earlier one. Records keep their
+ * index until the last stage builds the batch. */
 #include "route/render_sieve.h"
 
 #include "route/render_batch.h"
@@ -177,7 +176,7 @@ static bool sieve_keeps_all(const struct sieve_run *run)
     return run->match_count == run->header.record_count && !run->is_changed &&
            run->state.halt == CHAIN_HALT_NONE &&
            run->sieve->view->select.count == 0 &&
-           memchr(run->state.is_hidden, true, count) == NULL;
+           memchr(run->state.is_hidden, 1, count) == NULL;
 }
 
 static enum err sieve_decide(struct sieve_run *run, struct str stored)

@@ -39,14 +39,12 @@ GERMAN = """return { api = 1, on_fetch = function(record)
   if record:json("country") ~= "DE" then return tm.drop("foreign") end
 end }"""
 CONFIG = """
-topics = { none = {}, lz4 = {}, zstd = {}, plain = {}, viewed = {},
-  placed = { partitioner = "murmur2", config = { ["tidemark.flush"] = "async" } } }
+topics = { none = {}, lz4 = {}, zstd = {}, plain = {}, viewed = {}, placed = {
+  partitioner = "murmur2", config = { ["tidemark.flush"] = "async" } } }
 views = {}
 for _, from in ipairs { "none", "lz4", "zstd", "viewed" } do
-%s
-end
-""" % "\n".join(f'  views[from .. ".{i}"] = {{ from = from, {view[1]} }}'
-                for i, view in enumerate(VIEWS))
+""" + "".join(f'  views[from .. ".{i}"] = {{ from = from, {view[1]} }}\n'
+              for i, view in enumerate(VIEWS)) + "end\n"
 
 
 class Broker(validators.Broker):
@@ -64,7 +62,8 @@ class Broker(validators.Broker):
         words = [luck.randbytes(3).hex() for _ in range(200)]
         values = (json.dumps({
             "id": n, "price": n / 4, "country": "US" if n % 10 else "DE",
-            "text": " ".join(luck.choices(words, k=SIZE))}) for n in range(1000))
+            "text": " ".join(luck.choices(words, k=SIZE))})
+            for n in range(1000))
         lines = "".join(f'{value[:SIZE - 2]}"}}\n' for value in values)
         self.kcat("-P", "-t", codec, "-p", "0", "-H", "tenant=a", "-z", codec,
                   "-X", "linger.ms=100", "-X", "batch.num.messages=1000",
@@ -74,8 +73,8 @@ class Broker(validators.Broker):
 
     def read(self, topic: str) -> int:
         """Reads to the end, and returns the number of records."""
-        return len(self.kcat("-C", "-t", topic, "-p", "0", "-o", "0", "-e", "-q",
-                             "-f", ".", "-X", "fetch.wait.max.ms=10"))
+        return len(self.kcat("-C", "-t", topic, "-p", "0", "-o", "0", "-e",
+                             "-q", "-f", ".", "-X", "fetch.wait.max.ms=10"))
 
 
 def scan_us(broker: Broker, topic: str, scanned: int, shown: int) -> float:
@@ -174,8 +173,8 @@ def run_beside() -> Iterator[Row]:
             waits = waits_beside(broker, view)
             figures = {"median": waits[len(waits) // 2],
                        "p99": waits[len(waits) * 99 // 100]}
-            yield Row({"append through a partitioner, beside": title,
-                       **{name: f"{ms:.2f} ms" for name, ms in figures.items()}},
+            cells = {name: f"{ms:.2f} ms" for name, ms in figures.items()}
+            yield Row({"append through a partitioner, beside": title, **cells},
                       figures)
     finally:
         broker.end()

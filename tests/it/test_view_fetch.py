@@ -311,7 +311,8 @@ def test_only_the_third_timeout_of_a_record_is_an_error(site, raw, topic):
     assert stats(site, view)["failed"] == 0
     declare(site, topic, 'serializers = { "obey" }')
     assert read(raw, view, 2) == [(3, b"c")]
-    assert [stats(site, view)[name] for name in ("timeouts", "failed")] == [3, 1]
+    counts = stats(site, view)
+    assert (counts["timeouts"], counts["failed"]) == (3, 1)
 
 
 @pytest.mark.parametrize("place", [

@@ -81,7 +81,8 @@ def read(connection, view, offset=0, *, end=None, fetch=calls.fetch, **how):
 
 def declare(site, source, view, topic=""):
     """Applies a topic and a view of it, and returns the view's name."""
-    site.config(f'topics = {{ ["{source}"] = {{ {topic} }} }}\n'
-                f'views = {{ ["{source}.v"] = {{ from = "{source}", {view} }} }}')
+    site.config(
+        f'topics = {{ ["{source}"] = {{ {topic} }} }}\n'
+        f'views = {{ ["{source}.v"] = {{ from = "{source}", {view} }} }}')
     site.run("apply", "--yes")
     return f"{source}.v"
