@@ -120,6 +120,20 @@ def test_it_waits_for_a_match_and_scans_each_record_once(site, raw, topic):
         ("marker", 13, 13)]
 
 
+def test_another_topic_ends_the_wait_for_a_match(site, raw, topic):
+    view, other = declare(site, topic, GERMAN), topic + ".other"
+    calls.create(raw, other)
+    put(raw, topic, orders(".."))
+    request = calls.to_fetch(view, **FOR_EVER)
+    request["Topics"] += calls.to_fetch(other)["Topics"]
+    with site.connect() as reader:
+        reader.send("Fetch", 11, **request)
+        until(lambda: counted(site, view, "scanned") == 2)
+        put(raw, other, [b"news"])
+        assert [spans(one["Partitions"][0]) for one in reader.receive(
+            "Fetch", 11)["Responses"]] == [[("marker", 1, 1)], [("data", 0, 0)]]
+
+
 def test_a_view_changes_and_goes_during_a_wait(site, raw, topic):
     view = declare(site, topic, GERMAN)
     put(raw, topic, orders("."))
@@ -295,6 +309,7 @@ def test_stop_ends_before_the_failed_record(site, raw, topic, failing, plugin):
     assert spans(calls.fetch(raw, view)) == [("data", 0, 1)]
     assert spans(calls.fetch(raw, view, 2, wait=10, low=1)) == []
     assert first_error(site, view)[:2] == (plugin, 2)
+    assert view in site.run("plugin", "errors", "--data", site.broker.dir())[0]
     declare(site, topic, failing)
     assert read(raw, view, 2) == [(3, b'{"id":3}')]
 
