@@ -108,8 +108,11 @@ describe_configs_answer(struct view_configs *views,
     out->resource_type = in->resource_type;
     out->resource_name = in->resource_name;
     out->error_message = STR_LIT("");
-    out->error_code = err_wire(configs_authorize(
-        r, in->resource_type, in->resource_name, &out->error_message));
+    if (in->resource_type != CONFIGS_OF_TOPIC ||
+        !view_configs_permit(views, in->resource_name, &ask)) {
+        out->error_code = err_wire(configs_authorize(
+            r, in->resource_type, in->resource_name, &out->error_message));
+    }
     if (out->error_code != 0) {
         return;
     }

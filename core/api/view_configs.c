@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+#define VIEW_CONFIG_NAME STR_LIT("tidemark.view")
+
 /* A config's value must fit into a string of the protocol. */
 enum { VIEW_CONFIG_BYTES_MAX = 32000 };
 
@@ -79,6 +81,13 @@ static struct str view_configs_bound(struct str value)
                : STR_LIT("(too long to show: see the SQL table topics)");
 }
 
+bool view_configs_permit(const struct view_configs *configs, struct str topic,
+                         const struct configs_ask *ask)
+{
+    return ask->names_count == 1 && str_eq(ask->names[0], VIEW_CONFIG_NAME) &&
+           authorize_permits(configs->r, ACL_DESCRIBE, ACL_TOPIC, topic);
+}
+
 struct topic_override view_configs_find(struct view_configs *configs,
                                         const struct topic *topic,
                                         const struct configs_ask *ask)
@@ -87,9 +96,10 @@ struct topic_override view_configs_find(struct view_configs *configs,
 
     if (topic_is_view(topic)) {
         return (struct topic_override){
-            STR_LIT("tidemark.view"),
+            VIEW_CONFIG_NAME,
             authorize_permits(configs->r, ACL_DESCRIBE, ACL_TOPIC,
-                              topic->view_of)
+                              topic->view_of) &&
+                    authorize_lists(configs->r, ACL_TOPIC, topic->name)
                 ? view_configs_bound(topic->view_definition)
                 : STR_LIT("")};
     }

@@ -1,9 +1,9 @@
 /* view_configs.h - the read-only configs that tell clients about views.
  *
  * A view has "tidemark.view": its definition, or "" if the caller may not
- * describe its source. Any other topic has "tidemark.views": the names of its
- * views that the caller may describe. That one costs a walk over all topics, so
- * only a request that names it gets it. */
+ * describe its source or the view's configs. Any other topic has
+ * "tidemark.views": the names of its views that the caller may describe. That
+ * one costs a walk over all topics, so only a request that names it gets it. */
 #ifndef API_VIEW_CONFIGS_H
 #define API_VIEW_CONFIGS_H
 
@@ -16,6 +16,10 @@ struct view_configs {
     bool has_walked;
 };
 
+/* Whether the request needs no describe_configs: it asks only for
+ * "tidemark.view", of a topic that the caller may describe. */
+bool view_configs_permit(const struct view_configs *configs, struct str topic,
+                         const struct configs_ask *ask);
 /* For configs_topic.extra; in the request's arena. */
 struct topic_override view_configs_find(struct view_configs *configs,
                                         const struct topic *topic,

@@ -248,6 +248,8 @@ static enum err describe_ask(struct client *client, struct str name,
     if (!err && d->configs.configs_count > 0) {
         d->view = configs_value(&d->configs, CONFIGS_VIEW);
         d->views = configs_ask_one(client, name, CONFIGS_VIEWS, arena);
+    } else if (!err) {
+        d->view = configs_ask_one(client, name, CONFIGS_VIEW, arena);
     }
     if (!err) {
         err = sizes_ask(client, d->topic, d->bytes, arena, why);

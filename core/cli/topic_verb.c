@@ -148,22 +148,42 @@ static int topic_verb_compare(const void *a, const void *b)
     return str_cmp(x->name, y->name);
 }
 
-/* Internal topics only when asked for. */
-static void topic_verb_print_list(const struct args *args, struct arena *arena,
+static const bool *
+topic_verb_find_views(struct client *client,
+                      const struct metadata_response *response,
+                      struct arena *arena)
+{
+    size_t count = (size_t)MAX(response->topics_count, 0);
+    struct str *names = arena_array(arena, count, sizeof(*names));
+
+    for (size_t i = 0; i < count; i++) {
+        names[i] = response->topics[i].name;
+    }
+    return configs_ask_views(client, names, count, arena);
+}
+
+/* Internal topics only when asked for, and the column TYPE only with a view. */
+static void topic_verb_print_list(const struct args *args,
+                                  struct client *client, struct arena *arena,
                                   const struct metadata_response *response)
 {
-    struct print_table table = {.arena = arena,
-                                .titles = {"TOPIC", "PARTITIONS", "COPIES"},
-                                .columns = 3};
+    const bool *is_view = topic_verb_find_views(client, response, arena);
+    struct print_table table = {
+        .arena = arena,
+        .titles = {"TOPIC", "PARTITIONS", "COPIES", "TYPE"},
+        .columns = 3};
 
+    for (int32_t i = 0; i < response->topics_count; i++) {
+        table.columns = is_view[i] ? 4 : table.columns;
+    }
     for (int32_t i = 0; i < response->topics_count; i++) {
         const struct metadata_response_topic *topic = &response->topics[i];
         int32_t copies = topic->partitions_count > 0
                              ? topic->partitions[0].replica_nodes_count
                              : 0;
-        struct str cells[] = {topic->name,
-                              print_number(arena, topic->partitions_count),
-                              print_number(arena, copies)};
+        struct str cells[] = {
+            topic->name, print_number(arena, topic->partitions_count),
+            print_number(arena, copies), str_of(is_view[i] ? "view" : "topic")};
 
         if (topic->is_internal && !args_has(args, "internal")) {
             continue;
@@ -172,9 +192,10 @@ static void topic_verb_print_list(const struct args *args, struct arena *arena,
             fputs("{\"topic\":", stdout);
             print_json_text(stdout, topic->name);
             printf(",\"partitions\":%" PRId32 ",\"replication_factor\":%" PRId32
-                   ",\"internal\":%s}\n",
+                   ",\"internal\":%s%s}\n",
                    topic->partitions_count, copies,
-                   topic->is_internal ? "true" : "false");
+                   topic->is_internal ? "true" : "false",
+                   is_view[i] ? ",\"view\":true" : "");
         } else {
             print_table_add(&table, cells);
         }
@@ -203,7 +224,7 @@ int topic_verb_list(const struct args *args)
             qsort(response.topics, (size_t)response.topics_count,
                   sizeof(*response.topics), topic_verb_compare);
         }
-        topic_verb_print_list(args, &arena, &response);
+        topic_verb_print_list(args, client, &arena, &response);
     }
     client_close(client);
     arena_reset(&arena);

@@ -73,6 +73,26 @@ struct str configs_ask_one(struct client *client, struct str topic,
                : STR_NULL;
 }
 
+const bool *configs_ask_views(struct client *client, const struct str *topics,
+                              size_t count, struct arena *arena)
+{
+    bool *is_view = arena_array(arena, count, sizeof(bool));
+    struct describe_configs_response response;
+    struct str name = CONFIGS_VIEW;
+    struct why why;
+
+    if (count == 0 ||
+        configs_request(client, topics, count, &name, arena, &response, &why) ||
+        (size_t)response.results_count != count) {
+        return is_view;
+    }
+    for (size_t i = 0; i < count; i++) {
+        is_view[i] = str_eq(response.results[i].resource_name, topics[i]) &&
+                     !str_is_null(configs_value(&response.results[i], name));
+    }
+    return is_view;
+}
+
 enum err configs_ask(struct client *client, struct str topic,
                      struct arena *arena,
                      struct describe_configs_response_result *out,

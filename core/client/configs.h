@@ -33,6 +33,11 @@ MUST_USE enum err configs_ask(struct client *client, struct str topic,
 struct str configs_ask_one(struct client *client, struct str topic,
                            struct str name, struct arena *arena);
 
+/* For each topic whether it is a view, in the arena. It needs only the right to
+ * describe the topics. False also if the broker does not tell. */
+const bool *configs_ask_views(struct client *client, const struct str *topics,
+                              size_t count, struct arena *arena);
+
 /* The broker's answer about several topics, in the arena. */
 MUST_USE enum err configs_ask_all(struct client *client,
                                   const struct str *topics, size_t count,

@@ -222,6 +222,11 @@ def test_commands_and_sql_tell_a_view_from_a_topic(site):
     assert told.startswith('view "eu", id ')
     assert '\n  definition = {"from":"orders",' in told
     assert "\n  views = eu,us\n" in told
+    assert [line.split()[-1] for line in cli.lines("topic", "list")
+            if line.split()[0] in ("TOPIC", "eu", "orders")] == [
+                "TYPE", "view", "topic"]
+    assert {row["topic"] for row in map(json.loads, cli.lines(
+        "topic", "list", "--json")) if row.get("view")} >= {"eu", "us"}
     assert 'delete view "eu" and its committed offsets' in on_a_terminal(
         cli, "n", "topic", "delete", "eu")[2]
 
@@ -274,6 +279,13 @@ def test_rights_on_a_view_reveal_nothing_of_its_source(tmp_path):
             assert calls.commit(ann, "g", "eu", 1) == 0
             assert calls.commit(ann, "g", "orders", 1) == DENIED
             assert configs(ann, "eu")["tidemark.view"] == ""
+        secure.add_user("del")
+        secure.run("acl", "allow", "User:del", "delete", "--topic", "us")
+        deleter = secure.remote("del")
+        assert deleter.run("topic", "list", code=0)[1].split()[-1] == "view"
+        assert "denied DescribeConfigs of User:del" not in secure.broker.log()
+        assert deleter.run("topic", "describe", "us", code=0)[1][:4] == "view"
+        deleter.run("topic", "delete", "us", "--yes", code=0)
         assert secure.remote("ann").rows(
             "select name, view_of, view_definition, lag, behind_ms > 0 as late,"
             " (select count(*) from config_history) as history "
