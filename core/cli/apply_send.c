@@ -1,9 +1,9 @@
 /* apply_send.c - requests {"verb":"apply","steps":[...]} of bounded size.
  *
- * The steps of a topic travel together, so that the broker can try its plugins
- * before it creates or grows the topic. Only huge plugins split them. After a
- * step that fails, the broker leaves out the topic's other steps in its
- * request, and this file those in later requests. */
+ * The steps of a topic and its views travel together, so that the broker can
+ * try its plugins before it creates or grows the topic. Only huge plugins split
+ * them. After a step that fails, the broker leaves out the topic's other steps
+ * in its request, and this file those in later requests. */
 #include "cli/apply_send.h"
 
 #include "admin/ask.h"
@@ -35,11 +35,17 @@ struct apply_batch {
     struct map skipped; /* ids of brokers that were warned of */
 };
 
+/* The item's topic; of a view, its source. */
+static struct str apply_stored_topic(const struct plan_item *item)
+{
+    return plan_item_is_view(item) ? item->view_of : item->topic;
+}
+
 static void apply_tell(struct apply_batch *batch, const struct plan_item *item,
                        struct str error)
 {
     if (!str_is_null(error)) {
-        map_put(&batch->failed, item->topic, batch);
+        map_put(&batch->failed, apply_stored_topic(item), batch);
     }
     batch->send->told(batch->send->arg, item, error);
 }
@@ -108,11 +114,15 @@ static bool apply_add(struct apply_batch *batch, const struct plan_item *item)
     fputs(batch->count == 0 ? "" : ",", batch->out);
     if (!plan_step_write(item, batch->out)) {
         must(fseeko(batch->out, begin, SEEK_SET) == 0);
-    } else if (map_find(&batch->failed, item->topic) != NULL) {
+    } else if (map_find(&batch->failed, apply_stored_topic(item)) != NULL) {
         must(fseeko(batch->out, begin, SEEK_SET) == 0);
-        apply_tell(batch, item,
-                   STR_LIT("left out, because an earlier step of this topic "
-                           "failed"));
+        apply_tell(
+            batch, item,
+            plan_item_is_view(item)
+                ? STR_LIT("left out, because a step of its source or of "
+                          "another view of it failed")
+                : STR_LIT("left out, because an earlier step of this topic "
+                          "failed"));
     } else if (ftello(batch->out) > APPLY_REQUEST_BYTES_MAX) {
         must(fseeko(batch->out, begin, SEEK_SET) == 0);
         if (batch->count > 0) {
@@ -130,9 +140,10 @@ static bool apply_add(struct apply_batch *batch, const struct plan_item *item)
 /* A declared NAME.dlq travels with NAME, because it must be created first. */
 static struct str apply_family(const struct plan_item *item)
 {
-    struct str owner = topic_name_without_dlq(item->topic);
+    struct str topic = apply_stored_topic(item);
+    struct str owner = topic_name_without_dlq(topic);
 
-    return str_is_null(owner) ? item->topic : owner;
+    return str_is_null(owner) ? topic : owner;
 }
 
 /* An item, and the next one of its topic. */

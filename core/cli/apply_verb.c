@@ -26,6 +26,7 @@ struct apply {
     bool is_json;
     bool has_terminal;
     int64_t begun_ms;
+    struct map failed_views; /* a set of names */
 };
 
 /* "1 change", "2,000 changes" */
@@ -99,6 +100,9 @@ static void apply_told(void *arg, const struct plan_item *item,
     if (apply->is_json) {
         apply_print_result(item, error);
     }
+    if (!str_is_null(error) && plan_item_is_view(item)) {
+        (void)map_put(&apply->failed_views, item->topic, apply);
+    }
     if (str_is_null(error)) {
         apply->done++;
         apply_show_progress(apply);
@@ -145,6 +149,62 @@ static void apply_policy(const char *folder, const struct policy_plan *policy,
     }
 }
 
+/* Whether the item would let a user read a view whose step has failed. */
+static bool apply_grants_failed_view(const struct apply *apply,
+                                     const struct policy_item *item)
+{
+    struct acl filter = {.resource = ACL_TOPIC,
+                         .pattern = ACL_PATTERN_MATCH,
+                         .operation = ACL_OPERATION_ANY,
+                         .permission = ACL_ALLOW};
+    size_t at = 0;
+    void *value;
+
+    if (item->action != POLICY_ADD || item->change.kind != AUTH_ADD_ACL ||
+        (item->change.acl.operation != ACL_READ &&
+         item->change.acl.operation != ACL_ALL)) {
+        return false;
+    }
+    while (map_next(&apply->failed_views, &at, &filter.name, &value)) {
+        if (acl_matches(&item->change.acl, &filter)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Such a view may show more than the file declares, so it gets no new readers.
+ */
+static struct policy_plan apply_withhold(const struct apply *apply,
+                                         const struct policy_plan *policy,
+                                         struct arena *arena)
+{
+    struct str error =
+        STR_LIT("left out, because the step of a view that it covers failed");
+    struct policy_plan rest = *policy;
+    struct why why;
+
+    rest.items = arena_array(arena, policy->count, sizeof(*rest.items));
+    rest.count = 0;
+    for (size_t i = 0; i < policy->count; i++) {
+        const struct policy_item *item = &policy->items[i];
+
+        if (!apply_grants_failed_view(apply, item)) {
+            rest.items[rest.count++] = *item;
+            continue;
+        }
+        rest.counts[POLICY_ADD]--;
+        if (apply->is_json) {
+            apply_print_policy_result(item, error);
+        }
+        (void)why_set(&why, ERR_INVALID, "%s: %s: %s",
+                      policy_subject(item, arena).ptr,
+                      policy_text(item, arena).ptr, error.ptr);
+        (void)cli_failed(&why);
+    }
+    return rest;
+}
+
 /* The last lines. */
 static int apply_end(const struct apply *apply, struct arena *arena)
 {
@@ -181,8 +241,11 @@ static int apply_run(const char *folder, const struct plan *plan,
     if (err != ERR_NONE) {
         (void)cli_failed(&why);
     } else {
-        apply_policy(folder, &plan->policy, apply);
+        struct policy_plan rest = apply_withhold(apply, &plan->policy, arena);
+
+        apply_policy(folder, &rest, apply);
     }
+    map_fini(&apply->failed_views);
     return apply_end(apply, arena);
 }
 

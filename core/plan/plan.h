@@ -129,7 +129,8 @@ struct plan_item {
     struct str failure;
 
     /* PLAN_PLUGIN: it comes before the configs of the topic: compaction refuses
-     * some plugins, so the topic must have lost such a one. */
+     * some plugins, so the topic must have lost such a one. Of a view: it comes
+     * before the serializers of its source, because that order hides more. */
     bool is_early;
 
     /* What a look at the files of the broker has found. */
@@ -142,7 +143,7 @@ struct plan_item {
     bool has_unkeyed;     /* plugins place records without a key too */
     const struct plan_loss *loss;       /* NULL: it deletes no records */
     const struct plan_matches *matches; /* NULL: the source has no records */
-    const struct str *warnings;         /* about a view */
+    const struct str *warnings;         /* about views */
     size_t warnings_count;
 
     /* Apply leaves the item out until these flags are given; NULL: it does not.

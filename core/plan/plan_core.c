@@ -301,7 +301,8 @@ static int plan_rank(const struct plan_item *item)
         uuid_is_zero(item->topic_id)) {
         return -1;
     }
-    if (item->kind == PLAN_DELETE && plan_item_is_view(item)) {
+    if (item->kind == PLAN_DELETE && plan_item_is_view(item) &&
+        !item->is_early) {
         return 2 * PLAN_DELETE - 1;
     }
     return item->is_early ? 2 * PLAN_CONFIGS - 1 : 2 * (int)item->kind;

@@ -129,6 +129,10 @@ static void json_view(FILE *out, const struct plan_item *item)
     } else if (matches != NULL) {
         json_text(out, "uncounted", matches->unknown);
     }
+}
+
+static void json_warnings(FILE *out, const struct plan_item *item)
+{
     for (size_t i = 0; i < item->warnings_count; i++) {
         fputs(i == 0 ? ",\"warnings\":[" : ",", out);
         jsonwrite_text(out, item->warnings[i]);
@@ -182,6 +186,7 @@ void plan_json_write(const struct plan_item *item, FILE *out)
     } else if (item->configs != NULL) {
         json_configs(out, item);
     }
+    json_warnings(out, item);
     json_numbers(out, item);
     json_loss(out, item->loss);
     if (plan_item_is_partitioner(item) || item->kind == PLAN_LINEUP ||

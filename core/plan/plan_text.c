@@ -256,6 +256,13 @@ static void plan_tell_view(const struct plan_teller *to)
     plan_say(to, str_is_null(item->definition_now) ? '+' : '~',
              arena_printf(arena, "%s%s", text.ptr,
                           plan_matches_text(item->matches, arena)));
+}
+
+static void plan_tell_warnings(const struct plan_teller *to)
+{
+    const struct plan_item *item = to->item;
+    struct arena *arena = to->arena;
+
     for (size_t i = 0; i < item->warnings_count; i++) {
         plan_say(to, '-',
                  arena_printf(arena, "warning: %s",
@@ -398,9 +405,11 @@ static void plan_tell_change(const struct plan_teller *to)
     case PLAN_LINEUP:
     case PLAN_SHADOW:
         plan_tell_plugins(to);
+        plan_tell_warnings(to);
         return;
     case PLAN_VIEW:
         plan_tell_view(to);
+        plan_tell_warnings(to);
         return;
     case PLAN_DELETE:
         plan_tell_delete(to);

@@ -1,7 +1,8 @@
 /* plan_view_core.c - compares the declared views with the cluster.
  *
  * A view changes as a whole, so one item has its definition and its
- * serializers. */
+ * serializers. A view and the serializers of its source change in two steps.
+ * Their order decides what readers see in between, or if the second fails. */
 #include "plan/plan_private.h"
 
 #include "cluster/view_set_core.h"
@@ -81,34 +82,50 @@ static bool plan_may_match_pattern(const struct plan_work *work,
                                      sizeof(source->id.bytes))) != NULL;
 }
 
+static void plan_warn(const struct plan_work *work, struct plan_item *item,
+                      struct str text)
+{
+    struct str *warnings =
+        arena_array(work->arena, item->warnings_count + 1, sizeof(*warnings));
+
+    for (size_t i = 0; i < item->warnings_count; i++) {
+        warnings[i] = item->warnings[i];
+    }
+    warnings[item->warnings_count++] = text;
+    item->warnings = warnings;
+}
+
 static void plan_warn_of_view(const struct plan_work *work,
                               const struct map *readers, struct plan_item *item)
 {
-    enum { WARNINGS_MAX = 2 };
-    struct str *warnings =
-        arena_array(work->arena, WARNINGS_MAX, sizeof(*warnings));
     bool is_new = str_is_null(item->definition_now);
 
-    item->warnings = warnings;
+    if (is_new && !str_is_null(topic_name_without_dlq(item->view_of))) {
+        plan_warn(work, item,
+                  STR_LIT("dead letters are not masked, and an ACL with a "
+                          "prefix or \"*\" allows reading this view of them"));
+    }
     if (is_new && plan_may_match_pattern(work, readers, item)) {
-        warnings[item->warnings_count++] =
-            arena_printf(work->arena,
-                         "if a group subscribes to a pattern such as "
-                         "\"%.*s.*\", it gets this "
-                         "view too, and reads these records twice",
-                         STR_ARG(item->view_of));
+        plan_warn(work, item,
+                  arena_printf(work->arena,
+                               "if a group subscribes to a pattern such as "
+                               "\"%.*s.*\", it gets this "
+                               "view too, and reads these records twice",
+                               STR_ARG(item->view_of)));
     } else if (!is_new &&
                (item->plugins_count > 0 ||
                 !str_eq(item->definition_now, item->wanted->definition))) {
-        warnings[item->warnings_count++] =
+        plan_warn(
+            work, item,
             STR_LIT("the change applies to old offsets too, but a group does "
-                    "not go back for records that it has passed");
+                    "not go back for records that it has passed"));
     }
     if (!item->wanted->view->has_tombstones &&
         plan_source_is_compacted(work, item->view_of)) {
-        warnings[item->warnings_count++] =
+        plan_warn(
+            work, item,
             STR_LIT("the source is compacted, and readers do not learn of "
-                    "deleted keys: tombstones = true shows them");
+                    "deleted keys: tombstones = true shows them"));
     }
 }
 
@@ -141,6 +158,121 @@ static void plan_compare_view(struct plan_work *work,
                plan_check_view(work, wanted, view)) {
         plan_compare_lineup(work, wanted, view);
     }
+}
+
+/* --- the order of a view and its source --- */
+
+/* Whether each stored serializer stays as it is. */
+static bool plan_only_appends(const struct plan_item *item)
+{
+    for (size_t i = 0; i < item->plugins_count; i++) {
+        if (item->plugins[i].attached != NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether each wanted serializer is stored as it is. */
+static bool plan_only_removes(struct plan_work *work,
+                              const struct plan_item *item)
+{
+    for (size_t i = 0; i < item->chain_count; i++) {
+        struct plan_plugin pair = item->chain[i];
+
+        if (pair.wanted != NULL && !plan_plugin_is_same(work, &pair)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The text of a member of a JSON object; empty: there is none. */
+static struct str plan_member(struct str object, struct str name)
+{
+    struct jsonscan_value value;
+
+    return plan_option_find(object, name, &value) ? value.text : STR_LIT("");
+}
+
+/* Whether the changed view surely shows nothing that it hides now. */
+static bool plan_only_narrows(const struct plan_item *item)
+{
+    struct str now = item->definition_now;
+    struct str wanted = item->wanted->definition;
+    struct str select = plan_member(now, STR_LIT("select"));
+    struct str where = plan_member(now, STR_LIT("where"));
+    struct str wanted_where = plan_member(wanted, STR_LIT("where"));
+    struct jsonscan scan = {.at = where.ptr, .end = where.ptr + where.len};
+    struct jsonscan_value field;
+    struct jsonscan_value test;
+
+    while (jsonscan_next(&scan, &field, &test)) {
+        if (!str_eq(test.text, plan_member(wanted_where, field.text))) {
+            return false;
+        }
+    }
+    return plan_only_appends(item) &&
+           (select.len == 0 ||
+            str_eq(select, plan_member(wanted, STR_LIT("select")))) &&
+           (!item->wanted->view->has_tombstones ||
+            str_eq(plan_member(now, STR_LIT("tombstones")), STR_LIT("true")));
+}
+
+/* item: changes or deletes a view. source: changes the source's serializers. */
+static void plan_order_view(struct plan_work *work, struct plan_item *item,
+                            const struct plan_item *source)
+{
+    item->is_early = item->kind == PLAN_DELETE || plan_only_narrows(item) ||
+                     plan_only_removes(work, source);
+    if (!item->is_early && !plan_only_appends(source)) {
+        plan_warn(work, item,
+                  STR_LIT("for a moment, the old view runs behind the new "
+                          "serializers of its source: if a mask moves between "
+                          "them, apply the change that hides more first"));
+    }
+}
+
+/* sources: the items that change serializers, by topic. */
+static void plan_warn_of_sources(struct plan_work *work,
+                                 const struct map *sources)
+{
+    struct topic *view;
+    size_t at = 0;
+
+    while (topics_next_view(&work->input->state->topics, &at, &view)) {
+        struct plan_item *source = map_find(sources, view->view_of);
+
+        if (source != NULL && source->warnings_count == 0 &&
+            !plan_only_appends(source)) {
+            plan_warn(work, source,
+                      STR_LIT("the topic has views: they show a field that "
+                              "these serializers no longer mask"));
+        }
+    }
+}
+
+static void plan_order_views(struct plan_work *work)
+{
+    struct map sources = {0};
+
+    /* The items of topics come first. */
+    for (size_t i = 0; i < work->count; i++) {
+        struct plan_item *item = &work->items[i];
+        bool changes_view =
+            !str_is_null(item->definition_now) &&
+            (item->kind == PLAN_VIEW || item->kind == PLAN_DELETE);
+        const struct plan_item *source =
+            changes_view ? map_find(&sources, item->view_of) : NULL;
+
+        if (item->kind == PLAN_LINEUP) {
+            (void)map_put(&sources, item->topic, item);
+        } else if (source != NULL) {
+            plan_order_view(work, item, source);
+        }
+    }
+    plan_warn_of_sources(work, &sources);
+    map_fini(&sources);
 }
 
 /* The controller refuses to delete a topic that has views. */
@@ -190,4 +322,5 @@ void plan_compare_views(struct plan_work *work)
         plan_warn_of_views(work, first);
         plan_keep_sources(work);
     }
+    plan_order_views(work);
 }

@@ -132,26 +132,35 @@ static void reconcile_add(struct reconcile *reconcile,
     }
 }
 
-/* A new view must not show fields that its source is declared to mask. */
+/* A view must not show fields that its source is declared to mask. phases: one
+ * for each item. */
 static void reconcile_guard_views(struct reconcile *reconcile,
-                                  const struct plan *plan)
+                                  const struct plan *plan,
+                                  const enum reconcile_phase *phases)
 {
+    struct step *step = reconcile->queue.steps;
     struct map unguarded = {0};
 
+    /* A view that is safe without its source's step comes before that one. */
     for (size_t i = 0; i < plan->count; i++) {
-        if (plan->items[i].kind == PLAN_LINEUP) {
-            (void)map_put(&unguarded, plan->items[i].topic, reconcile);
-        }
-    }
-    for (size_t i = 0; i < reconcile->queue.count; i++) {
-        struct step *step = &reconcile->queue.steps[i];
+        const struct plan_item *item = &plan->items[i];
 
-        if (map_find(&unguarded, step->view_of) != NULL) {
-            step->err = ERR_INVALID;
-            step->error = STR_LIT(
-                "was not created, because the serializers of its source "
-                "differ from the file: run `tidemark apply`");
+        if (phases[i] != reconcile->phase) {
+            if (item->kind == PLAN_LINEUP) {
+                (void)map_put(&unguarded, item->topic, reconcile);
+            }
+            continue;
         }
+        if (item->kind == PLAN_VIEW &&
+            map_find(&unguarded, item->view_of) != NULL) {
+            step->err = ERR_INVALID;
+            step->error = arena_printf(
+                &reconcile->round,
+                "was not %s, because the serializers of its source differ "
+                "from the file: run `tidemark apply`",
+                reconcile_lacks_topic(item) ? "created" : "changed");
+        }
+        step++;
     }
     map_fini(&unguarded);
 }
@@ -193,9 +202,7 @@ static void reconcile_pick(struct reconcile *reconcile, const struct plan *plan)
             reconcile_add(reconcile, &plan->items[i]);
         }
     }
-    if (reconcile->phase == RECONCILE_VIEWS) {
-        reconcile_guard_views(reconcile, plan);
-    }
+    reconcile_guard_views(reconcile, plan, phases);
 }
 
 /* A broker of a cluster starts even if it could not attach serializers. It must

@@ -109,6 +109,34 @@ void steps_confirm_prepare(struct steps_confirm *confirm)
     }
 }
 
+/* A mask may have moved between a view and its source, and the undo of one step
+ * would leave neither with it. So both keep their plugins, and the view waits.
+ */
+static void confirm_keep_pairs(const struct steps_confirm *confirm)
+{
+    const struct steps_queue *queue = confirm->queue;
+    struct map undos = {0}; /* of changed serializers, by topic */
+
+    for (size_t i = 0; i < queue->count; i++) {
+        if (queue->steps[i].kind == STEP_LINEUP &&
+            queue->steps[i].has_changed) {
+            (void)map_put(&undos, queue->steps[i].topic, &confirm->undos[i]);
+        }
+    }
+    for (size_t i = 0; i < queue->count; i++) {
+        const struct step *step = &queue->steps[i];
+        struct step *of_source = step_sets_view(step) && step->has_changed
+                                     ? map_find(&undos, step->view_of)
+                                     : NULL;
+
+        if (of_source != NULL) {
+            *of_source = (struct step){0};
+            confirm->undos[i] = (struct step){0};
+        }
+    }
+    map_fini(&undos);
+}
+
 /* Whether the step has changed its plugins, and has failed afterwards. */
 static bool confirm_must_undo(const struct steps_confirm *confirm, size_t i)
 {
@@ -359,6 +387,7 @@ void steps_confirm_start(struct steps_confirm *confirm)
     const struct brokers *brokers = controller_state(controller)->brokers;
     int32_t count = confirm_has_attached(confirm->queue) ? brokers->count : 0;
 
+    confirm_keep_pairs(confirm);
     confirm->pending = 1;
     for (int32_t i = 0; i < count; i++) {
         const struct broker *broker = &brokers->items[i];

@@ -3,7 +3,8 @@
  *
  * A plugin can still fail here: on a broker that is too old for the preflight,
  * or if a secret has vanished since. Its step then fails after all, and the
- * previous plugins are attached again. Control loop. */
+ * previous plugins are attached again, unless both a view and its source have
+ * changed. Control loop. */
 #ifndef PLAN_STEPS_CONFIRM_H
 #define PLAN_STEPS_CONFIRM_H
 

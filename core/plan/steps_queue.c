@@ -1,8 +1,8 @@
 /* steps_queue.c - orders the steps, and begins some of them in each turn.
  *
  * Of the steps that attach the same plugin, the first runs alone: it stores the
- * source, which the others find. A view is set after all steps of its source,
- * and deleted before them.
+ * source, which the others find. A view and its source change in the order of
+ * the plan, and the later step is left out if the earlier one fails.
  *
  * Invariant: a change may be answered within the call that starts it, so
  * steps_changed() starts nothing. It leaves that to the next steps_turn(). */
@@ -31,6 +31,23 @@ static void steps_release(struct steps_item *item)
     }
 }
 
+/* Without the failed step, the one that waits for it could make a view show
+ * fields that were meant to be masked. */
+static void steps_guard_view(struct step *step, const struct step *failed,
+                             struct arena *arena)
+{
+    if (step_sets_view(step) && str_eq(step->view_of, failed->topic)) {
+        step->err = ERR_INVALID;
+        step->error = STR_LIT("left out, because a step of its source failed");
+    } else if (step->kind == STEP_LINEUP && !str_is_null(failed->view_of) &&
+               str_eq(failed->view_of, step->topic)) {
+        step->err = ERR_INVALID;
+        step->error = arena_printf(
+            arena, "left out, because the step of its view %.*s failed",
+            STR_ARG(failed->topic));
+    }
+}
+
 /* A steps_change_cb. */
 static void steps_changed(void *arg, enum err err, struct str error)
 {
@@ -47,14 +64,8 @@ static void steps_changed(void *arg, enum err err, struct str error)
         steps_release(item->next);
     }
     for (struct steps_follower *at = item->followers; at; at = at->next) {
-        struct step *step = at->item->step;
-
-        /* The view would show fields that the source was meant to mask. */
-        if (err != ERR_NONE && step->err == ERR_NONE && step_sets_view(step) &&
-            str_eq(step->view_of, item->step->topic)) {
-            step->err = ERR_INVALID;
-            step->error =
-                STR_LIT("left out, because a step of its source failed");
+        if (err != ERR_NONE && at->item->step->err == ERR_NONE) {
+            steps_guard_view(at->item->step, item->step, queue->arena);
         }
         steps_release(at->item);
     }
@@ -172,9 +183,11 @@ static void steps_order_dead_letters(struct steps_item *items, size_t count)
     map_fini(&by_owner);
 }
 
-/* topics: the last item of each topic. Only a later step waits for an earlier
- * one, so they cannot wait in a circle. */
-static void steps_order_view(struct steps_item *item, const struct map *topics)
+/* topics: the last item of each topic. lineups: the item that sets its
+ * serializers. Only a later step waits for an earlier one, so they cannot wait
+ * in a circle. */
+static void steps_order_view(struct steps_item *item, const struct map *topics,
+                             const struct map *lineups)
 {
     struct steps_queue *queue = item->queue;
     struct step *step = item->step;
@@ -185,8 +198,15 @@ static void steps_order_view(struct steps_item *item, const struct map *topics)
     if (step->kind == STEP_DELETE && stored != NULL && topic_is_view(stored)) {
         step->view_of = arena_str(queue->arena, stored->view_of);
     }
-    source =
-        str_is_null(step->view_of) ? NULL : map_find(topics, step->view_of);
+    if (str_is_null(step->view_of)) {
+        return;
+    }
+    source = map_find(lineups, step->view_of);
+    if (source != NULL && item < source) {
+        steps_follow(source, item);
+        return;
+    }
+    source = map_find(topics, step->view_of);
     if (source == NULL && step_sets_view(step) &&
         !str_is_null(topic_name_without_dlq(step->view_of))) {
         /* Those steps create the dead letters. */
@@ -209,6 +229,7 @@ void steps_queue_start(struct steps_queue *queue)
         arena_array(queue->arena, queue->count, sizeof(*items));
     struct map topics = {0};
     struct map plugins = {0};
+    struct map lineups = {0};
 
     list_init(&queue->ready);
     for (size_t i = 0; i < queue->count; i++) {
@@ -216,16 +237,20 @@ void steps_queue_start(struct steps_queue *queue)
         items[i].step = &queue->steps[i];
         items[i].waits = 1; /* this function's own */
         steps_order_one(&items[i], &topics, &plugins);
+        if (queue->steps[i].kind == STEP_LINEUP) {
+            (void)map_put(&lineups, queue->steps[i].topic, &items[i]);
+        }
     }
     steps_order_dead_letters(items, queue->count);
     for (size_t i = 0; i < queue->count; i++) {
-        steps_order_view(&items[i], &topics);
+        steps_order_view(&items[i], &topics, &lineups);
     }
     for (size_t i = 0; i < queue->count; i++) {
         steps_release(&items[i]);
     }
     map_fini(&topics);
     map_fini(&plugins);
+    map_fini(&lineups);
     queue->env = loop_env(controller_loop(queue->options.controller));
     queue->turn.run = steps_turn;
     env_soon(queue->env, &queue->turn);

@@ -19,6 +19,7 @@ STORED = ("select name, view_of, view_definition ->> 'select' from topics "
 PLUGINS = "select topic, plugin from plugin_attachments where plugin not null"
 ORDERS = "topics = { orders = {} }\n"
 MASK = "{ 'redact', mask = { 'email' }, on = 'fetch' }"
+KEYED = "{ 'keyed', key = secret 'env:ONLY_HERE' }"
 VALUES = [b'{"country":"DE","email":"a@b"}', b'{"country":"FR"}', b"not JSON"]
 
 
@@ -173,7 +174,7 @@ def test_a_view_of_dead_letters_comes_with_their_topic(site, start_broker):
                 f"views = {{ bad_{name} = {{ from = '{name}.dlq' }} }}")
 
     site.start(start_broker, config("a"))
-    site.apply(config("b"))
+    assert "dead letters are not masked" in site.apply(config("b"))
     assert site.rows(STORED) == [("bad_a", "a.dlq", None),
                                  ("bad_b", "b.dlq", None)]
 
@@ -229,17 +230,96 @@ def test_the_broker_applies_edits_and_undoes_no_apply(site, start_broker):
     assert site.rows(STORED)[0] == ("early", "later", None)
 
 
-@pytest.mark.slow
-def test_a_view_is_left_out_if_its_source_fails(site, start_broker):
+def source_with(serializers):
+    return f"topics = {{ orders = {{ serializers = {{ {serializers} }} }} }}\n"
+
+
+def apply_with_secret(site, config):
+    """Returns the errors. Only the command has the secret of KEYED."""
     site.plugin("keyed", "return { api = 1, on_fetch = function() end,\n"
                 "options = { key = { type = 'secret' } } }")
-    site.start(start_broker, ORDERS)
-    site.write("topics = { orders = { serializers = {\n"
-               "  { 'keyed', key = secret 'env:ONLY_HERE' } } } }\n" + view(""))
-    done = run(site.path, "apply", "--yes", "--data", site.broker.dir(),
-               ONLY_HERE="x")
-    assert "view eu: left out, because a step of its source" in done.stderr
+    site.write(config)
+    return run(site.path, "apply", "--yes", "--data", site.broker.dir(),
+               ONLY_HERE="x").stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("others", [0, 100])
+def test_a_view_is_left_out_if_its_source_fails(site, start_broker, others):
+    """The plugins of the other topics fill several requests."""
+    more = f"for i = 1, {others} do topics['t' .. i] = {{ %s }} end"
+    site.start(start_broker, ORDERS + more % "")
+    errors = apply_with_secret(site, source_with(KEYED) + view("") +
+                               more % f"serializers = {{ {MASK} }}")
+    assert "view eu: left out, because a step of its source" in errors
     assert site.rows(STORED) == []
+
+
+def test_a_mask_moves_between_a_source_and_its_view(site, start_broker):
+    masked = source_with(MASK) + view("")
+    site.start(start_broker, masked)
+    assert "the topic has views" in site.plan(
+        source_with("") + view(""))[1]
+    grants = ("security = { acls = { { principal = 'User:new', allow = 'read', "
+              "topic = { 'e*', 'other' } } } }")
+    errors = apply_with_secret(site, source_with("") + grants + view(
+        f"select = 'id', serializers = {{ {KEYED} }}"))
+    assert "left out, because the step of its view eu failed" in errors
+    assert site.rows(PLUGINS) == [("orders", "redact")]
+    assert 'User:new read on topic "e*": left out' in errors
+    assert site.rows("select resource from acls") == [("other",)]
+
+    other = source_with(MASK.replace("email", "phone"))
+    for config, first, second in [(other + view("select = 'id'"),
+                                   'view "eu"', 'topic "orders"'),
+                                  (source_with(f"{MASK}, {MASK}") + view(""),
+                                   'topic "orders"', 'view "eu"')]:
+        before = len(site.broker.log())
+        told = site.apply(config)
+        log = site.broker.log()[before:]
+        assert log.index(first) < log.index(second)
+    assert "apply the change that hides more first" in told
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("failing", ["orders", "eu"])
+def test_an_undo_does_not_unmask_a_view(site, start_broker, failing):
+    """The load before a change is told generation 1."""
+    late = ("return { api = 1, on_fetch = function() end, init = "
+            "function(_, at) assert(at.generation == 1 or %s, 'late') end }")
+    site.plugin("late", late % "true")
+    at_view = source_with("") + view("serializers = 'late', select = 'id'")
+    at_source = source_with("'late'") + view("")
+    site.start(start_broker, at_source if failing == "eu" else at_view)
+    site.plugin("late", late % "false")
+    assert "it stays attached" in site.apply(
+        at_view if failing == "eu" else at_source, code=1)
+    assert site.rows(PLUGINS) == [(failing, "late")]
+
+
+@pytest.mark.slow
+def test_an_undo_restores_the_whole_view(site, start_broker):
+    site.plugin("late", DROPPER)
+    site.start(start_broker,
+               ORDERS + view("serializers = 'late', select = 'a'"))
+    site.plugin("late", "return { api = 1, on_fetch = function() end, init = "
+                "function(_, at) assert(at.generation == 1, 'late') end }")
+    assert "the change was undone" in site.apply(
+        ORDERS + view("serializers = 'late'"), code=1)
+    assert site.rows(STORED) == [("eu", "orders", '["a"]')]
+    assert site.rows("select generation from plugin_attachments") == [(1,)]
+
+
+@pytest.mark.slow
+def test_an_old_file_does_not_widen_a_view_of_an_unmasked_source(
+        site, start_broker):
+    site.start(start_broker, source_with(MASK) + view("select = 'id'"))
+    elsewhere = Site(site.path / "elsewhere")
+    elsewhere.broker = site.broker
+    elsewhere.apply(source_with(""))
+    assert "the serializers of its source differ" in hang_up(
+        site, source_with(MASK) + view(""))
+    assert site.rows(STORED) == [("eu", "orders", '["id"]')]
 
 
 def test_a_rollback_keeps_the_definition(site, start_broker):
