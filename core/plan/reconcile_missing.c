@@ -46,8 +46,14 @@ static void missing_take(void *arg, const struct db_deletion *deletion)
         map_find(&reconcile->topics, deletion->topic);
 
     if (topic != NULL && !topic->is_listed) { /* its last deletion decides */
+        /* A view's rights outlive it, and an old file may declare a wider view.
+         * So a deletion by a client counts too. */
+        bool is_view = settings_find_view(reconcile->options.settings,
+                                          deletion->topic) != NULL;
+
         topic->is_listed = true;
-        topic->deleted_at = deletion->is_by_client ? 0 : deletion->index;
+        topic->deleted_at =
+            deletion->is_by_client && !is_view ? 0 : deletion->index;
     }
 }
 

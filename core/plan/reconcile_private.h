@@ -7,7 +7,8 @@
 
 /* A declared topic or view that was missing at first, or was auto-created. */
 struct reconcile_topic {
-    /* The index at which an apply deleted it, or may have; 0: never. */
+    /* The index at which an apply deleted it, or may have; 0: never. Of a
+     * view, every deletion counts. */
     uint64_t deleted_at;
     bool is_listed;         /* in the table deleted_topics */
     bool lacks_serializers; /* they could not be stored */

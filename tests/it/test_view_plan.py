@@ -219,6 +219,8 @@ def test_the_broker_applies_edits_and_undoes_no_apply(site, start_broker):
     assert 'view "us" was not created' in told
     site.broker.restart()
     assert site.rows(STORED) == [("eu", "orders", '["c"]')]
+    site.run("topic", "delete", "eu", "--yes")
+    assert 'view "eu" was not created' in hang_up(site, own)
 
     told = hang_up(site, own + "views.early = { from = 'later' }")
     assert 'reads "later", which does not exist' in told
