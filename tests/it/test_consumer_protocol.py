@@ -44,6 +44,10 @@ ASSIGNORS = """groups = {
   ["canary*"] = { assignor = {
     "canary", match = "^kgo$", partitions = { 4 } } },
   ["lag*"] = { assignor = { "lag-aware", horizon = "100h" } } }"""
+ORDERS = """
+topics = { orders = { partitions = 1,
+  serializers = { { "msgpack", on_error = "dead_letter" } } } }
+views = { ["orders.eu"] = { from = "orders", where = { key = "eu" } } }"""
 
 
 @pytest.fixture
@@ -56,10 +60,10 @@ def new_group(bootstrap, topic, create):
 
 @pytest.fixture(scope="module")
 def scripted(tmp_path_factory):
-    """A broker with ASSIGNORS."""
+    """A broker with ASSIGNORS and ORDERS."""
     with serving(tmp_path_factory.mktemp("scripted"), PLUGINS, **{
             "coordinator.initial_rebalance_delay": "0s"}) as one:
-        one.config(ASSIGNORS)
+        one.config(ASSIGNORS + ORDERS)
         one.run("apply", "--yes")
         yield one
 
@@ -215,6 +219,16 @@ def test_a_pattern_takes_new_topics(client, new_group, create):
     group.write(create(f"{stem}-b12", 3), 3)
     assert topics(group.settle(3)) == {stem, f"{stem}-b12"}
     group.flow()
+
+
+@pytest.mark.slow
+@pytest.mark.ours
+@each_with_patterns
+def test_a_pattern_also_takes_dead_letters_and_views(client, scripted):
+    address = scripted.broker.bootstrap
+    with LiveGroup(address, "orders", 1, client.name) as group:
+        group.join(client, pattern="orders.*")
+        assert topics(group.settle(1)) == {"orders", "orders.dlq", "orders.eu"}
 
 
 @pytest.mark.slow
