@@ -3,7 +3,7 @@ import shutil
 
 import pytest
 
-from clients import CONFLUENT, FRANZ, ROOT
+from clients import CONFLUENT, ROOT
 from live_group import CLIENTS, LiveGroup
 
 
@@ -30,7 +30,7 @@ def wait_committed(cluster, group):
 
 
 @pytest.mark.parametrize("chosen,end", [
-    pytest.param((CONFLUENT, FRANZ), "kill", id="kill-two-clients"),
+    pytest.param((CONFLUENT, CONFLUENT), "kill", id="kill-confluent-kafka"),
     pytest.param(CLIENTS, "kill", id="kill", marks=pytest.mark.slow),
     pytest.param(CLIENTS, "stop", id="stop", marks=pytest.mark.slow)])
 def test_a_failover_moves_nothing(cluster, chosen, end):
