@@ -154,7 +154,9 @@ static void coordinator_first_beat(struct coordinator_consumer_heartbeat *beat,
     }
     coordinator_tell_conversion(classic);
     list_init(&ready);
-    hosted_abandon(classic, ERR_REBALANCE_IN_PROGRESS, &ready);
+    /* Every client repeats a parked join after this error. librdkafka, franz-go
+     * and aiokafka pass Kafka's REBALANCE_IN_PROGRESS to the application. */
+    hosted_abandon(classic, ERR_NOT_COORDINATOR, &ready);
     coordinator_end_call(hosted_open(coordinator, NULL, group), &call, ERR_NONE,
                          &effects, &ready);
 }

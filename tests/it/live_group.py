@@ -124,16 +124,16 @@ class LiveGroup:
             return seen == told and self.hold(shares) and found
         return self.wait(f"stable with {shares}", is_settled)
 
-    def is_stable_classic(self, count):
+    def is_classic(self, state, count):
         return self.describe() is None and any(
-            (found["GroupState"], len(found["Members"])) == ("Stable", count)
+            (found["GroupState"], len(found["Members"])) == (state, count)
             for _, answer in self.ask("DescribeGroups", 5, Groups=[self.name])
             for found in answer["Groups"])
 
     def settle_classic(self, *shares):
         """`settle` for a group that has had only classic members."""
         self.wait(f"classic with {shares}", lambda: self.hold(shares)
-                  and self.is_stable_classic(len(shares)))
+                  and self.is_classic("Stable", len(shares)))
 
     def append_at_first_broker(self, topic, index, values):
         with self.connect(self.bootstrap.split(",")[0]) as connection:

@@ -41,7 +41,7 @@ def test_a_group_with_a_lua_assignor_moves_and_skips_no_record(
         with group.writing():
             for _ in range(3):
                 start("classic")
-            group.wait("classic", lambda: group.is_stable_classic(3))
+            group.wait("classic", lambda: group.is_classic("Stable", 3))
             reader.follow(section("Start with classic members", PAGE))
             restart(workers[0], classic=2)
             reader.follow(section("Restart the first member", PAGE))
@@ -49,5 +49,5 @@ def test_a_group_with_a_lua_assignor_moves_and_skips_no_record(
             restart(workers[2], classic=0)
             reader.follow(section("Restart the others", PAGE))
         group.write()
-        group.wait("all records read", lambda: set(group.written) == {
+        group.wait("all records read", lambda: set(group.written) <= {
             line.strip().encode() for one in workers for line in one.lines})

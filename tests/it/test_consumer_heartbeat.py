@@ -18,7 +18,7 @@ from txn import producer, until  # noqa: F401
 from wire import Closed, Connection
 
 # ruff: noqa: F811
-ILLEGAL_GENERATION, INCONSISTENT, REBALANCING = 22, 23, 27
+NOT_COORDINATOR, ILLEGAL_GENERATION, INCONSISTENT, REBALANCING = 16, 22, 23, 27
 TOPIC_DENIED, UNSUPPORTED_VERSION, INVALID_REQUEST = 29, 35, 42
 GROUP_NOT_FOUND, GROUP_FULL, FENCED_INSTANCE, UNSTABLE = 69, 81, 82, 88
 FENCED, UNRELEASED, UNSUPPORTED_ASSIGNOR, STALE = 110, 111, 112, 113
@@ -271,7 +271,8 @@ def test_parked_joins_end_and_some_groups_cannot_be_converted(groups):
     parked.send_join()
     until(lambda: owner.heartbeat() == REBALANCING)
     new = Member(raw, "g", ["t"]).beat()
-    assert parked.connection.receive("JoinGroup", 3)["ErrorCode"] == REBALANCING
+    answer = parked.connection.receive("JoinGroup", 3)
+    assert answer["ErrorCode"] == NOT_COORDINATOR
     until(lambda: owner.heartbeat() == REBALANCING)
     assert new.beat().owned == set()
     assert len(join_classic(owner)) == 2

@@ -484,6 +484,27 @@ def test_classic_members_work_in_a_mixed_group(client, options, new_group):
 
 @pytest.mark.slow
 @pytest.mark.ours
+@pytest.mark.parametrize("client,options", CLASSIC)
+def test_a_conversion_during_a_rebalance_ends_no_classic_member(
+        client, options, scripted):
+    """A paused member keeps the join of the other one waiting."""
+    options = {**options, "session_ms": 120000}
+    with group_on(scripted.broker.bootstrap, 6) as group:
+        paused = group.join(client, "classic", **options)
+        group.settle_classic(6)
+        os.killpg(paused.process.pid, signal.SIGSTOP)
+        group.join(client, "classic", **options)
+        group.wait("a rebalance", lambda: group.is_classic(
+            "PreparingRebalance", 2))
+        group.join(FRANZ)
+        group.wait("converted", group.describe)
+        os.killpg(paused.process.pid, signal.SIGCONT)
+        group.settle(2, 2, 2)
+        group.flow()
+
+
+@pytest.mark.slow
+@pytest.mark.ours
 @pytest.mark.parametrize("client,options", [
     case for case in CLASSIC if case.values[0] in CLIENTS])
 def test_a_group_with_a_lua_assignor_moves_one_member_at_a_time(
