@@ -18,6 +18,7 @@ import chaos_check
 import chaos_report
 import chaos_sum
 import chaos_topics
+import chaos_views
 import folders
 import network
 import txn
@@ -28,7 +29,7 @@ from chaos_load import END, Witness, end_of, look_up, start_producers
 from chaos_pipeline import start_pipelines
 from chaos_power import PoweredCluster
 from chaos_topics import (ALL_PARTITIONS, GROUP, GROUP_TOPIC, SOURCE, TARGETS,
-                          TOPICS, topic_of)
+                          TOPICS, VIEW_PARTITIONS, topic_of)
 from cluster import until
 
 ROUND_S = 30  # of faults, before the cluster recovers and is checked
@@ -220,7 +221,20 @@ class Run:
         for pipeline in self.pipelines:
             self.check_pipeline(pipeline)
         self.check_group()
+        self.check_views()
         return sum(unread.values())
+
+    def check_views(self):
+        witness = self.witness
+        for view in VIEW_PARTITIONS:
+            source = chaos_views.SOURCES[view[0]], view[1]
+            end = witness.positions[source]
+            self.wait(f"the reader reaches offset {end} of {view}",
+                      lambda p=view, n=end: witness.positions[p] >= n)
+            with witness.lock:
+                problems = chaos_views.check(witness.seen[source],
+                                             witness.seen[view], end)
+            self.fail_for(problems)
 
     def check_group(self):
         stored = self.witness.stored([GROUP_TOPIC])
@@ -326,6 +340,8 @@ class Run:
                 f"{count} x {name}" for name, count in
                 pipeline.counts.most_common()))
         self.say(self.group.summary())
+        shown = sum(len(self.witness.seen[view]) for view in VIEW_PARTITIONS)
+        self.say(f"the views showed {shown} records")
         self.say(f"{self.hangs.total()} watchdog exits" + "".join(
             f", {count} in {name}" for name, count in self.hangs.items()))
 

@@ -9,7 +9,7 @@ import records
 import txn
 from chaos_check import Sent, Stored
 from chaos_topics import (ALL_PARTITIONS, KEYS, PARTITIONS, SOURCE, TARGETS,
-                          TOPICS, by_topic, topic_of)
+                          TOPICS, VIEW_PARTITIONS, by_topic, topic_of)
 from node import Closed
 from workload import Worker
 from writer_process import WriterProcess
@@ -120,8 +120,8 @@ class Witness:
     consumer of librdkafka 2.16 can deadlock when connections fail."""
 
     def __init__(self, cluster):
-        self.seen = {partition: {} for partition in ALL_PARTITIONS}
-        self.positions = dict.fromkeys(ALL_PARTITIONS, 0)
+        self.seen = {p: {} for p in ALL_PARTITIONS + VIEW_PARTITIONS}
+        self.positions = dict.fromkeys(self.seen, 0)
         self.lock = threading.Lock()
         self.fetchers = [Fetcher(self, node) for node in cluster]
 
@@ -173,6 +173,7 @@ class Fetcher(Worker):
                 partition = topic["Topic"], part["PartitionIndex"]
                 self.witness.add(partition, part)
                 if (part["ErrorCode"] == OFFSET_OUT_OF_RANGE
+                        and partition not in VIEW_PARTITIONS
                         and topic_of(partition).expires):
                     start = look_up(connection, partition, START)
                     self.witness.skip(partition, start["Offset"])

@@ -5,6 +5,7 @@ import collections
 import dataclasses
 import shutil
 
+import chaos_views
 from chaos_check import DROPPED, REJECTED
 from clients import ROOT
 
@@ -19,6 +20,7 @@ PLUGINS = {
     "strict": """return { api = 1, on_produce = function(record)
       if tonumber(record.key) % 35 == 0 then return tm.reject("bad") end
     end }""",
+    "sevens": chaos_views.PLUGIN,
     **{f"stamp-{stamp}": f"""return {{ api = 1, on_produce = function(record)
       return record.value .. " {stamp}"
     end }}""" for stamp in "ab"},
@@ -102,6 +104,8 @@ TOPICS = {topic.name: topic for topic in (
 # A group with the consumer protocol reads this topic.
 GROUP, GROUP_TOPIC, ASSIGNOR = "readers", TOPICS["scattered"], "lag-aware"
 ALL_PARTITIONS = [p for topic in TOPICS.values() for p in topic.partitions()]
+VIEW_PARTITIONS = [(view, index) for view in chaos_views.SOURCES
+                   for index in range(PARTITIONS)]
 
 
 def topic_of(partition):
@@ -121,7 +125,8 @@ def config(lineup=LINEUPS[0]):
             'coordinator = { consumer_session = "10s" }\n'
             f'groups = {{ {GROUP} = {{ assignor = "{ASSIGNOR}" }} }}\n'
             'topics = {}\n' +
-            "".join(topic.declaration(lineup) for topic in TOPICS.values()))
+            "".join(topic.declaration(lineup) for topic in TOPICS.values()) +
+            chaos_views.config(KEYS))
 
 
 def write_plugins(folder):

@@ -4,6 +4,7 @@ import dataclasses
 import pytest
 
 import chaos_sum
+import chaos_views
 from chaos_check import DROPPED, REJECTED, Sent, Stored, check, check_kept
 from chaos_topics import BOOKED, ROUTED
 
@@ -145,3 +146,18 @@ def test_compaction_keeps_the_latest_committed_value_of_each_key():
     assert chaos_sum.check_compacted([old, new], [new]) == []
     assert chaos_sum.check_compacted([old, new], [old])
     assert chaos_sum.check_compacted([old, new], [output(1, "w.1"), new])
+
+
+def test_a_view_shows_exactly_the_matching_records():
+    source = {n: Stored(LANE, n, b"%d" % n, b"v") for n in range(20)}
+
+    def kinds(view):
+        return [(p.kind, p.copies[0].offset)
+                for p in chaos_views.check(source, view, 14)]
+
+    right = {n: source[n] for n in (0, 7)}
+    assert kinds(right) == []
+    assert kinds({0: source[0]}) == [("skipped by a view", 7)]
+    assert kinds(right | {3: source[3]}) == [("revealed by a view", 3)]
+    assert kinds(right | {7: source[7]._replace(value=b"w")}) == [
+        ("revealed by a view", 7)]
