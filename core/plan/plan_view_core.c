@@ -269,6 +269,10 @@ static void plan_order_views(struct plan_work *work)
             (void)map_put(&sources, item->topic, item);
         } else if (source != NULL) {
             plan_order_view(work, item, source);
+        } else if (changes_view && item->kind == PLAN_VIEW &&
+                   work->input->is_for_broker) {
+            /* A start may have skipped the serializers of the source. */
+            item->is_early = plan_only_narrows(item);
         }
     }
     plan_warn_of_sources(work, &sources);

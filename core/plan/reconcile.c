@@ -138,10 +138,19 @@ static void reconcile_guard_views(struct reconcile *reconcile,
                                   const struct plan *plan,
                                   const enum reconcile_phase *phases)
 {
+    const struct settings *settings = reconcile->options.settings;
     struct step *step = reconcile->queue.steps;
     struct map unguarded = {0};
 
-    /* A view that is safe without its source's step comes before that one. */
+    for (const struct settings_skipped *at = settings->skipped; at != NULL;
+         at = at->next) {
+        const struct settings_topic *topic =
+            settings_find_topic(settings, str_of(at->topic));
+
+        if (topic != NULL && topic->serializers == NULL) {
+            (void)map_put(&unguarded, str_of(topic->name), reconcile);
+        }
+    }
     for (size_t i = 0; i < plan->count; i++) {
         const struct plan_item *item = &plan->items[i];
 
@@ -151,7 +160,7 @@ static void reconcile_guard_views(struct reconcile *reconcile,
             }
             continue;
         }
-        if (item->kind == PLAN_VIEW &&
+        if (item->kind == PLAN_VIEW && !item->is_early &&
             map_find(&unguarded, item->view_of) != NULL) {
             step->err = ERR_INVALID;
             step->error = arena_printf(

@@ -371,3 +371,19 @@ def test_a_broken_plugin_changes_no_view(site, start_broker):
     site.plugin("mine", DROPPER)
     hang_up(site, ORDERS + view("serializers = 'mine', select = 'a'"))
     assert site.rows(STORED) == [("eu", "orders", '["a"]')]
+
+
+@pytest.mark.slow
+def test_a_broken_plugin_of_the_source_lets_views_only_narrow(
+        site, start_broker):
+    site.plugin("mine", DROPPER)
+    old = source_with(f"'mine', {MASK}").replace("email", "phone")
+    site.start(start_broker, old + view("select = 'a'") +
+               "views.us = { from = 'orders' }")
+    site.plugin("mine", "return {")
+    site.write(source_with(f"'mine', {MASK}") + view("") + """
+views.us = { from = 'orders', select = 'b' }
+views.new = { from = 'orders' }""")
+    site.broker.restart()
+    assert site.rows(STORED) == [("eu", "orders", '["a"]'),
+                                 ("us", "orders", '["b"]')]
