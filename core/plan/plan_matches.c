@@ -1,10 +1,10 @@
 /* plan_matches.c - how many of the latest records a declared view would show.
  *
- * They pass the sieve of a fetch, with plugins that are loaded here. These see
+ * They pass the filter of a fetch, with plugins that are loaded here. These see
  * a reader without a login. */
 #include "plan/plan_look_private.h"
 
-#include "route/render_sieve.h"
+#include "route/render_filter.h"
 
 /* The plugins with on_fetch() of the source, or of the view. */
 struct matches_chain {
@@ -133,28 +133,28 @@ static bool matches_take_batch(void *arg, const struct batch_header *stored,
                                struct str payload)
 {
     struct matches_job *job = arg;
-    struct render_sieve sieve = {.view = &job->view,
-                                 .source = matches_input(job, &job->source),
-                                 .own = matches_input(job, &job->own),
-                                 .last_try_offset = -1};
+    struct render_filter filter = {.view = &job->view,
+                                   .source = matches_input(job, &job->source),
+                                   .own = matches_input(job, &job->own),
+                                   .last_try_offset = -1};
     struct batch_header header = *stored;
-    struct render_sieved sieved;
+    struct render_filtered filtered;
     struct arena arena = {0};
     struct str batch;
 
-    if (plan_sample_add_codec(&job->sample, stored, &sieve.source) &&
+    if (plan_sample_add_codec(&job->sample, stored, &filter.source) &&
         matches_build(&job->sample.peek, &header, payload, &arena, &batch) &&
-        render_sieve(&sieve, batch, &header, &arena, &sieved) == ERR_NONE) {
-        job->out->records += sieved.scanned_count;
-        job->out->shown += sieved.shown_count;
-        job->out->failed += sieved.failures +
-                            matches_count_failures(&sieve.source) +
-                            matches_count_failures(&sieve.own);
-        if (sieved.halt != CHAIN_HALT_NONE) {
+        render_filter(&filter, batch, &header, &arena, &filtered) == ERR_NONE) {
+        job->out->records += filtered.scanned_count;
+        job->out->shown += filtered.shown_count;
+        job->out->failed += filtered.failures +
+                            matches_count_failures(&filter.source) +
+                            matches_count_failures(&filter.own);
+        if (filtered.halt != CHAIN_HALT_NONE) {
             job->sample.is_over = true;
             (void)why_set(&job->sample.why, ERR_INVALID,
                           "it ran out of time or memory at offset %lld",
-                          (long long)sieved.end_offset);
+                          (long long)filtered.end_offset);
         }
     }
     arena_reset(&arena);

@@ -5,7 +5,7 @@
 #include "base/trace.h"
 #include "route/render.h"
 #include "route/render_chain.h"
-#include "route/render_sieve.h"
+#include "route/render_filter.h"
 #include "run/view_work.h"
 #include "script/watchdog.h"
 #include "view/view_read.h"
@@ -25,7 +25,7 @@ struct view_run {
     struct plugin_context own_context;
     struct render_chain source;
     struct render_chain own;
-    struct render_sieve sieve;
+    struct render_filter filter;
     char *stored;    /* has room for the range ... */
     uint32_t filled; /* ... and so many of its bytes */
     uint32_t next;   /* where the next batch begins in it */
@@ -62,7 +62,7 @@ static void view_begin(struct view_run *run)
     run->own.plugins = render->plugins;
     run->own.context = &run->own_context;
     run->own.runs_shadows = run->own.may_hide = true;
-    run->sieve = (struct render_sieve){
+    run->filter = (struct render_filter){
         .view = view_read_topic(render->view),
         .reader = condition_reader_of(reader->principal, reader->roles,
                                       reader->roles_count),
@@ -76,37 +76,37 @@ static void view_begin(struct view_run *run)
 
 /* As for a plugin, one row a second counts the failures since the last row. */
 static void view_note_failures(struct view_run *run,
-                               const struct render_sieved *sieved)
+                               const struct render_filtered *filtered)
 {
     const struct render_view *render = run->render;
     int64_t second = render->now_ms / 1000 + 1;
     uint64_t count;
 
-    atomic_fetch_add(&run->counts->unnoted, (uint64_t)sieved->failures);
+    atomic_fetch_add(&run->counts->unnoted, (uint64_t)filtered->failures);
     if (atomic_exchange(&run->counts->noted_second, second) >= second) {
         return;
     }
     count = atomic_exchange(&run->counts->unnoted, 0);
     trace(TRACE_WARN, "%s: select failed at offset %lld of partition %d: %s",
-          render->view->name.ptr, (long long)sieved->failed_offset,
-          (int)render->partition, sieved->failure.ptr);
+          render->view->name.ptr, (long long)filtered->failed_offset,
+          (int)render->partition, filtered->failure.ptr);
     plugin_errors_note(render->errors,
                        &(struct plugin_error){
                            .topic = render->view->name,
                            .partition = render->partition,
-                           .record = sieved->failed_record,
-                           .key = sieved->failed_key,
-                           .offset = sieved->failed_offset,
+                           .record = filtered->failed_record,
+                           .key = filtered->failed_key,
+                           .offset = filtered->failed_offset,
                            .plugin = STR_LIT("select"),
                            .client_id = render->reader.client_id,
                            .principal = render->reader.principal,
-                           .message = sieved->failure,
+                           .message = filtered->failure,
                            .count = (int32_t)MIN(count, (uint64_t)INT32_MAX)});
 }
 
-static enum err view_sieve(struct view_run *run, struct str stored,
-                           const struct batch_header *header,
-                           struct arena *arena, struct render_sieved *out)
+static enum err view_filter(struct view_run *run, struct str stored,
+                            const struct batch_header *header,
+                            struct arena *arena, struct render_filtered *out)
 {
     const struct render_view *render = run->render;
     enum err err = ERR_NONE;
@@ -116,18 +116,18 @@ static enum err view_sieve(struct view_run *run, struct str stored,
         (render->aborted.count > 0 &&
          aborted_set_find(&render->aborted, header->producer_id,
                           header->base_offset) != NULL)) {
-        *out =
-            (struct render_sieved){.end_offset = batch_last_offset(header) + 1};
+        *out = (struct render_filtered){.end_offset =
+                                            batch_last_offset(header) + 1};
         return ERR_NONE;
     }
     render_chain_enter(&run->source, header);
     render_chain_enter(&run->own, header);
-    run->sieve.source.members_count = run->source.count;
-    run->sieve.own.members_count = run->own.count;
+    run->filter.source.members_count = run->source.count;
+    run->filter.own.members_count = run->own.count;
     if (str_is_null(run->source.absent) && str_is_null(run->own.absent)) {
-        err = render_sieve(&run->sieve, stored, header, arena, out);
+        err = render_filter(&run->filter, stored, header, arena, out);
     } else {
-        *out = (struct render_sieved){.halt = CHAIN_HALT_ABSENT};
+        *out = (struct render_filtered){.halt = CHAIN_HALT_ABSENT};
     }
     render_chain_leave(&run->source);
     render_chain_leave(&run->own);
@@ -151,31 +151,31 @@ static void view_append(struct view_run *run, struct str batch)
 
 /* Adds the result of a batch to the output, if it fits. */
 static void view_take(struct view_run *run, const struct batch_header *header,
-                      const struct render_sieved *sieved)
+                      const struct render_filtered *filtered)
 {
     struct render_view *render = run->render;
 
     render->scanned_bytes += (size_t)header->bytes;
-    render->is_full = sieved->shown_count > 0 &&
-                      render->bytes + sieved->batch.len > render->max_bytes &&
+    render->is_full = filtered->shown_count > 0 &&
+                      render->bytes + filtered->batch.len > render->max_bytes &&
                       (render->bytes > 0 || !render->whole_first);
     if (render->is_full) {
         return;
     }
-    view_append(run, sieved->batch);
-    if (sieved->shown_count > 0) {
-        render->sent_end = sieved->end_offset;
-        render->shown_end = sieved->shown_end;
-        render->shown_count += sieved->shown_count;
+    view_append(run, filtered->batch);
+    if (filtered->shown_count > 0) {
+        render->sent_end = filtered->end_offset;
+        render->shown_end = filtered->shown_end;
+        render->shown_count += filtered->shown_count;
     }
-    if (sieved->end_offset > MAX(render->first_offset, render->scanned_end)) {
-        render->scanned_end = sieved->end_offset;
+    if (filtered->end_offset > MAX(render->first_offset, render->scanned_end)) {
+        render->scanned_end = filtered->end_offset;
         render->leader_epoch = header->leader_epoch;
     }
-    render->halt = sieved->halt;
-    run->scanned_count += sieved->scanned_count;
-    if (sieved->failures > 0) {
-        view_note_failures(run, sieved);
+    render->halt = filtered->halt;
+    run->scanned_count += filtered->scanned_count;
+    if (filtered->failures > 0) {
+        view_note_failures(run, filtered);
     }
 }
 
@@ -241,7 +241,7 @@ static bool view_next(struct view_run *run)
     struct arena arena = {0};
     _Alignas(max_align_t) uint8_t lent[VIEW_LENT_BYTES];
     struct render_view *render = run->render;
-    struct render_sieved sieved;
+    struct render_filtered filtered;
     struct batch_header header;
     enum err err = view_read_batch(run, &header);
 
@@ -253,11 +253,11 @@ static bool view_next(struct view_run *run)
         return false;
     }
     arena_lend(&arena, lent, sizeof(lent));
-    if (view_sieve(run, str_sub(run->stored + run->next, (size_t)header.bytes),
-                   &header, &arena, &sieved)) {
+    if (view_filter(run, str_sub(run->stored + run->next, (size_t)header.bytes),
+                    &header, &arena, &filtered)) {
         render->err = ERR_DAMAGED;
     } else {
-        view_take(run, &header, &sieved);
+        view_take(run, &header, &filtered);
     }
     arena_reset(&arena);
     run->next += (uint32_t)header.bytes;

@@ -1,6 +1,6 @@
-/* render_sieve_test.c - the records of a batch that a view's reader gets. */
+/* render_filter_test.c - the records of a batch that a view's reader gets. */
 #include "lib/fixture.h"
-#include "route/render_sieve.h"
+#include "route/render_filter.h"
 #include "view/view_read.h"
 
 static const char script[] = "return { api = 1, on_fetch = function(r)\n"
@@ -20,8 +20,8 @@ static struct {
     struct plugin_context context;
     struct chain_member member;
     struct topic_view view;
-    struct render_sieve sieve;
-    struct render_sieved sieved;
+    struct render_filter filter;
+    struct render_filtered filtered;
     struct str stored;
 } f;
 
@@ -34,7 +34,7 @@ static int setup(void **state)
 
     (void)state;
     memset(&f, 0, sizeof(f));
-    f.sieve = (struct render_sieve){.view = &f.view, .last_try_offset = -1};
+    f.filter = (struct render_filter){.view = &f.view, .last_try_offset = -1};
     return plugin_program_new(&spec, &f.program, &why) ||
            plugin_open(f.program, &f.plugin, &why);
 }
@@ -60,7 +60,7 @@ static void attach(struct chain_input *chain)
     f.member = (struct chain_member){.plugin = f.plugin,
                                      .hooks = PLUGIN_BIT(PLUGIN_ON_FETCH),
                                      .on_error = CHAIN_ON_ERROR_PASS,
-                                     .may_hide = chain == &f.sieve.own};
+                                     .may_hide = chain == &f.filter.own};
     *chain = (struct chain_input){
         .members = &f.member, .members_count = 1, .context = &f.context};
 }
@@ -96,11 +96,11 @@ static enum err run(void)
 
     assert_int_equal(batch_header_parse(f.stored.ptr, f.stored.len, &header),
                      ERR_NONE);
-    return render_sieve(&f.sieve, f.stored, &header, &f.arena, &f.sieved);
+    return render_filter(&f.filter, f.stored, &header, &f.arena, &f.filtered);
 }
 
 /* "102 106 <120": the shown offsets, and the end of the decided ones. */
-static const char *sieve(const char *keys)
+static const char *filter(const char *keys)
 {
     struct str batch, payload, text = STR_LIT("");
     struct batch_header header;
@@ -109,12 +109,12 @@ static const char *sieve(const char *keys)
 
     store(keys);
     assert_int_equal(run(), ERR_NONE);
-    batch = f.sieved.batch;
+    batch = f.filtered.batch;
     if (!str_is_null(batch)) {
         assert_int_equal(batch_parse(batch.ptr, batch.len, &header), ERR_NONE);
         assert_int_equal(header.attributes, CODEC_LZ4);
-        assert_int_equal(batch_last_offset(&header) + 1, f.sieved.end_offset);
-        assert_int_equal(header.max_timestamp + 1, f.sieved.shown_end);
+        assert_int_equal(batch_last_offset(&header) + 1, f.filtered.end_offset);
+        assert_int_equal(header.max_timestamp + 1, f.filtered.shown_end);
         assert_int_equal(
             batch_payload(batch.ptr, &header, 4096, &f.arena, &payload),
             ERR_NONE);
@@ -124,24 +124,24 @@ static const char *sieve(const char *keys)
         text = arena_printf(&f.arena, "%s%d ", text.ptr,
                             100 + (int)record.offset_delta);
     }
-    return arena_printf(&f.arena, "%s<%d", text.ptr, (int)f.sieved.end_offset)
+    return arena_printf(&f.arena, "%s<%d", text.ptr, (int)f.filtered.end_offset)
         .ptr;
 }
 
-static void sieve_keeps_the_offsets_of_matches(void **state)
+static void filter_keeps_the_offsets_of_matches(void **state)
 {
     (void)state;
     define("\"where\":{\"key\":[\"a\"]}");
-    assert_string_equal(sieve("b a b a b"), "104 108 <120");
-    assert_string_equal(sieve("b b"), "<120");
-    assert_string_equal(sieve("a a"), "102 104 <120");
-    assert_ptr_equal(f.sieved.batch.ptr, f.stored.ptr);
-    f.sieve.first_offset = 103;
-    assert_string_equal(sieve("a a b"), "104 <120");
-    assert_int_equal(f.sieved.scanned_count, 2);
+    assert_string_equal(filter("b a b a b"), "104 108 <120");
+    assert_string_equal(filter("b b"), "<120");
+    assert_string_equal(filter("a a"), "102 104 <120");
+    assert_ptr_equal(f.filtered.batch.ptr, f.stored.ptr);
+    f.filter.first_offset = 103;
+    assert_string_equal(filter("a a b"), "104 <120");
+    assert_int_equal(f.filtered.scanned_count, 2);
 }
 
-static void sieve_refuses_a_damaged_batch(void **state)
+static void filter_refuses_a_damaged_batch(void **state)
 {
     (void)state;
     store("a");
@@ -149,45 +149,45 @@ static void sieve_refuses_a_damaged_batch(void **state)
     assert_int_equal(run(), ERR_CORRUPT);
 }
 
-static void sieve_hides_failures_whatever_their_policy(void **state)
+static void filter_hides_failures_whatever_their_policy(void **state)
 {
     (void)state;
     define("\"tombstones\":true");
-    attach(&f.sieve.source);
-    assert_string_equal(sieve("fail drop mark null a"), "108 110 <120");
+    attach(&f.filter.source);
+    assert_string_equal(filter("fail drop mark null a"), "108 110 <120");
     assert_int_equal(f.member.tally.failures, 3);
 }
 
-static void sieve_shows_hooks_only_the_matches(void **state)
+static void filter_shows_hooks_only_the_matches(void **state)
 {
     (void)state;
     define("\"where\":{\"key\":[\"a\",\"drop\"]}");
-    attach(&f.sieve.own);
-    assert_string_equal(sieve("fail drop a"), "106 <120");
+    attach(&f.filter.own);
+    assert_string_equal(filter("fail drop a"), "106 <120");
     assert_int_equal(f.member.tally.records, 2);
     assert_int_equal(f.member.tally.failures, 0);
 }
 
-static void sieve_stops_at_the_first_failure_of_any_stage(void **state)
+static void filter_stops_at_the_first_failure_of_any_stage(void **state)
 {
     (void)state;
     define("\"on_error\":\"stop\",\"select\":[\"id\"]");
-    attach(&f.sieve.source);
-    assert_string_equal(sieve("a fail a text"), "102 <104");
-    assert_string_equal(sieve("a a text a fail"), "102 104 <106");
-    assert_string_equal(sieve("text a"), "<102");
-    assert_int_equal(f.sieved.halt, CHAIN_HALT_FAILED);
+    attach(&f.filter.source);
+    assert_string_equal(filter("a fail a text"), "102 <104");
+    assert_string_equal(filter("a a text a fail"), "102 104 <106");
+    assert_string_equal(filter("text a"), "<102");
+    assert_int_equal(f.filtered.halt, CHAIN_HALT_FAILED);
 }
 
-static void sieve_halts_at_an_overrun_until_its_last_try(void **state)
+static void filter_halts_at_an_overrun_until_its_last_try(void **state)
 {
     (void)state;
-    attach(&f.sieve.own);
-    assert_string_equal(sieve("a loop a loop a"), "102 <104");
-    assert_int_equal(f.sieved.halt, CHAIN_HALT_OVERRUN);
+    attach(&f.filter.own);
+    assert_string_equal(filter("a loop a loop a"), "102 <104");
+    assert_int_equal(f.filtered.halt, CHAIN_HALT_OVERRUN);
     assert_int_equal(f.member.tally.failures, 0);
-    f.sieve.first_offset = f.sieve.last_try_offset = 104;
-    assert_string_equal(sieve("a loop a loop a"), "106 <108");
+    f.filter.first_offset = f.filter.last_try_offset = 104;
+    assert_string_equal(filter("a loop a loop a"), "106 <108");
     assert_int_equal(f.member.tally.failures, 1);
 }
 
@@ -196,12 +196,12 @@ static void sieve_halts_at_an_overrun_until_its_last_try(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(sieve_keeps_the_offsets_of_matches),
-        TEST(sieve_refuses_a_damaged_batch),
-        TEST(sieve_hides_failures_whatever_their_policy),
-        TEST(sieve_shows_hooks_only_the_matches),
-        TEST(sieve_stops_at_the_first_failure_of_any_stage),
-        TEST(sieve_halts_at_an_overrun_until_its_last_try),
+        TEST(filter_keeps_the_offsets_of_matches),
+        TEST(filter_refuses_a_damaged_batch),
+        TEST(filter_hides_failures_whatever_their_policy),
+        TEST(filter_shows_hooks_only_the_matches),
+        TEST(filter_stops_at_the_first_failure_of_any_stage),
+        TEST(filter_halts_at_an_overrun_until_its_last_try),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

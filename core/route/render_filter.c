@@ -1,13 +1,13 @@
-/* render_sieve.c - see render_sieve.h.
+/* render_filter.c - see render_filter.h.
  *
  * Each stage hides more records, or halts at an earlier one. Records keep their
  * index until the last stage builds the batch. */
-#include "route/render_sieve.h"
+#include "route/render_filter.h"
 
 #include "route/render_batch.h"
 
-struct sieve_run {
-    const struct render_sieve *sieve;
+struct filter_run {
+    const struct render_filter *filter;
     struct arena *arena;
     struct chain_view state;
     /* The batch as the stages so far have left it. */
@@ -16,12 +16,12 @@ struct sieve_run {
     bool is_changed;
     int32_t early_count; /* records below the first offset */
     int32_t match_count; /* records that pass `where` */
-    struct render_sieved *out;
+    struct render_filtered *out;
 };
 
-static void sieve_hide_early(struct sieve_run *run)
+static void filter_hide_early(struct filter_run *run)
 {
-    int64_t first = run->sieve->first_offset - run->header.base_offset;
+    int64_t first = run->filter->first_offset - run->header.base_offset;
     struct record_iter iter;
     struct record record;
 
@@ -33,9 +33,9 @@ static void sieve_hide_early(struct sieve_run *run)
 }
 
 /* limits: the input that render_batch_unpack() has filled. */
-static enum err sieve_run_chain(struct sieve_run *run,
-                                const struct chain_input *chain,
-                                const struct chain_input *limits)
+static enum err filter_run_chain(struct filter_run *run,
+                                 const struct chain_input *chain,
+                                 const struct chain_input *limits)
 {
     struct chain_input input;
     struct chain_result result;
@@ -60,9 +60,9 @@ static enum err sieve_run_chain(struct sieve_run *run,
 }
 
 /* Also checks the records, on which the later stages rely. */
-static enum err sieve_match(struct sieve_run *run)
+static enum err filter_match(struct filter_run *run)
 {
-    const struct render_sieve *sieve = run->sieve;
+    const struct render_filter *filter = run->filter;
     bool *is_hidden = run->state.is_hidden;
     struct record_iter iter;
     struct record record;
@@ -76,7 +76,7 @@ static enum err sieve_match(struct sieve_run *run)
         last = record.offset_delta;
         if (i < run->state.end && !is_hidden[i]) {
             is_hidden[i] =
-                !topic_view_shows(sieve->view, &record, &sieve->reader);
+                !topic_view_shows(filter->view, &record, &filter->reader);
             run->match_count += !is_hidden[i];
         }
     }
@@ -85,11 +85,11 @@ static enum err sieve_match(struct sieve_run *run)
 }
 
 /* Replaces the record's value. False: `select` has failed for it. */
-static bool sieve_select(struct sieve_run *run, int32_t index,
-                         struct record *record)
+static bool filter_select(struct filter_run *run, int32_t index,
+                          struct record *record)
 {
-    const struct topic_view *view = run->sieve->view;
-    struct render_sieved *out = run->out;
+    const struct topic_view *view = run->filter->view;
+    struct render_filtered *out = run->out;
     struct why why;
 
     if (!select_apply(&view->select, record->value, run->arena, &record->value,
@@ -110,17 +110,17 @@ static bool sieve_select(struct sieve_run *run, int32_t index,
 }
 
 /* Adds the shown records to the builder, which it begins at the first one. */
-static void sieve_add_records(struct sieve_run *run,
-                              struct batch_builder *builder)
+static void filter_add_records(struct filter_run *run,
+                               struct batch_builder *builder)
 {
-    struct render_sieved *out = run->out;
+    struct render_filtered *out = run->out;
     struct record_iter iter;
     struct record record;
 
     record_iter_init(&iter, &run->header, run->payload);
     for (int32_t i = 0; i < run->state.end && record_iter_next(&iter, &record);
          i++) {
-        if (run->state.is_hidden[i] || !sieve_select(run, i, &record)) {
+        if (run->state.is_hidden[i] || !filter_select(run, i, &record)) {
             continue;
         }
         if (out->shown_count++ == 0) {
@@ -133,7 +133,7 @@ static void sieve_add_records(struct sieve_run *run,
 }
 
 /* The offset of the record with this index. */
-static int64_t sieve_offset_at(const struct sieve_run *run, int32_t index)
+static int64_t filter_offset_at(const struct filter_run *run, int32_t index)
 {
     struct record record = {0};
     struct record_iter iter;
@@ -145,19 +145,19 @@ static int64_t sieve_offset_at(const struct sieve_run *run, int32_t index)
     return run->header.base_offset + record.offset_delta;
 }
 
-static enum err sieve_build(struct sieve_run *run, int codec)
+static enum err filter_build(struct filter_run *run, int codec)
 {
-    struct render_sieved *out = run->out;
+    struct render_filtered *out = run->out;
     struct batch_builder builder;
     struct str plain;
     enum err err;
 
     if (run->match_count > 0) {
-        sieve_add_records(run, &builder);
+        filter_add_records(run, &builder);
     }
     if (run->state.halt != CHAIN_HALT_NONE) {
         out->halt = run->state.halt;
-        out->end_offset = sieve_offset_at(run, run->state.end);
+        out->end_offset = filter_offset_at(run, run->state.end);
     }
     if (out->shown_count == 0) {
         return ERR_NONE;
@@ -169,17 +169,17 @@ static enum err sieve_build(struct sieve_run *run, int codec)
 }
 
 /* Whether the reader gets all records as they are stored. */
-static bool sieve_keeps_all(const struct sieve_run *run)
+static bool filter_keeps_all(const struct filter_run *run)
 {
     size_t count = (size_t)run->header.record_count;
 
     return run->match_count == run->header.record_count && !run->is_changed &&
            run->state.halt == CHAIN_HALT_NONE &&
-           run->sieve->view->select.count == 0 &&
+           run->filter->view->select.count == 0 &&
            memchr(run->state.is_hidden, 1, count) == NULL;
 }
 
-static enum err sieve_decide(struct sieve_run *run, struct str stored)
+static enum err filter_decide(struct filter_run *run, struct str stored)
 {
     struct chain_input limits = {.header = &run->header};
     size_t count = (size_t)run->header.record_count;
@@ -190,43 +190,44 @@ static enum err sieve_decide(struct sieve_run *run, struct str stored)
     }
     run->payload = limits.payload;
     run->state.is_hidden = arena_array(run->arena, count, sizeof(bool));
-    sieve_hide_early(run);
-    err = sieve_run_chain(run, &run->sieve->source, &limits);
-    err = err ? err : sieve_match(run);
+    filter_hide_early(run);
+    err = filter_run_chain(run, &run->filter->source, &limits);
+    err = err ? err : filter_match(run);
     return err || run->match_count == 0
                ? err
-               : sieve_run_chain(run, &run->sieve->own, &limits);
+               : filter_run_chain(run, &run->filter->own, &limits);
 }
 
-enum err render_sieve(const struct render_sieve *sieve, struct str stored,
-                      const struct batch_header *header, struct arena *arena,
-                      struct render_sieved *out)
+enum err render_filter(const struct render_filter *filter, struct str stored,
+                       const struct batch_header *header, struct arena *arena,
+                       struct render_filtered *out)
 {
-    struct sieve_run run = {
-        .sieve = sieve,
+    struct filter_run run = {
+        .filter = filter,
         .arena = arena,
         .state = {.end = header->record_count,
-                  .last_try_offset = sieve->last_try_offset,
-                  .stops_on_error = sieve->view->stops_on_error},
+                  .last_try_offset = filter->last_try_offset,
+                  .stops_on_error = filter->view->stops_on_error},
         .header = *header,
         .out = out};
     int codec = header->attributes & BATCH_CODEC_MASK;
-    bool keeps_codec = codec != CODEC_ZSTD || sieve->takes_zstd;
+    bool keeps_codec = codec != CODEC_ZSTD || filter->takes_zstd;
     enum err err;
 
-    *out = (struct render_sieved){.end_offset = batch_last_offset(header) + 1};
-    err = sieve_decide(&run, stored);
+    *out =
+        (struct render_filtered){.end_offset = batch_last_offset(header) + 1};
+    err = filter_decide(&run, stored);
     if (err) {
         return err;
     }
-    if (keeps_codec && sieve_keeps_all(&run)) {
+    if (keeps_codec && filter_keeps_all(&run)) {
         out->batch = stored;
         out->shown_count = header->record_count;
         out->shown_end = header->last_offset_delta + 1 == header->record_count
                              ? out->end_offset
-                             : sieve_offset_at(&run, out->shown_count - 1) + 1;
+                             : filter_offset_at(&run, out->shown_count - 1) + 1;
     } else {
-        err = sieve_build(&run, keeps_codec ? codec : CODEC_NONE);
+        err = filter_build(&run, keeps_codec ? codec : CODEC_NONE);
     }
     out->scanned_count = run.state.end - run.early_count;
     return err;

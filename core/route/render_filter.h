@@ -1,14 +1,14 @@
-/* render_sieve.h - one stored batch as the reader of a view gets it.
+/* render_filter.h - one stored batch as the reader of a view gets it.
  *
  * It keeps its base offset, last offset, producer, epoch and compression. Only
  * a batch that halts at a record ends before that record. */
-#ifndef ROUTE_RENDER_SIEVE_H
-#define ROUTE_RENDER_SIEVE_H
+#ifndef ROUTE_RENDER_FILTER_H
+#define ROUTE_RENDER_FILTER_H
 
 #include "plugin/chain.h"
 #include "view/topic_view_core.h"
 
-struct render_sieve {
+struct render_filter {
     const struct topic_view *view;
     struct condition_reader reader;
     /* Only members, context and partition are set. No member is absent. */
@@ -20,7 +20,7 @@ struct render_sieve {
 };
 
 /* Its texts are in the arena, or in the stored batch. */
-struct render_sieved {
+struct render_filtered {
     struct str batch;     /* null: no record is shown */
     int64_t end_offset;   /* it has decided about all records below it */
     enum chain_halt halt; /* why that is not the end of the batch */
@@ -37,9 +37,10 @@ struct render_sieved {
 
 /* stored: a batch of data, parsed into header.
  * Errors: ERR_CORRUPT, and those of batch_payload() and chain_fetch(). */
-MUST_USE enum err render_sieve(const struct render_sieve *sieve,
-                               struct str stored,
-                               const struct batch_header *header,
-                               struct arena *arena, struct render_sieved *out);
+MUST_USE enum err render_filter(const struct render_filter *filter,
+                                struct str stored,
+                                const struct batch_header *header,
+                                struct arena *arena,
+                                struct render_filtered *out);
 
 #endif
