@@ -10,6 +10,7 @@
 #include "cli/print.h"
 #include "plan/plan_text.h"
 #include "policy/policy_text.h"
+#include "policy/policy_views_core.h"
 #include <stdio.h>
 #include <unistd.h>
 
@@ -149,32 +150,8 @@ static void apply_policy(const char *folder, const struct policy_plan *policy,
     }
 }
 
-/* Whether the item would let a user read a view whose step has failed. */
-static bool apply_grants_failed_view(const struct apply *apply,
-                                     const struct policy_item *item)
-{
-    struct acl filter = {.resource = ACL_TOPIC,
-                         .pattern = ACL_PATTERN_MATCH,
-                         .operation = ACL_OPERATION_ANY,
-                         .permission = ACL_ALLOW};
-    size_t at = 0;
-    void *value;
-
-    if (item->action != POLICY_ADD || item->change.kind != AUTH_ADD_ACL ||
-        (item->change.acl.operation != ACL_READ &&
-         item->change.acl.operation != ACL_ALL)) {
-        return false;
-    }
-    while (map_next(&apply->failed_views, &at, &filter.name, &value)) {
-        if (acl_matches(&item->change.acl, &filter)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Such a view may show more than the file declares, so it gets no new readers.
- */
+/* A view whose step has failed may show more than the file declares, so it gets
+ * no new readers. */
 static struct policy_plan apply_withhold(const struct apply *apply,
                                          const struct policy_plan *policy,
                                          struct arena *arena)
@@ -189,7 +166,7 @@ static struct policy_plan apply_withhold(const struct apply *apply,
     for (size_t i = 0; i < policy->count; i++) {
         const struct policy_item *item = &policy->items[i];
 
-        if (!apply_grants_failed_view(apply, item)) {
+        if (!policy_views_grants_read(item, &apply->failed_views)) {
             rest.items[rest.count++] = *item;
             continue;
         }

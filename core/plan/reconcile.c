@@ -174,6 +174,32 @@ static void reconcile_guard_views(struct reconcile *reconcile,
     map_fini(&unguarded);
 }
 
+/* Such a view may show more than the file declares. */
+static void reconcile_note_differing_views(struct reconcile *reconcile,
+                                           const struct plan *plan)
+{
+    const struct topics *topics = &reconcile_state(reconcile)->topics;
+    struct map *views = &reconcile->differing_views;
+
+    map_fini(views);
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct plan_item *item = &plan->items[i];
+
+        if (plan_item_is_view(item) && !reconcile_lacks_topic(item)) {
+            (void)map_put(views, item->topic, reconcile);
+        }
+    }
+    for (const struct settings_skipped *at =
+             reconcile->options.settings->skipped;
+         at != NULL; at = at->next) {
+        const struct topic *stored = topics_find(topics, str_of(at->topic));
+
+        if (stored != NULL && topic_is_view(stored)) {
+            (void)map_put(views, stored->name, reconcile);
+        }
+    }
+}
+
 /* Makes the steps of the earliest phase that has selected items. The first call
  * also warns about the items that are not selected. */
 static void reconcile_pick(struct reconcile *reconcile, const struct plan *plan)
@@ -250,9 +276,11 @@ static void reconcile_settled(void *arg)
     arena_reset(&reconcile->arena);
     if (reconcile->result.is_refused ||
         reconcile->options.occasion == RECONCILE_AUTO_CREATE) {
+        map_fini(&reconcile->differing_views);
         reconcile->options.done(reconcile->options.arg, &reconcile->result);
     } else {
-        reconcile_policy_start(&reconcile->options, &reconcile->result);
+        reconcile_policy_start(&reconcile->options, &reconcile->result,
+                               reconcile->differing_views);
     }
     mem_free(reconcile);
 }
@@ -460,6 +488,7 @@ static void reconcile_round(struct reconcile *reconcile)
 
     arena_reset(&reconcile->round);
     reconcile_pick(reconcile, plan);
+    reconcile_note_differing_views(reconcile, plan);
     plan_free(plan);
     if (reconcile->queue.count == 0) {
         reconcile_end(reconcile);

@@ -12,6 +12,7 @@
 #include "policy/policy_change.h"
 #include "policy/policy_password.h"
 #include "policy/policy_text.h"
+#include "policy/policy_views_core.h"
 
 enum {
     POLICY_RETRY_MS = 50,
@@ -25,6 +26,7 @@ struct reconcile_policy {
     struct env *env;
     struct env_timer retry;
     int conflicts;
+    struct map differing_views;
 
     const struct auth *auth; /* of this round, as are the following */
     struct seal_key seal;
@@ -38,6 +40,7 @@ static void policy_round(struct reconcile_policy *own);
 static void policy_end(struct reconcile_policy *own)
 {
     own->options.done(own->options.arg, &own->result);
+    map_fini(&own->differing_views);
     mem_free(own);
 }
 
@@ -135,6 +138,10 @@ static void policy_select(struct work *work)
         /* Adding a role would create the user. */
         if (item->change.kind == AUTH_ADD_ROLE &&
             str_eq(item->change.name, missing_user)) {
+            action = RECONCILE_WARN;
+        }
+        if (action == RECONCILE_RUN &&
+            policy_views_grants_read(item, &own->differing_views)) {
             action = RECONCILE_WARN;
         }
         if (action == RECONCILE_WARN) {
@@ -262,7 +269,8 @@ static void policy_warn_of_level(const struct settings *settings, int level)
 }
 
 void reconcile_policy_start(const struct reconcile_options *options,
-                            const struct reconcile_result *so_far)
+                            const struct reconcile_result *so_far,
+                            struct map differing_views)
 {
     const struct state *state = controller_state(options->controller);
     struct reconcile_policy *own = MEM_NEW(struct reconcile_policy);
@@ -270,6 +278,7 @@ void reconcile_policy_start(const struct reconcile_options *options,
 
     own->options = *options;
     own->result = *so_far;
+    own->differing_views = differing_views;
     own->env = loop_env(controller_loop(options->controller));
     own->retry.fire = policy_retry;
     if (declares && state->schema_version < STATE_SCHEMA_OF_FEATURES) {

@@ -43,6 +43,9 @@ struct reconcile {
     struct map topics; /* struct reconcile_topic, by name */
     /* Names of the topics whose item of a kind has run, or failed for good. */
     struct map finished[PLAN_KINDS];
+    /* Names of the stored views that differed from the file in the last round.
+     */
+    struct map differing_views;
     struct work work;
     struct db_wait db_wait;
     void (*found_missing)(struct reconcile *reconcile);
@@ -62,9 +65,11 @@ void reconcile_find_missing(struct reconcile *reconcile,
                             void (*done)(struct reconcile *reconcile));
 
 /* reconcile_policy.c: the last part, the security. so_far: is added to.
+ * differing_views: get no new readers; it takes the map over.
  * options->done: perhaps at once. */
 void reconcile_policy_start(const struct reconcile_options *options,
-                            const struct reconcile_result *so_far);
+                            const struct reconcile_result *so_far,
+                            struct map differing_views);
 
 /* reconcile_log.c: logs the plugins that a step has attached and removed. */
 void reconcile_log_change(const struct reconcile_change *change);

@@ -79,3 +79,26 @@ struct str policy_views_bypassers(const struct auth *auth, struct str view,
     arena_reset(&scratch);
     return b.text;
 }
+
+bool policy_views_grants_read(const struct policy_item *item,
+                              const struct map *views)
+{
+    struct acl filter = {.resource = ACL_TOPIC,
+                         .pattern = ACL_PATTERN_MATCH,
+                         .operation = ACL_OPERATION_ANY,
+                         .permission = ACL_ALLOW};
+    size_t at = 0;
+    void *value;
+
+    if (item->action != POLICY_ADD || item->change.kind != AUTH_ADD_ACL ||
+        (item->change.acl.operation != ACL_READ &&
+         item->change.acl.operation != ACL_ALL)) {
+        return false;
+    }
+    while (map_next(views, &at, &filter.name, &value)) {
+        if (acl_matches(&item->change.acl, &filter)) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -374,6 +374,24 @@ def test_a_broken_plugin_changes_no_view(site, start_broker):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("config", (
+    ORDERS + view("serializers = 'mine', select = 'a'"),
+    source_with("'mine'") + view("select = 'a'")), ids=("view", "source"))
+def test_a_start_adds_no_reader_to_a_view_that_it_cannot_change(
+        site, start_broker, config):
+    site.plugin("mine", DROPPER)
+    site.start(start_broker, config)
+    site.plugin("mine", "return {")
+    site.write(config.replace("'a'", "'b'") + """
+    security = { mode = 'audit', acls = {
+      { principal = 'User:ann', topic = { 'eu', 'us' }, allow = 'read' } } }""")
+    site.broker.restart()
+    assert site.rows(STORED) == [("eu", "orders", '["a"]')]
+    assert site.rows("select resource from acls") == [("us",)]
+    assert "(not applied)" in site.broker.log()
+
+
+@pytest.mark.slow
 def test_a_broken_plugin_of_the_source_lets_views_only_narrow(
         site, start_broker):
     site.plugin("mine", DROPPER)
