@@ -627,14 +627,14 @@ static void fetch_answer_items(struct fetch *f, struct fetch_response *response)
     }
 }
 
-/* Those that had data go to the end of the session's list. */
+/* Partitions that had their turn go to the end of the session's list. */
 static void fetch_release_session(struct fetch *f)
 {
     if (f->session == NULL) {
         return;
     }
     for (uint32_t i = 0; i < f->item_count; i++) {
-        if (f->items[i].range.bytes > 0) {
+        if (f->items[i].range.bytes > 0 || f->items[i].has_halted) {
             fetch_session_served(f->session, f->items[i].wish);
         }
     }

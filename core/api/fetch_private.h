@@ -29,6 +29,7 @@ struct fetch_item {
     enum err err;
     bool is_unsettled; /* err is only given if the wait ends first */
     bool is_view;
+    bool has_halted; /* a scan of the view could not get past a record */
     struct fetch_scan *scan; /* of a view; NULL: it has had nothing to scan */
     int64_t high_watermark;
     int64_t stable_offset;
@@ -128,7 +129,7 @@ enum fetch_view_step {
 /* Where the item's scan continues. INT64_MAX: not in this request. */
 int64_t fetch_view_next_offset(const struct fetch_item *item);
 /* Scans the next range of a view's partition, after a look without an error.
- * FLOW_AGAIN: a thread does it, and then resumes the flow at the next item. */
+ * FLOW_AGAIN: a thread does it, and then resumes the flow. */
 enum flow_verdict fetch_view_read(struct fetch_item *item);
 /* The next step after a round. These two need f->views. */
 enum fetch_view_step fetch_view_decide(struct fetch *f);

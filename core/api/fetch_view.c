@@ -10,6 +10,9 @@
  * If a partition's first range passes unchanged, it stays pinned and leaves by
  * sendfile, as that of a topic does. That ends the partition's scan.
  *
+ * A halted partition must not starve the others. Its bytes do not count for the
+ * limit of an answer, and it goes to the end of its session.
+ *
  * A scan holds for one version of the view, of its source's serializers and of
  * the roles. After a change, the answer leaves the scan out, and the consumer's
  * next fetch repeats it. */
@@ -79,8 +82,9 @@ struct fetch_views {
     int64_t reader_version; /* of its roles; -1: it is not set */
     struct arena pieces;
     int64_t until_ms;
-    size_t scanned_bytes;
+    size_t scanned_bytes; /* without ranges that halted at their start */
     size_t shown_bytes;
+    bool is_full;    /* the first batch of a partition did not fit */
     bool has_worked; /* since the last wait */
 };
 
@@ -179,6 +183,7 @@ static void fetch_view_judge(struct fetch_item *item,
     } else if (render->halt == CHAIN_HALT_OVERRUN) {
         scan->state = FETCH_SCAN_MORE;
     } else if (render->halt != CHAIN_HALT_NONE) {
+        item->has_halted = true;
         fetch_view_halt(item);
     } else {
         scan->state = scan->covered.scanned_end < item->fetch->views->log_end
@@ -241,6 +246,14 @@ static void fetch_view_note_skipped(const struct fetch_item *item)
     }
 }
 
+/* Whether the record at the fetch offset must be tried again in this request.
+ * The next request would not know of the overruns, and never get past it. */
+static bool fetch_view_must_retry(const struct fetch_scan *scan)
+{
+    return scan->state == FETCH_SCAN_MORE && scan->overruns > 0 &&
+           scan->covered.scanned_end == scan->covered.fetch_offset;
+}
+
 static void fetch_view_run(struct work *work)
 {
     render_view_run(&container_of(work, struct fetch_views, work)->render);
@@ -251,18 +264,23 @@ static void fetch_view_done(struct work *work)
     struct fetch_views *views = container_of(work, struct fetch_views, work);
     const struct render_view *render = &views->render;
     struct fetch *f = views->fetch;
-    struct fetch_item *item = &f->items[f->next_item++];
+    struct fetch_item *item = &f->items[f->next_item];
 
     plugin_set_unref(render->plugins);
     plugin_set_unref(render->source_plugins);
     views->has_worked = true;
-    views->scanned_bytes += render->scanned_bytes;
+    if (render->halt == CHAIN_HALT_NONE || render->scanned_end > 0) {
+        views->scanned_bytes += render->scanned_bytes;
+    }
     if (f->quota.rate > 0) {
         throttle_fetched(f->r, f->quota, (int64_t)render->scanned_bytes);
     }
     fetch_view_keep(item, render);
     fetch_view_judge(item, render);
     fetch_view_note_skipped(item);
+    views->is_full |= render->is_full && item->scan->bytes == 0;
+    /* A retry comes at once, before other partitions fill the answer. */
+    f->next_item += !fetch_view_must_retry(item->scan);
     flow_resume(&f->r->flow, ERR_NONE);
 }
 
@@ -382,21 +400,17 @@ static bool fetch_view_may_scan(const struct fetch_item *item)
 {
     const struct fetch *f = item->fetch;
     const struct fetch_views *views = f->views;
-    const struct fetch_scan *scan = item->scan;
     int64_t most = FETCH_RENDER_BYTES_MAX;
 
-    if (f->is_gone || (f->read_bytes > 0 && fetch_view_room(item) == 0)) {
+    if (f->is_gone || views->is_full ||
+        (f->read_bytes > 0 && fetch_view_room(item) == 0)) {
         return false;
     }
     if (f->quota.rate > 0) {
         most = MIN(most, quota_burst_bytes(f->quota));
     }
-    /* The next request would not know of the overruns, and never get past. */
-    if (scan->overruns > 0 &&
-        scan->covered.scanned_end == scan->covered.fetch_offset) {
-        return true;
-    }
-    return views->scanned_bytes == 0 ||
+    return (!views->has_worked && views->scanned_bytes == 0) ||
+           fetch_view_must_retry(item->scan) ||
            ((int64_t)views->scanned_bytes < most &&
             env_now_ms(fetch_env(f)) < views->until_ms);
 }
@@ -427,6 +441,10 @@ enum flow_verdict fetch_view_read(struct fetch_item *item)
     }
     if (!fetch_view_may_scan(item)) {
         item->scan->state = FETCH_SCAN_DONE;
+        /* If halted partitions took all the time, the consumer would spin. */
+        if (f->views->scanned_bytes == 0) {
+            fetch_view_halt(item);
+        }
         return FLOW_NEXT;
     }
     if (fetch_view_pin(item) && fetch_view_start(item)) {

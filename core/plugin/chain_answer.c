@@ -249,10 +249,14 @@ void chain_answer_read(const struct chain_pass *pass, struct chain_answer *out)
                       "to keep it, or the new value to change it",
                       "");
     } else if (type != LUA_TNIL) {
-        answer_refuse(pass,
-                      "returned a %s: expected nil to keep the record, a new "
-                      "value, or a verdict such as tm.reject(\"why\")",
-                      lua_typename(lua, type));
+        answer_refuse(
+            pass,
+            pass->member->may_hide && pass->hook == PLUGIN_ON_FETCH
+                ? "returned a %s: expected nil to show the record, a "
+                  "new value, or tm.drop() to hide it"
+                : "returned a %s: expected nil to keep the record, a "
+                  "new value, or a verdict such as tm.reject(\"why\")",
+            lua_typename(lua, type));
     }
     answer_keep_prefix(lua, pass, &out->record);
 }

@@ -73,6 +73,14 @@ def spans(part):
              b.base + b.last_delta) for b in batches(part)]
 
 
+def to_fetch_all(view, count, **limits):
+    """The fields of a Fetch of the first `count` partitions."""
+    request = calls.to_fetch(view, **limits)
+    wanted = request["Topics"][0]["Partitions"]
+    wanted += [{**wanted[0], "Partition": p} for p in range(1, count)]
+    return request
+
+
 def receive(connection):
     return connection.receive("Fetch", 11)["Responses"][0]["Partitions"][0]
 
@@ -348,3 +356,50 @@ def test_it_waits_for_a_disabled_plugin(site, raw, topic, place):
     assert spans(calls.fetch(raw, view, 2, wait=10, low=1)) == []
     attach_to_place("upper")
     assert read(raw, view, 2) == [(2, b"GOOD")]
+
+
+@pytest.mark.parametrize("stuck,filler,count", [
+    (b"fail", 1_000_000, 9),  # they use up the bytes of an answer
+    pytest.param(b"loop", 300_000, 1, marks=pytest.mark.slow)])  # or its time
+def test_stopped_partitions_do_not_starve_the_others(site, raw, topic, stuck,
+                                                     filler, count):
+    view = declare(site, topic, 'serializers = { "obey" }, on_error = "stop"',
+                   f"partitions = {count + 1}")
+    for partition in range(count):
+        put(raw, topic, [stuck, b" " * filler], partition=partition)
+    put(raw, topic, [b"good"], partition=count)
+    request = to_fetch_all(view, count + 1)
+    for epoch in range(count + 3):
+        answer = raw.call("Fetch", 11, SessionEpoch=epoch, **request)
+        if any(shown(part) for one in answer["Responses"]
+               for part in one["Partitions"]):
+            return
+        request |= {"SessionId": answer["SessionId"], "Topics": []}
+    raise AssertionError("the last partition is never scanned")
+
+
+def test_a_full_answer_ends_the_scans(site, raw, topic):
+    """The second batch does not fit, so the others are not scanned in vain."""
+    view = declare(site, topic, 'serializers = { "upper" }', "partitions = 6")
+    for partition in range(6):
+        put(raw, topic, [b"n" * 1000], partition=partition)
+    raw.call("Fetch", 11, **to_fetch_all(view, 6, part_high=500))
+    assert stats(site, view)["batches"] <= 2
+
+
+def test_a_backlog_does_not_use_up_the_tries_of_a_record(site, raw, topic):
+    view = declare(site, topic, 'serializers = { "obey" }', "partitions = 2")
+    put(raw, topic, [b"loop", b"good"])
+    put(raw, topic, [b"n" * 1000], partition=1)
+    assert read(raw, view, partition=1)  # the plugin is loaded
+    raw.send("Fetch", 11, **to_fetch_all(view, 2, high=500))
+    assert shown(receive(raw)) == [(1, b"good")]
+
+
+def test_a_predicate_is_told_how_to_hide_a_record(site, raw, topic):
+    site.plugin("no", "return { api = 1, on_fetch = function() "
+                "return false end }")
+    view = declare(site, topic, 'serializers = { "no" }')
+    put(raw, topic, [b"secret"])
+    assert read(raw, view) == []
+    until(lambda: "or tm.drop() to hide it" in site.broker.log())
