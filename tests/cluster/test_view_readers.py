@@ -1,8 +1,11 @@
-"""Every client reads a view through the death of its source's leader."""
+"""Readers of a view through the death of its source's leader, and while one
+broker cannot load a plugin."""
 import pytest
 
+import calls
 import clients
-from viewing import GERMAN, orders
+from cluster import until
+from viewing import GERMAN, batches, orders, shown
 
 CONFIG = f"""coordinator = {{ initial_rebalance_delay = 0 }}
 topics = {{ orders = {{ partitions = 1 }} }}
@@ -33,3 +36,41 @@ def test_the_leader_is_killed(new_cluster, client):
         leader.kill()
         write_and_read(20)
         write_and_read(30)
+
+
+# It does not load with 256 KiB.
+LARGE = """local t = {} for i = 1, 100000 do t[i] = i end
+return { api = 1, on_fetch = function() return "masked " .. t[1] end }"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("source,view", [
+    ('serializers = { { "large", on_fetch_error = "pass" } }', ""),
+    ("", 'serializers = { "large" }')], ids=["source", "view"])
+def test_a_plugin_does_not_load_on_the_leader(new_cluster, source, view):
+    cluster = new_cluster(3, f"""
+        topics = {{ orders = {{ partitions = 1, {source} }} }}
+        views = {{ masked = {{ from = "orders", {view} }} }}""")
+    (cluster.plugins / "large.lua").write_text(LARGE)
+    cluster.start()
+    cluster.wait_in_sync("orders", copies=3)
+    cluster.produce("orders", [b"secret"])
+    leader = cluster.leader("masked")
+    leader.stop()
+    cluster.configure()
+    leader.settings["limits.plugin_memory"] = "256KiB"
+    cluster.start()
+    leader.wait_says("its serializer large cannot run")
+    cluster.wait_in_sync("orders", copies=3)
+    leader.cli("cluster", "elect", "orders", "--partition", 0, "--broker",
+               leader.id, "--yes")
+    until("the old leader", lambda: cluster.leader("masked") is leader)
+
+    def fetch():
+        return cluster.at_leader("masked", 0, lambda connection: calls.fetch(
+            connection, "masked", wait=10, low=1))
+
+    part = fetch()
+    assert (part["HighWatermark"], batches(part)) == (1, [])
+    leader.stop()
+    assert until("the record", lambda: shown(fetch())) == [(0, b"masked 1")]
