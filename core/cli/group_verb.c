@@ -13,6 +13,9 @@
 /* So many groups go into one request, which keeps its answer small. */
 enum { GROUP_BATCH_MAX = 500 };
 
+/* Kafka's member epoch for a static member that has closed. */
+enum { GROUP_EPOCH_CLOSED = -2 };
+
 struct group_row {
     struct list_groups_response_listed_group listed;
     int32_t node;    /* the broker that has listed it */
@@ -340,11 +343,17 @@ static void group_verb_json_head(const struct group_state *state)
 }
 
 /* Kafka's member type 0 is a classic member. */
+static const char *group_verb_member_type(
+    const struct consumer_group_describe_response_member *member)
+{
+    return member->member_type == 0 ? "classic" : "consumer";
+}
+
 static void group_verb_json_consumer(
     const struct consumer_group_describe_response_member *member)
 {
     printf(",\"epoch\":%" PRId32 ",\"type\":\"%s\"", member->member_epoch,
-           member->member_type == 0 ? "classic" : "consumer");
+           group_verb_member_type(member));
 }
 
 static void group_verb_json(const struct group_state *state)
@@ -431,6 +440,46 @@ static void group_verb_waits(const struct group_state *state)
     }
 }
 
+/* Such members look alive in the table, but nobody reads their partitions. */
+static void group_verb_closed_members(
+    const struct consumer_group_describe_response_described_group *group)
+{
+    for (int32_t i = 0; i < group->members_count; i++) {
+        if (group->members[i].member_epoch == GROUP_EPOCH_CLOSED) {
+            fputs("static member \"", stdout);
+            print_field(stdout, group->members[i].instance_id);
+            fputs("\" has closed; it keeps its partitions until it restarts or "
+                  "its session expires\n",
+                  stdout);
+        }
+    }
+}
+
+/* A client gets no error for a misspelled topic or a pattern without a match.
+ */
+static void group_verb_subscription(
+    const struct consumer_group_describe_response_member *member)
+{
+    int32_t count = member->subscribed_topic_names_count;
+
+    fputs("no partition is assigned; ", stdout);
+    print_field(stdout, member->member_id);
+    fputs(" subscribes to ", stdout);
+    for (int32_t i = 0; i < count; i++) {
+        fputs(i == 0 ? "\"" : ", \"", stdout);
+        print_field(stdout, member->subscribed_topic_names[i]);
+        fputc('"', stdout);
+    }
+    if (member->subscribed_topic_regex.len > 0) {
+        fputs(count > 0 ? " and to the pattern \"" : "the pattern \"", stdout);
+        print_field(stdout, member->subscribed_topic_regex);
+        fputs("\", which must match a whole name", stdout);
+    } else if (count <= 0) {
+        fputs("nothing", stdout);
+    }
+    fputc('\n', stdout);
+}
+
 /* "group "g": Stable, 2 members, assigned by range" and why it rebalanced. */
 static void group_verb_head(const struct group_state *state)
 {
@@ -466,52 +515,78 @@ static void group_verb_head(const struct group_state *state)
     fputc('\n', stdout);
 }
 
-/* Members without a partition come last. */
+/* part: NULL for a member without a partition. member: NULL for a partition
+ * without a member. */
+static void group_verb_row(
+    struct print_table *table, const struct group_state *state,
+    const struct group_partition *part,
+    const struct describe_groups_response_described_group_member *member)
+{
+    struct arena *arena = table->arena;
+    struct str cells[PRINT_COLUMNS_MAX];
+
+    for (size_t i = 0; i < table->columns; i++) {
+        cells[i] = STR_LIT("-");
+    }
+    if (part != NULL) {
+        cells[0] = part->topic;
+        cells[1] = print_number(arena, part->index);
+        cells[2] = group_verb_offset(arena, part->committed);
+        cells[3] = group_verb_offset(arena, part->end);
+        cells[4] = group_verb_offset(arena, group_partition_lag(part));
+    }
+    if (member != NULL) {
+        cells[5] = member->member_id;
+        cells[6] = group_verb_host(member);
+    }
+    if (member != NULL && state->consumer != NULL) {
+        cells[7] = group_verb_cell(member->client_id);
+        cells[8] = str_of(group_verb_member_type(
+            &state->consumer->members[member - state->group->members]));
+    }
+    print_table_add(table, cells);
+}
+
+/* Members without a partition come last. Only the id of a classic member begins
+ * with its client id, so a consumer group gets more columns. */
 static void group_verb_table(const struct group_state *state,
                              struct arena *arena)
 {
+    const struct describe_groups_response_described_group *group = state->group;
     struct print_table table = {.arena = arena,
                                 .titles = {"TOPIC", "PARTITION", "COMMITTED",
-                                           "END", "LAG", "MEMBER", "HOST"},
-                                .columns = 7};
+                                           "END", "LAG", "MEMBER", "HOST",
+                                           "CLIENT", "PROTOCOL"},
+                                .columns = state->consumer == NULL ? 7 : 9};
     struct map busy = {0};
+    bool is_idle = group->members_count > 0 &&
+                   str_eq(group->group_state, STR_LIT("Stable"));
 
     group_verb_head(state);
     for (size_t i = 0; i < state->partitions_count; i++) {
         const struct group_partition *part = &state->partitions[i];
-        bool is_owned = part->member != NULL;
-        struct str cells[] = {
-            part->topic,
-            print_number(arena, part->index),
-            group_verb_offset(arena, part->committed),
-            group_verb_offset(arena, part->end),
-            group_verb_offset(arena, group_partition_lag(part)),
-            is_owned ? part->member->member_id : STR_LIT("-"),
-            is_owned ? group_verb_host(part->member) : STR_LIT("-")};
 
-        if (is_owned) {
+        if (part->member != NULL) {
             (void)map_put(&busy, part->member->member_id, &busy);
+            is_idle = false;
         }
-        print_table_add(&table, cells);
+        group_verb_row(&table, state, part, part->member);
     }
-    for (int32_t i = 0; i < state->group->members_count; i++) {
-        struct str id = state->group->members[i].member_id;
-        struct str none = STR_LIT("-");
-        struct str cells[] = {none,
-                              none,
-                              none,
-                              none,
-                              none,
-                              id,
-                              group_verb_host(&state->group->members[i])};
-
-        if (map_find(&busy, id) == NULL) {
-            print_table_add(&table, cells);
+    for (int32_t i = 0; i < group->members_count; i++) {
+        if (map_find(&busy, group->members[i].member_id) == NULL) {
+            group_verb_row(&table, state, NULL, &group->members[i]);
         }
     }
     map_fini(&busy);
     print_table_out(&table, stdout);
+    if (state->consumer == NULL) {
+        return;
+    }
     group_verb_waits(state);
+    group_verb_closed_members(state->consumer);
+    if (is_idle) {
+        group_verb_subscription(&state->consumer->members[0]);
+    }
 }
 
 int group_verb_describe(const struct args *args)

@@ -43,6 +43,19 @@ static void coordinator_end_call(struct hosted *hosted,
 
 /* --- ConsumerGroupHeartbeat --- */
 
+/* librdkafka does not show the message of an answer, so the log has it too. */
+static void
+coordinator_log_refusal(const struct coordinator_consumer_heartbeat *beat)
+{
+    struct coordinator *coordinator = beat->ask.coordinator;
+
+    trace_gated(&coordinator->refusals, env_now_ms(coordinator->env),
+                COORDINATOR_LINES_A_SECOND,
+                "group \"%.*s\" refuses a member with "
+                "group.protocol=consumer: %s",
+                STR_ARG(beat->ask.group_id), beat->why.text);
+}
+
 static enum err coordinator_beat(struct coordinator_consumer_heartbeat *beat,
                                  struct consumer_group *group,
                                  struct consumer_call *call,
@@ -61,6 +74,10 @@ static enum err coordinator_beat(struct coordinator_consumer_heartbeat *beat,
     err = consumer_heartbeat(group, call, &beat->request, &beat->response,
                              effects);
     beat->why = call->why;
+    if (err && beat->request.member_epoch == CONSUMER_EPOCH_JOIN &&
+        beat->why.text[0] != '\0') {
+        coordinator_log_refusal(beat);
+    }
     return err;
 }
 
@@ -139,11 +156,7 @@ static void coordinator_first_beat(struct coordinator_consumer_heartbeat *beat,
         coordinator_convert(classic->group, group, call.now_ms, &beat->why);
 
     if (err) {
-        trace_gated(&coordinator->refusals, call.now_ms,
-                    COORDINATOR_LINES_A_SECOND,
-                    "group \"%.*s\" refuses a member with "
-                    "group.protocol=consumer: %s",
-                    STR_ARG(group->id), beat->why.text);
+        coordinator_log_refusal(beat);
     }
     err = err ? err : coordinator_beat(beat, group, &call, &effects);
     if (err) {
@@ -199,6 +212,9 @@ static void coordinator_beat_run(struct coordinator_ask *ask)
     enum err err = coordinator_admit_beat(beat);
 
     if (err) {
+        if (beat->why.text[0] != '\0') {
+            coordinator_log_refusal(beat);
+        }
         coordinator_ask_answer(ask, err);
     } else if (hosted != NULL && hosted->consumer != NULL) {
         struct consumer_call call = coordinator_call(ask);

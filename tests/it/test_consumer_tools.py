@@ -1,5 +1,6 @@
 """What operators see of a group with group.protocol=consumer, and change."""
 import json
+import pathlib
 
 import pytest
 from confluent_kafka import ConsumerGroupState, ConsumerGroupType
@@ -204,6 +205,42 @@ def test_the_command_line_says_who_waits(bootstrap, raw, topic, member):
     member.leave()
     settle([second], 2)
     assert "waits" not in cli.lines("group", "describe", topic)[-1].split()
+
+
+@pytest.mark.ours
+def test_the_command_line_says_why_nobody_reads(bootstrap, raw, topic, create):
+    def last_line():
+        return Cli(bootstrap).lines("group", "describe", topic)[-1]
+
+    one = only_member(raw, topic, "typo", 0, InstanceId="i",
+                      SubscribedTopicRegex=topic[:-1])
+    create(topic, 1)
+    until(lambda: one.beat() and describe(raw, topic)["GroupState"] == "Stable")
+    assert last_line() == (
+        f'no partition is assigned; {one.id} subscribes to "typo" and to the '
+        f'pattern "{topic[:-1]}", which must match a whole name')
+    settle([one.beat(SubscribedTopicNames=[topic])], 1)
+    assert last_line().split()[5:] == [
+        one.id, "127.0.0.1", raw.client_id, "consumer"]
+    one.ask(MemberEpoch=-2)
+    assert last_line() == (
+        'static member "i" has closed; it keeps its partitions until it '
+        "restarts or its session expires")
+
+
+@pytest.mark.ours
+@pytest.mark.slow
+def test_the_log_says_why_a_member_cannot_join(start_broker):
+    """librdkafka does not show the message of the answer."""
+    broker = start_broker()
+    with Connection(broker.bootstrap) as raw:
+        only_member(raw, "g", "t", 0, InstanceId="i")
+        assert Member(raw, "g", ["t"], InstanceId="i").error()
+        assert Member(raw, "new", ["t"], ServerAssignor="sticky").error()
+    log = pathlib.Path(broker.dir()).parent / "log"
+    for words in ('still has the instance id "i"', 'group "new" refuses a '
+                  "member with group.protocol=consumer: group.remote.assignor"):
+        until(lambda words=words: words in log.read_text())
 
 
 @pytest.mark.ours
