@@ -65,6 +65,7 @@ void consumer_group_check(const struct consumer_group *group)
         sum.stable_count += member->is_stable;
         sum.profile_bytes += consumer_profile_bytes(&member->record.profile);
         sum.subscriptions += (uint32_t)member->topics_count;
+        sum.denied_count += (uint32_t)member->denied_count;
         sum.members_digest += member->digest;
     }
     map_fini(&targets);
@@ -76,8 +77,10 @@ void consumer_group_check(const struct consumer_group *group)
          group->stable_count == sum.stable_count &&
          group->profile_bytes == sum.profile_bytes &&
          group->subscriptions == sum.subscriptions &&
+         group->denied_count == sum.denied_count &&
          group->members_digest == sum.members_digest); /* 5 */
     must(group->members_count > 0 ||
          (map_count(&group->topics) == 0 && map_count(&group->patterns) == 0 &&
-          map_count(&group->by_instance) == 0 && group->matched_bytes == 0));
+          map_count(&group->by_instance) == 0 && group->matched_bytes == 0 &&
+          group->partitions_count == 0));
 }

@@ -10,9 +10,11 @@
 #include "consumer/consumer_plan_core.h"
 #include "consumer/consumer_private.h"
 
-/* In memory, a partition is in its owner's list, in a target and in a map. A
- * topic has its name and a place in a map. */
-enum { CONSUMER_PARTITION_BYTES = 160, CONSUMER_TOPIC_BYTES = 200 };
+enum {
+    CONSUMER_TOPIC_BYTES = 200, /* its name, and a place in a map */
+    CONSUMER_TARGET_BYTES = 40, /* a partition in a target and in a plan */
+    CONSUMER_OWNED_BYTES = 120, /* a partition in its owner's list and a map */
+};
 
 struct consumer_group *
 consumer_group_open(struct str id, int32_t epoch,
@@ -131,6 +133,18 @@ void consumer_group_planned(struct consumer_group *group,
     consumer_group_settle(group, now_ms, out);
 }
 
+bool consumer_group_replace_late(struct consumer_group *group,
+                                 const struct consumer_plan *plan,
+                                 int64_t now_ms, struct consumer_effects *out)
+{
+    if (plan != group->planning.late) {
+        return false;
+    }
+    consumer_planning_retry(group);
+    consumer_group_settle(group, now_ms, out);
+    return true;
+}
+
 static void consumer_group_expire(struct consumer_group *group,
                                   struct consumer_timer *timer)
 {
@@ -183,7 +197,8 @@ uint64_t consumer_group_bytes(const struct consumer_group *group)
            group->profile_bytes + group->matched_bytes +
            group->storing.left_bytes + group->subscriptions * sizeof(void *) +
            map_count(&group->topics) * CONSUMER_TOPIC_BYTES +
-           map_count(&group->owners) * CONSUMER_PARTITION_BYTES;
+           (uint64_t)group->partitions_count * CONSUMER_TARGET_BYTES +
+           map_count(&group->owners) * CONSUMER_OWNED_BYTES;
 }
 
 void consumer_effects_fini(struct consumer_effects *effects)

@@ -130,6 +130,7 @@ struct consumer_member {
     struct consumer_pattern *pattern;  /* NULL: it has no expression */
     struct consumer_followed **topics; /* that it may read; sorted by id */
     int32_t topics_count;
+    int32_t denied_count;     /* topics that it may not describe */
     uint64_t digest;          /* its part of the group's */
     int32_t seat;             /* in the awaited plan; -1: it joined later */
     int32_t awaited_epoch;    /* whose target first has its subscription */
@@ -216,6 +217,8 @@ struct consumer_group {
     uint64_t profile_bytes;
     uint64_t matched_bytes;
     uint32_t subscriptions;
+    uint32_t denied_count;      /* the sum of the members' */
+    int64_t partitions_count;   /* of all its topics */
     uint64_t members_digest;    /* of the members' topics as they are now */
     uint64_t topics_digest;     /* the same, when the epoch began */
     uint64_t assignor_digest;   /* of the assignor, when the epoch began */

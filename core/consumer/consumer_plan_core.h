@@ -42,5 +42,11 @@ void consumer_group_planned(struct consumer_group *group,
                             const struct consumer_plan *plan,
                             const char *failure, int64_t now_ms,
                             struct consumer_effects *out);
+/* For a plan that has waited until its plugin was loaded. False: it is still in
+ * time, so run it. True: only close it; the plugin plans a new epoch. */
+MUST_USE bool consumer_group_replace_late(struct consumer_group *group,
+                                          const struct consumer_plan *plan,
+                                          int64_t now_ms,
+                                          struct consumer_effects *out);
 
 #endif

@@ -127,6 +127,16 @@ void consumer_planning_expire(struct consumer_group *group)
         group, "its plan came too late; the plugin threads may be busy");
 }
 
+void consumer_planning_retry(struct consumer_group *group)
+{
+    group->planning.late = NULL;
+    group->planning.falls_back = false;
+    if (group->members_count > 0 &&
+        consumer_planning_choose(group) == CONSUMER_PLUGIN) {
+        group->cause = CONSUMER_REASON_ASSIGNOR;
+    }
+}
+
 /* Members that joined after the plan began have no seat and no target. */
 static void consumer_planning_apply(struct consumer_group *group,
                                     const struct consumer_plan *plan)

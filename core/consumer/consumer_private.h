@@ -209,6 +209,8 @@ void consumer_planning_start(struct consumer_group *group, int64_t now_ms,
                              struct consumer_effects *out);
 /* Stops waiting for the plugin. */
 void consumer_planning_expire(struct consumer_group *group);
+/* Forgets the late plan, and asks for a new epoch if the group has a plugin. */
+void consumer_planning_retry(struct consumer_group *group);
 /* Makes the plan the target, or falls back. See consumer_group_planned(). */
 void consumer_planning_end(struct consumer_group *group,
                            const struct consumer_plan *plan,

@@ -10,6 +10,11 @@
 
 #include <stdlib.h>
 
+/* Each change of topics or rights checks all matches of all members in one
+ * turn. So the denied ones have a limit too: this multiple of `subscriptions`.
+ */
+enum { CONSUMER_DENIED_FACTOR = 4 };
+
 /* An expression that some member subscribes with. */
 struct consumer_pattern {
     struct str expression; /* follows this struct */
@@ -46,6 +51,8 @@ consumer_topics_follow(struct consumer_group *group,
                     topic->name.len);
         map_put(&group->topics, consumer_topics_key(&topic->id), followed);
     }
+    group->partitions_count +=
+        topic->partitions_count - followed->topic.partitions_count;
     followed->topic.partitions_count = topic->partitions_count;
     followed->members++;
     return followed;
@@ -55,6 +62,7 @@ static void consumer_topics_unfollow(struct consumer_group *group,
                                      struct consumer_followed *followed)
 {
     if (--followed->members == 0) {
+        group->partitions_count -= followed->topic.partitions_count;
         map_remove(&group->topics, consumer_topics_key(&followed->topic.id));
         mem_free(followed);
     }
@@ -124,6 +132,26 @@ static struct str consumer_topics_take_name(struct consumer_profile *a,
     return name;
 }
 
+static void consumer_topics_forget_denied(struct consumer_group *group,
+                                          struct consumer_member *member)
+{
+    group->denied_count -= (uint32_t)member->denied_count;
+    member->denied_count = 0;
+}
+
+/* Counts a topic that the member may not describe. False: there is no room. */
+static bool consumer_topics_count_denied(struct consumer_group *group,
+                                         struct consumer_member *member)
+{
+    if (group->denied_count / CONSUMER_DENIED_FACTOR >=
+        group->context->limits.subscriptions) {
+        return false;
+    }
+    group->denied_count++;
+    member->denied_count++;
+    return true;
+}
+
 /* matched: the names that its expression matches. */
 static void consumer_topics_resolve(struct consumer_group *group,
                                     struct consumer_member *member,
@@ -140,19 +168,22 @@ static void consumer_topics_resolve(struct consumer_group *group,
         (size_t)(named.names_count + matched.names_count) * sizeof(*topics));
     int32_t count = 0;
 
+    consumer_topics_forget_denied(group, member);
     while (named.names_count + matched.names_count > 0) {
         struct str name = consumer_topics_take_name(&named, &matched);
         struct consumer_topic topic;
+        bool is_allowed;
 
-        if (!context->find_topic(context, name, &topic) ||
-            !context->may_describe(context, &named.client, name)) {
+        if (!context->find_topic(context, name, &topic)) {
             continue;
         }
-        if (count >= room) {
+        is_allowed = context->may_describe(context, &named.client, name);
+        if (is_allowed && count < room) {
+            topics[count++] = consumer_topics_follow(group, &topic);
+        } else if (is_allowed || !consumer_topics_count_denied(group, member)) {
             group->is_cut = true;
             break;
         }
-        topics[count++] = consumer_topics_follow(group, &topic);
     }
     topics = mem_realloc(topics, (size_t)(count + 1) * sizeof(*topics));
     qsort(topics, (size_t)count, sizeof(*topics), consumer_topics_compare);
@@ -217,6 +248,7 @@ void consumer_topics_unsubscribe(struct consumer_group *group,
                                  struct consumer_member *member)
 {
     consumer_topics_replace(group, member, NULL, 0, 0);
+    consumer_topics_forget_denied(group, member);
     consumer_topics_drop_pattern(group, member->pattern);
     member->pattern = NULL;
 }

@@ -216,7 +216,8 @@ static void assigning_planned(struct planner *planner)
     hosted_consumer_perform(hosted, &effects);
 }
 
-/* Starts the plan that waits for its plugin, if that is loaded by now. */
+/* Starts the plan that waits for its plugin, if that is loaded by now. If the
+ * load took so long that `uniform` has planned, the group rebalances. */
 static void assigning_resume(struct hosted *hosted)
 {
     struct assigning *assigning = &hosted->assigning;
@@ -224,12 +225,21 @@ static void assigning_resume(struct hosted *hosted)
         assigning_find_wanted(hosted->coordinator, hosted_id(hosted));
     struct runner *runner =
         wanted == NULL ? NULL : assigning_find_loaded(hosted);
+    struct consumer_plan *plan = assigning->waiting;
+    struct consumer_effects effects = {0};
 
-    if (assigning->waiting != NULL &&
-        (wanted == NULL || wanted->index == assigning_index_of(runner))) {
+    if (plan == NULL ||
+        (wanted != NULL && wanted->index != assigning_index_of(runner))) {
+        return;
+    }
+    assigning->waiting = NULL;
+    if (consumer_group_replace_late(hosted->consumer, plan,
+                                    hosted_now_ms(hosted), &effects)) {
+        consumer_plan_close(plan);
+        hosted_consumer_perform(hosted, &effects);
+    } else {
         assigning->planner =
-            planner_run(hosted, assigning->waiting, runner, assigning_planned);
-        assigning->waiting = NULL;
+            planner_run(hosted, plan, runner, assigning_planned);
     }
 }
 

@@ -9,7 +9,7 @@
 #include "security/authorizer_core.h"
 
 enum {
-    /* Work is counted in groups, members and subscriptions. */
+    /* Work is counted in groups, members, and the topics of each member. */
     FOLLOWING_WORK_A_TURN = 10000,
     FOLLOWING_WORK_A_PAUSE_MS = 100,
     FOLLOWING_PAUSE_MS_MIN = 50,
@@ -115,7 +115,8 @@ static void following_continue(struct env_timer *timer)
             consumer_group_refresh(hosted->consumer, hosted_now_ms(hosted),
                                    &effects);
             following->work += hosted->consumer->members_count +
-                               hosted->consumer->subscriptions;
+                               hosted->consumer->subscriptions +
+                               hosted->consumer->denied_count;
             hosted_consumer_perform(hosted, &effects);
         }
     }

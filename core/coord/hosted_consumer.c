@@ -85,7 +85,9 @@ static void hosted_consumer_report(struct hosted *hosted,
         trace_gated(&coordinator->refusals, hosted_now_ms(hosted), 1,
                     "group \"%.*s\" leaves partitions unassigned, because it "
                     "has reached %u partitions, %u subscriptions or %u MiB of "
-                    "topic names: split the group",
+                    "topic names, or its patterns match too many topics that "
+                    "its members may not describe: split the group, or narrow "
+                    "its patterns",
                     STR_ARG(group->id), limits->partitions,
                     limits->subscriptions, (unsigned)(limits->bytes >> 20));
     }

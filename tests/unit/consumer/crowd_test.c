@@ -227,6 +227,28 @@ static void a_heartbeat_that_changes_nothing_costs_nothing(void **state)
     crowd_close(crowd);
 }
 
+/* One join of a client that never returns is enough to store a target. */
+static void a_target_counts_as_memory_before_it_has_owners(void **state)
+{
+    struct crowd *crowd = crowd_open(2, 2);
+    uint64_t bytes = consumer_group_bytes(crowd->group);
+
+    for (int32_t count = 1002; count > 0; count -= 1000) {
+        struct consumer_effects effects = {0};
+
+        crowd->rig.counts[0] = count;
+        consumer_group_refresh(crowd->group, crowd->now_ms, &effects);
+        consumer_group_check(crowd->group);
+        assert_true(consumer_group_bytes(crowd->group) - bytes >=
+                    (size_t)(count - 2) * sizeof(struct consumer_partition));
+        if (effects.plan != NULL) {
+            consumer_plan_close(effects.plan);
+        }
+    }
+    assert_int_equal(consumer_group_bytes(crowd->group), bytes);
+    crowd_close(crowd);
+}
+
 /* Returns how long the newcomer waited for its whole share. */
 static int64_t crowd_time_join(struct crowd *crowd, int32_t share)
 {
@@ -361,6 +383,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_heartbeat_that_changes_nothing_costs_nothing),
+        cmocka_unit_test(a_target_counts_as_memory_before_it_has_owners),
         cmocka_unit_test(
             a_newcomer_gets_its_share_in_a_second_and_no_more_moves),
         cmocka_unit_test(a_leave_takes_nothing_from_the_others),

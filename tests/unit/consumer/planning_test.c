@@ -243,6 +243,24 @@ static void a_late_plugin_is_not_asked_twice_at_a_time(void **state)
            " yet\n");
 }
 
+static void a_plugin_that_was_loaded_late_plans_a_new_epoch(void **state)
+{
+    replay("0 set plugin=p\n"
+           "0 manual plans\n"
+           "0 join m\n"
+           "    m is at 1 with nothing, back in 100 ms\n"
+           "    epoch 2: a member joined\n"
+           "    the plugin plans epoch 2 (join)\n"
+           "1999 loaded\n"
+           "  at 2000\n"
+           "    uniform plans epoch 2 (join): its plan came too late; "
+           "the plugin threads may be busy\n"
+           "2001 plan last\n"
+           "3000 loaded\n"
+           "    epoch 3: the assignor changed\n"
+           "    the plugin plans epoch 3 (reload)\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -259,6 +277,7 @@ int main(void)
             uniform_plans_when_the_plugin_fails_and_the_plugin_gets_the_next_epoch),
         cmocka_unit_test(uniform_plans_while_the_plugin_is_late),
         cmocka_unit_test(a_late_plugin_is_not_asked_twice_at_a_time),
+        cmocka_unit_test(a_plugin_that_was_loaded_late_plans_a_new_epoch),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -196,6 +196,23 @@ subscriptions_and_partitions_beyond_the_limits_stay_unassigned(void **state)
            "    m is at 3 with a0 a1 a2 a3 b0\n");
 }
 
+static void matches_that_members_may_not_describe_have_a_limit(void **state)
+{
+    replay("0 set a=1 b=1 c=1 d=1 deny=abc subscriptions=1\n"
+           "0 join m regex=abc user=1\n"
+           "    m is at 1 with nothing, back in 100 ms\n"
+           "    epoch 2: a member joined\n"
+           "    match abc\n"
+           "0 join n regex=abc user=1\n"
+           "    n is at 2 with nothing, back in 100 ms\n"
+           "    epoch 3: a member joined\n"
+           "    a limit is reached\n"
+           "0 beat m epoch=-1 user=1\n"
+           "    m is at -1\n"
+           "    epoch 4: a member left\n"
+           "0 set\n");
+}
+
 static void matches_beyond_the_limit_of_bytes_are_dropped(void **state)
 {
     replay("0 set a=1 b=1 c=1 d=1\n"
@@ -251,6 +268,7 @@ int main(void)
         cmocka_unit_test(an_empty_expression_means_none),
         cmocka_unit_test(
             subscriptions_and_partitions_beyond_the_limits_stay_unassigned),
+        cmocka_unit_test(matches_that_members_may_not_describe_have_a_limit),
         cmocka_unit_test(matches_beyond_the_limit_of_bytes_are_dropped),
     };
 

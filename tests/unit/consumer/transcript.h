@@ -14,6 +14,7 @@
  *                            assignor= rebalance= rack= user=1 v=0 short
  *                            unchecked
  *   0 plan [fail] [last]     the oldest plan ends, or the last one
+ *   0 loaded                 the oldest plan has waited for its plugin
  *   0 stored [err=7]   0 match ab
  *   0 commit m epoch=2 [of=a0] [v=8] [txn]     0 fetch m epoch=2
  *   0 classic m gen=4 CLASSIC [has=a0] [data=x] [new]   a member to convert
@@ -579,6 +580,16 @@ static void transcript_plan(struct transcript *t)
     transcript_end_plan(t, transcript_has(t->line, " fail") ? "boom" : NULL);
 }
 
+static void transcript_loaded(struct transcript *t)
+{
+    struct consumer_plan *plan = t->plans[0];
+
+    if (consumer_group_replace_late(t->group, plan, t->now_ms, &t->effects)) {
+        t->plans[0] = t->plans[--t->plans_count];
+        consumer_plan_close(plan);
+    }
+}
+
 static void transcript_stored(struct transcript *t)
 {
     transcript_end_store(t, (enum err)transcript_number(t, "err", 0));
@@ -603,6 +614,7 @@ static const struct {
     {"join", transcript_beat},
     {"beat", transcript_beat},
     {"plan", transcript_plan},
+    {"loaded", transcript_loaded},
     {"stored", transcript_stored},
     {"match", transcript_match},
     {"commit", transcript_commit},
