@@ -1,8 +1,10 @@
 """`make upgrade-test`: this program beside the released one, which is at
 feature level 7. RELEASED=FILE is that program."""
 import contextlib
+import json
 import os
 import shutil
+import subprocess
 
 import clients
 import lanes
@@ -15,12 +17,14 @@ import test_wal
 from node import PROGRAM
 from sifting import write_plugins
 from test_commands import rows, status
+from test_consumer_protocol import group_on, wait_committed, with_plugin
 from test_lanes_clients import Producing
 from test_levels import LIMIT, level, stored_levels, wait_holds
 from test_membership import commit_until_the_log_is_cut
 from test_partitioners import producing, write_plugin
 from test_verify import brief, fill, verify
 from test_wal_power import cut_with_records_only_in_wal
+from viewing import GERMAN, orders
 from wide import Wide, wal_files
 from workload import Workload
 
@@ -139,6 +143,130 @@ def test_a_rolling_upgrade_with_a_step_back_loses_nothing(new_cluster):
     assert [level(node) for node in cluster] == [8, 8, 8]
     for node in cluster:
         assert "differs" not in node.log.read_text()
+
+
+def run(program, node, *args, status=0):
+    """The output of this program's command line for that broker."""
+    done = subprocess.run([program, *args, "--server", node.bootstrap],
+                          cwd=node.folder, capture_output=True, text=True,
+                          timeout=120)
+    assert done.returncode == status, done
+    return done.stdout + done.stderr
+
+
+def check_group_is_guarded(program, node):
+    for verb in (("reset", "g", "--to", "first"), ("delete", "g")):
+        assert "stop them first" in run(
+            program, node, "group", *verb, "--yes", status=1)
+
+
+def check_group_commands(program, node):
+    """The group "g" is stable with three members, and has committed all."""
+    def ask(*args):
+        return [json.loads(line) for line in run(
+            program, node, *args, "--json").splitlines()]
+
+    def wait_rows(query, count):
+        until(query, lambda: len(ask("sql", query)) == count)
+
+    assert ("g", "Stable") in [
+        (row["group"], row["state"]) for row in ask("group", "list")]
+    assert "Stable, 3 members" in run(program, node, "group", "describe", "g")
+    wait_rows("select * from members", 3)
+    wait_rows("select * from lag where group_id = 'g' and lag = 0", 6)
+    check_group_is_guarded(program, node)
+    for place, test in (("end", "> 0"), ("first", "= 0")):
+        run(program, node, "group", "reset", "idle", "--topic", "t", "--to",
+            place, "--yes")
+        wait_rows("select * from offsets where group_id = 'idle' and "
+                  f"offset {test}", 6)
+
+
+@pytest.mark.timeout(900)
+def test_a_group_runs_through_the_upgrade_and_then_changes_its_protocol(
+        new_cluster):
+    cluster = with_plugin(new_cluster, "canary")
+    for node in cluster:
+        node.program = RELEASED
+    with group_on(cluster.start(), 6) as group:
+        def join_franz():
+            """It asks for the consumer protocol, and falls back below 8."""
+            return group.join(clients.FRANZ, remote="range")
+
+        def check():
+            nonlocal franz
+            try:
+                group.settle_classic(*[6 // len(group.running)] * len(
+                    group.running))
+                group.flow()
+                wait_committed(cluster, group)
+            except AssertionError:
+                # franz-go can fail a commit while a broker is down, and its
+                # driver then ends.
+                if franz not in group.running or (
+                        "unable to dial" not in franz.errors):
+                    raise
+                del group.running[franz]
+                franz = join_franz()
+                check()
+
+        def check_commands():
+            for program in (RELEASED, PROGRAM):
+                check_group_commands(program, cluster[1])
+
+        confluent = group.join(clients.CONFLUENT, "classic")
+        group.join(clients.KAFKA_PYTHON_3, "classic")
+        franz = join_franz()
+        check()
+        rolling = Rolling(cluster, check)
+        for node in (cluster[1], cluster[2]):
+            check_commands()
+            rolling.restart(node, PROGRAM)
+            rolling.give_control_to(PROGRAM)
+
+        # The coordinator is new, but the level is still 7.
+        group.leave(franz)
+        franz = join_franz()
+        check()
+        rolling.restart(cluster[3], PROGRAM)
+        until("the level rises", lambda: stored_levels(cluster) == {8})
+        check()
+        check_commands()
+        group.leave(franz)
+        rolling.restart(cluster.controller(), PROGRAM)
+
+        with group.writing():
+            join_franz()
+            group.settle(2, 2, 2)
+            group.leave(confluent)
+            group.join(clients.CONFLUENT)
+            assert group.settle(2, 2, 2)["AssignorName"] == "canary"
+        group.flow()
+        wait_committed(cluster, group)
+        check_group_commands(PROGRAM, cluster[1])
+        # DescribeGroups tells the released program that the group is dead.
+        check_group_is_guarded(RELEASED, cluster[1])
+
+
+def test_a_view_waits_for_the_last_released_broker(new_cluster):
+    topics = "topics = { orders = { partitions = 1 } }\n"
+    views = f'views = {{ german = {{ from = "orders", {GERMAN} }} }}'
+    cluster = new_cluster(3, topics)
+    late = cluster[3]
+    late.program = RELEASED
+    cluster.start().wait_in_sync("orders", copies=3)
+    sent = orders(".x.")
+    cluster.produce("orders", sent)
+    cluster.configure(topics + views)
+    assert "feature level 8" in cluster[1].cli(
+        "apply", "--yes", "--data", cluster[1].data, status=1).stdout
+
+    Rolling(cluster).restart(late, PROGRAM)
+    until("the level rises", lambda: stored_levels(cluster) == {8})
+    cluster[1].cli("apply", "--yes", "--data", cluster[1].data)
+    assert values(cluster, "german") == [sent[1]]
+    assert run(RELEASED, late, "consume", "german", "--to", "end") == (
+        sent[1].decode() + "\n")
 
 
 @pytest.mark.parametrize(("sender", "receiver"), [
