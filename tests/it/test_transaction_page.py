@@ -9,6 +9,7 @@ import calls
 import records
 import txn
 from clients import BUILD
+from heartbeats import Member
 from pages import Reader, blocks, page
 from proxy import Cut, Proxy
 from wire import Connection
@@ -79,6 +80,46 @@ def test_the_pipeline_bills_each_order_once(tmp_path, start_broker):
             (n, 3 * n) for n in range(ORDERS)]
         assert "abort" in map(txn.marker, records.batches(
             calls.fetch(raw, "invoices")["Records"]))
+
+
+@pytest.mark.slow
+def test_the_pipeline_skips_no_order_with_the_consumer_protocol(
+        tmp_path, start_broker):
+    """The worker loses one of two partitions while it gathers a batch."""
+    broker = start_broker()
+    program, = blocks(page(PAGE), "python")
+    (tmp_path / "billing.py").write_text(program.replace(
+        "localhost:9092", broker.bootstrap).replace(
+            '"group.id"', '"group.protocol": "consumer", "group.id"'))
+    sent = []
+
+    def send_until(ready):
+        def step():
+            for partition in 0, 1:
+                order = {"id": len(sent), "price": 1, "quantity": 1}
+                calls.append(raw, "orders", records.batch([
+                    json.dumps(order).encode()]), partition=partition)
+                sent.append(order["id"])
+            return ready()
+        txn.until(step, 100)
+
+    with Connection(broker.bootstrap) as raw:
+        calls.create(raw, "orders", 2)
+        calls.create(raw, "invoices")
+        with subprocess.Popen([BUILD / "new/bin/python",
+                               tmp_path / "billing.py", "1"]) as worker:
+            try:
+                send_until(lambda: calls.committed(raw, "billing"))
+                other = Member(raw, "billing", ["orders"])
+                send_until(lambda: other.beat().owned)
+                other.leave()
+                send_until(lambda: True)
+                txn.until(lambda: len(sent) == sum(
+                    calls.committed(raw, "billing").values()), 100)
+            finally:
+                worker.kill()
+        invoices = map(json.loads, txn.read(raw, "invoices", until=len(sent)))
+        assert sorted(invoice["order"] for invoice in invoices) == sent
 
 
 def test_the_commands_find_and_abort_a_transaction(tmp_path, start_broker):
