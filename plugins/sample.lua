@@ -15,6 +15,7 @@ return {
   name = "sample",
   version = "1.0.0",
   doc = "Shows a fixed share of the keys in a view",
+  views_only = true,
   null_values = true, -- a tombstone goes where its key's records went
   options = {
     percent = { type = "number", default = 1, min = 0, max = 100,

@@ -76,6 +76,7 @@ struct plugin_manifest {
     enum plugin_kind kind_id;
     unsigned hooks; /* PLUGIN_BIT() of each hook that it has after init() */
     bool takes_null_values;
+    bool is_for_views;
     struct str name; /* that of the file, where it says none */
     struct str version;
     struct str doc;

@@ -52,6 +52,8 @@ const struct manifest_key manifest_keys[] = {
      PLUGIN_SERIALIZER},
     {"null_values", "boolean", "boolean?",
      "Whether on_produce and on_fetch also get tombstones.", PLUGIN_SERIALIZER},
+    {"views_only", "boolean", "boolean?",
+     "Whether a config may attach it only to views.", PLUGIN_SERIALIZER},
     {"assign", "function", "tidemark.Assign",
      "Called at a rebalance: gives the partitions of each member.",
      PLUGIN_ASSIGNOR},
@@ -261,6 +263,11 @@ static void manifest_null_values(struct manifest *m)
     m->out->takes_null_values = lua_toboolean(m->lua, -1);
 }
 
+static void manifest_views_only(struct manifest *m)
+{
+    m->out->is_for_views = lua_toboolean(m->lua, -1);
+}
+
 static const struct {
     const char *key;
     void (*read)(struct manifest *m);
@@ -274,6 +281,7 @@ static const struct {
     {"deterministic", manifest_deterministic},
     {"requires", manifest_requires},
     {"null_values", manifest_null_values},
+    {"views_only", manifest_views_only},
 };
 
 /* --- all of it --- */

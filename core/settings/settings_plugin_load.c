@@ -316,6 +316,17 @@ void settings_describe_plugin(struct settings_plugin *plugin,
     load_keep_tables(plugin, arena, manifest);
 }
 
+/* On a topic, each tm.drop() would be a failure, and cost readers the value. */
+static void load_check_place(struct plugin_taken *p,
+                             const struct plugin_manifest *manifest)
+{
+    if (manifest->is_for_views && p->topic != NULL && p->topic->view == NULL) {
+        settings_refuse_plugin(p,
+                               "this plugin hides records, which only a view "
+                               "can do: attach it to a view of the topic");
+    }
+}
+
 /* Loads it with the partitions that the topic will have. is_new: no other topic
  * has had this source, so its lines are reviewed. */
 static void load_try(struct plugin_taken *p, bool is_new)
@@ -332,8 +343,9 @@ static void load_try(struct plugin_taken *p, bool is_new)
     if (plugin_program_new(&spec, &program, NULL) == ERR_NONE) {
         settings_describe_plugin(p->out, plugin_program_manifest(program),
                                  &out->arena);
+        load_check_place(p, plugin_program_manifest(program));
         /* Only the broker can load a plugin with its real secrets. */
-        if (p->work->input->sender != NULL &&
+        if (!p->is_wrong && p->work->input->sender != NULL &&
             settings_allow_secrets(NULL, p->out->spec.options, NULL) ==
                 ERR_NONE) {
             settings_send_description(p->work->input->sender, p->given->path,

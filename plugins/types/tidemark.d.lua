@@ -188,6 +188,8 @@
 ---@field samples string[]?
 ---Whether on_produce and on_fetch also get tombstones.
 ---@field null_values boolean?
+---Whether a config may attach it only to views.
+---@field views_only boolean?
 
 ---A consumer group that rebalances.
 ---@class tidemark.Group

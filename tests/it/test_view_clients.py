@@ -11,6 +11,7 @@ from records import batch
 from serving import serving
 from sifting import until
 from test_compact import await_compacted, fill
+from test_view_fetch import SLOW
 from transactor import Transactor
 from viewing import GERMAN, declare, order, orders, packed, put, read
 
@@ -24,7 +25,7 @@ slow = pytest.mark.slow
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    with serving(tmp_path_factory.mktemp("views"), {},
+    with serving(tmp_path_factory.mktemp("views"), {"slow": SLOW},
                  **{"storage.retention_check": "100ms",
                     "coordinator.initial_rebalance_delay": 0}) as served:
         yield served
@@ -100,6 +101,18 @@ def test_a_stretch_of_many_answers_and_a_live_end(site, client, topic):
                 member.wait_records(count, 90)
     assert member.records == [
         (0, 27_004 + 8 * i, order(1, "DE")) for i in range(5)]
+
+
+@slow
+def test_a_timeout_splits_a_batch(site, client, topic):
+    """The parts come in several answers, and have the same base offset."""
+    view = declare(site, topic, GERMAN + ', serializers = { "slow" }')
+    values = orders("xx.x..x.")
+    with site.connect() as raw:
+        calls.append(raw, topic, packed(values, "gzip"), batch(values))
+    check_reader(site, client, view, [
+        (0, offset, value) for offset, value in enumerate(values * 2)
+        if b"DE" in value], [16])
 
 
 @pytest.fixture(scope="module")

@@ -403,3 +403,9 @@ def test_a_predicate_is_told_how_to_hide_a_record(site, raw, topic):
     put(raw, topic, [b"secret"])
     assert read(raw, view) == []
     until(lambda: "or tm.drop() to hide it" in site.broker.log())
+
+
+def test_sample_is_refused_on_a_topic(site):
+    """It would leave the readers without most values."""
+    site.config('topics = { a = { serializers = { "sample" } } }')
+    assert "attach it to a view" in site.run("plan", code=1)[1]
