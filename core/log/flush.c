@@ -357,24 +357,16 @@ enum err flush_sync_logs(struct flush *flush, const struct flush_item *items,
     return err;
 }
 
-/* A sibling that has no folder yet is not an error. */
-static enum err flush_sync_sibling(const struct flush *flush, struct why *why)
-{
-    struct disk *disk = flush->env->disk;
-    enum err err = small_files_sync_claim(disk, flush->sibling, why);
-
-    err = err ? err : disk_sync_folder(disk, flush->sibling, why);
-    err = err ? err : disk_sync_parent(disk, flush->sibling, why);
-    return err == ERR_NOT_FOUND ? ERR_NONE : err;
-}
-
 /* Syncs the job's segments, files and names one by one. */
 static enum err flush_job_sync(struct flush *flush, struct why *why)
 {
     struct flush_job *job = &flush->job;
     struct disk *disk = flush->env->disk;
-    enum err err = flush_sync_logs(flush, job->items, job->item_count, why);
+    enum err err = job->parent
+                       ? small_files_sync_sibling(disk, flush->sibling, why)
+                       : ERR_NONE;
 
+    err = err ? err : flush_sync_logs(flush, job->items, job->item_count, why);
     for (uint32_t i = 0; !err && i < job->item_count; i++) {
         if (job->items[i].indexes) {
             err = segment_sync_indexes(job->items[i].segment, why);
@@ -403,6 +395,11 @@ static bool flush_job_stage(struct flush *flush)
     struct flush_job *job = &flush->job;
 
     if (!barrier_suits(&job->base, flush->folder)) {
+        return false;
+    }
+    if (job->parent && flush->sibling != NULL &&
+        disk_exists(flush->env->disk, flush->sibling) &&
+        !barrier_covers(&job->base, flush->sibling)) {
         return false;
     }
     for (uint32_t i = 0; i < job->item_count; i++) {
@@ -438,14 +435,8 @@ static enum err flush_job_commit(struct flush *flush, struct why *why)
 static enum err flush_job_finish(struct flush *flush, struct why *why)
 {
     struct flush_job *job = &flush->job;
-    enum err err = ERR_NONE;
+    enum err err = point_note(&flush->point, job->cuts, &job->point, why);
 
-    if (job->parent && flush->sibling != NULL) {
-        err = flush_sync_sibling(flush, why);
-    }
-    if (!err) {
-        err = point_note(&flush->point, job->cuts, &job->point, why);
-    }
     if (!err && job->leaves_wal) {
         err = point_store(&flush->point, job->cuts, &job->point, why);
         err = file_err_passes(err) ? ERR_NONE : err;

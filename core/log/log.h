@@ -77,7 +77,8 @@ struct log_options {
     struct log_config config;
     struct log_producers *producers; /* borrowed until close; NULL: none */
     /* The folder of another log, which must exist after a power cut if this one
-     * has records. This log's first sync stores it too. Copied; may be NULL. */
+     * has records. This log's first sync begins with it, if it exists by then.
+     * Copied; may be NULL. */
     const char *sibling;
     /* Of the owner loop, in the parent of the folder. Borrowed until close;
      * NULL: every sync is a direct one. */

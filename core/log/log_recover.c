@@ -554,7 +554,8 @@ static enum err log_recover_list(struct log_recover *r,
 }
 
 /* Stores what recovery has changed. */
-static enum err log_recover_store(struct log_recover *r, struct why *why)
+static enum err log_recover_store(struct log_recover *r, const char *sibling,
+                                  struct why *why)
 {
     struct log *log = r->b.log;
     struct small_files_point *point = &log->loaded;
@@ -583,7 +584,11 @@ static enum err log_recover_store(struct log_recover *r, struct why *why)
          * flush saves the list. */
         return ERR_NONE;
     }
-    err = disk_sync_parent(log->env->disk, log->folder, why);
+    /* Without a point, this takes the place of the log's first sync. */
+    err = point->offset < 0
+              ? small_files_sync_sibling(log->env->disk, sibling, why)
+              : ERR_NONE;
+    err = err ? err : disk_sync_parent(log->env->disk, log->folder, why);
     err = err ? err
               : small_files_sync_claim(r->b.log->env->disk, log->folder, why);
     err = err ? err : disk_sync_folder(r->b.log->env->disk, log->folder, why);
@@ -655,7 +660,7 @@ enum err log_recover(struct log *log, const struct log_options *options,
     }
     if (!err) {
         log_recover_damage(&r);
-        err = log_recover_store(&r, why);
+        err = log_recover_store(&r, options->sibling, why);
     }
     err = err ? err : log_recover_list(&r, options, why);
     /* An old point does not say that its segment had to be read: the next start

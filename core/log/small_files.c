@@ -428,6 +428,20 @@ enum err small_files_sync_claim(struct disk *disk, const char *folder,
     return small_files_sync(disk, folder, NAMES_METADATA, why);
 }
 
+enum err small_files_sync_sibling(struct disk *disk, const char *folder,
+                                  struct why *why)
+{
+    enum err err;
+
+    if (folder == NULL || !disk_exists(disk, folder)) {
+        return ERR_NONE;
+    }
+    err = small_files_sync_claim(disk, folder, why);
+    err = err ? err : disk_sync_folder(disk, folder, why);
+    err = err ? err : disk_sync_parent(disk, folder, why);
+    return err == ERR_NOT_FOUND ? ERR_NONE : err;
+}
+
 /* 0 magic, 4 version = 0, 8 offset, 16 CRC-32C of bytes 0-15 and of those from
  * 20 on, 20 deep bytes. */
 static uint32_t small_files_state_crc(const uint8_t *header, const char *bytes,

@@ -155,6 +155,10 @@ MUST_USE enum err small_files_claim(struct disk *disk, const char *folder,
  * no such file. */
 MUST_USE enum err small_files_sync_claim(struct disk *disk, const char *folder,
                                          struct why *why);
+/* Syncs the claim, the names and the folder of another log, but not its
+ * records. ERR_NONE if the folder is NULL or does not exist. */
+MUST_USE enum err small_files_sync_sibling(struct disk *disk,
+                                           const char *folder, struct why *why);
 /* Syncs one file of the folder, if it exists. */
 MUST_USE enum err small_files_sync(struct disk *disk, const char *folder,
                                    const char *name, struct why *why);

@@ -72,9 +72,6 @@ enum err replica_open(const struct replica_options *options,
                       struct why *why)
 {
     struct replica *replica = replica_new(options);
-    /* A replica with a journal but no folder would count as one that lost its
-     * records, even if it never had any. */
-    char *lane = options->marker == NULL ? NULL : disk_parent(options->marker);
     struct log_options log_options = {.folder = options->folder,
                                       .topic = options->topic,
                                       .partition = options->partition,
@@ -82,7 +79,7 @@ enum err replica_open(const struct replica_options *options,
                                       .config = options->config,
                                       .producers =
                                           &replica->producers.producers,
-                                      .sibling = lane,
+                                      .sibling = options->sibling,
                                       .wal = options->wal,
                                       .parent = options->parent,
                                       .clean = options->clean,
@@ -93,7 +90,6 @@ enum err replica_open(const struct replica_options *options,
     enum err err =
         log_open(replica->env, &log_options, &replica->log, report, why);
 
-    mem_free(lane);
     if (err != ERR_NONE) {
         producer_state_fini(&replica->producers);
         mem_free(replica->topic_name);

@@ -46,6 +46,7 @@ struct replica_options {
     /* A disk failure: ends the process. */
     void (*failed)(void *arg, const struct why *why);
     void *failed_arg;
+    const char *sibling; /* as in struct log_options */
     /* Of a journal: an empty file to create once it has records; copied. */
     const char *marker;
     /* The same for any replica, once it has committed records. May be NULL. */

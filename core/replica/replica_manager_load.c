@@ -86,20 +86,36 @@ static void load_report(struct replica_manager *manager,
     }
 }
 
+/* The folder of a journal's partition, or of a partition's journal, which may
+ * be created later. A replica with only one of the two loses its right to lead,
+ * even if the other never had records. NULL: the topic cannot have lanes. */
+static char *load_sibling(const struct opening *part)
+{
+    char into[TOPIC_NAME_BYTES_MAX];
+    struct str own = part->topic->name;
+    struct str name = part->topic->is_lanes
+                          ? str_sub(own.ptr + TOPIC_LANES_PREFIX_BYTES,
+                                    own.len - TOPIC_LANES_PREFIX_BYTES)
+                          : topic_name_of_lanes(own, into);
+
+    return str_is_null(name)
+               ? NULL
+               : mem_printf("%s/%.*s-%d", part->manager->log_folder,
+                            (int)name.len, name.ptr, (int)part->partition);
+}
+
 /* On the owner's loop. */
 static void load_run(struct call *call)
 {
     struct opening *part = container_of(call, struct opening, call);
     const struct replica_manager_options *options = &part->manager->options;
+    char *sibling = load_sibling(part);
     char *marker =
-        part->topic->is_lanes
-            ? mem_printf("%s/%s-%d/" NAMES_JOURNAL, part->manager->log_folder,
-                         part->topic->name.ptr + TOPIC_LANES_PREFIX_BYTES,
-                         (int)part->partition)
-            : NULL;
+        part->topic->is_lanes ? mem_printf("%s/" NAMES_JOURNAL, sibling) : NULL;
     char *records_marker =
         replica_manager_marker(part->manager, part->topic, part->partition);
     struct replica_options replica = {
+        .sibling = sibling,
         .marker = marker,
         .records_marker = records_marker,
         .replication = part->manager->replication,
@@ -135,6 +151,7 @@ static void load_run(struct call *call)
     }
     replica_manager_load_gates(part->err == ERR_NONE ? part->replica : NULL,
                                &part->gates);
+    mem_free(sibling);
     mem_free(marker);
     mem_free(records_marker);
     call_return(call);

@@ -85,14 +85,14 @@ def accept_lost_tails(cluster, node):
 
 def elect_for_empty_copies(cluster, node):
     """Elects the newest copy of each partition that waits for a broker's lost
-    disk while another copy has an empty log or journal. A power cut can take
-    its files, and the broker cannot prove that they were empty. Returns these
-    partitions."""
-    def has_empty_folder(other, topic, index):
+    disk while another copy has neither records nor receipts. A power cut can
+    take its files, and the broker cannot prove that they were empty. Returns
+    these partitions."""
+    def is_empty(other, topic, index):
         logs = other.data / "log"
-        return any(not other.on_disk(name, index)
-                   for name in (topic, f"__lanes.{topic}")
-                   if (logs / f"{name}-{index}").exists())
+        names = [name for name in (topic, f"__lanes.{topic}")
+                 if (logs / f"{name}-{index}").exists()]
+        return names and not any(other.on_disk(name, index) for name in names)
 
     def newest(other, topic, index):
         return [(epoch, base)
@@ -106,7 +106,7 @@ def elect_for_empty_copies(cluster, node):
         where = topic, index = row["topic"], row["partition"]
         copies = [cluster[i] for i in cluster.partition(*where)["ReplicaNodes"]
                   if i != node.id]
-        if any(has_empty_folder(copy, *where) for copy in copies):
+        if any(is_empty(copy, *where) for copy in copies):
             _, leader = max((newest(copy, *where), copy.id) for copy in copies)
             node.cli("cluster", "elect", topic, "--partition", index,
                      "--broker", leader, "--yes", status=None)
