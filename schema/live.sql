@@ -187,13 +187,20 @@ from (
                 and o.topic = t.key and o.partition = i.value)));
 
 -- A group may only have commits, or be in its first rebalance. Below feature
--- level 8 the stored table has no type, and the inner query finds the outer one.
+-- level 8 the stored table lacks the last three columns, and the inner queries
+-- find the outer ones.
 create temp view groups as
 select i.group_id, generation, protocol_type, protocol, leader, saved_at,
     cast(live_group_state(i.group_id) as text) as state,
     cast((select ifnull(
         (select type from main.groups t where t.group_id = i.group_id), type)
-        from (select 'classic' as type)) as text) as type
+        from (select 'classic' as type)) as text) as type,
+    cast((select
+        (select topics_digest from main.groups t where t.group_id = i.group_id)
+        from (select null as topics_digest)) as integer) as topics_digest,
+    cast((select
+        (select assignor_digest from main.groups t where t.group_id = i.group_id)
+        from (select null as assignor_digest)) as integer) as assignor_digest
 from (
     select group_id from main.groups
     union select group_id from main.offsets
