@@ -298,7 +298,8 @@ def test_100_partitions(client, new_group):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("client", (JAVA, CONFLUENT), ids=lambda c: c.name)
+@pytest.mark.parametrize("client", (JAVA, CONFLUENT, FRANZ),
+                         ids=lambda c: c.name)
 def test_a_member_sends_its_offsets_in_a_transaction(
         client, bootstrap, raw, topic, create, tmp_path):
     """@platformatic/kafka cannot: it sends the epoch 0, which Kafka refuses."""

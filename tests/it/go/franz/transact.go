@@ -51,11 +51,15 @@ func (p *producer) Send(topic string, partition int32, value string) error {
 }
 
 // Take replaces the client, so it must come first in its transaction.
-func (p *producer) Take(_, group, topic string) (value string, err error) {
+func (p *producer) Take(_, group, topic string, protocol ...string) (value string, err error) {
 	p.client.Close()
-	p.session, err = kgo.NewGroupTransactSession(slices.Concat(p.settings, []kgo.Opt{
+	settings := slices.Concat(p.settings, []kgo.Opt{
 		kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted())})...)
+		kgo.FetchIsolationLevel(kgo.ReadCommitted())})
+	if slices.Contains(protocol, "consumer") {
+		settings = append(settings, kgo.ServerSideBalancer())
+	}
+	p.session, err = kgo.NewGroupTransactSession(settings...)
 	if err != nil {
 		return "", err
 	}

@@ -14,7 +14,7 @@ type Producer interface {
 	Commit() error
 	Abort() error
 	Send(topic string, partition int32, value string) error
-	Take(bootstrap, group, topic string) (string, error)
+	Take(bootstrap, group, topic string, protocol ...string) (string, error)
 }
 
 // Transactions has the client's side of the verb `transact`.
@@ -39,7 +39,7 @@ func (t Transactions) run(producers map[string]Producer, words []string) (result
 		err = producer.Send(words[2], int32(Number(words[3])), words[4])
 	case "take":
 		results = []string{""}
-		results[0], err = producer.Take(words[2], words[3], words[4])
+		results[0], err = producer.Take(words[2], words[3], words[4], words[5:]...)
 	case "read":
 		results, err = t.Read(words[1], words[2], int32(Number(words[3])), words[4])
 	default:

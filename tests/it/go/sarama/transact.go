@@ -73,7 +73,7 @@ func (f *first) ConsumeClaim(_ sarama.ConsumerGroupSession, claim sarama.Consume
 	return nil
 }
 
-func (p producer) Take(bootstrap, group, topic string) (string, error) {
+func (p producer) Take(bootstrap, group, topic string, _ ...string) (string, error) {
 	consumer, err := sarama.NewConsumerGroup([]string{bootstrap}, group, committedConfig())
 	if err != nil {
 		return "", err
