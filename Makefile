@@ -115,10 +115,14 @@ $(call tests,unit/attach/*_test): $(OUT)/lib/replica.a
 $(call tests,unit/log/*_test): $(OUT)/lib/inspect.a $(OUT)/lib/mend.a
 ARCHIVES := $(FOLDERS:%=$(OUT)/lib/%.a)
 UNIT := $(filter $(if $(T),$(OUT)/unit/$(T)_test $(OUT)/unit/$(T)/%,%),$(call tests,unit/*/*_test))
-# FAST=1 runs these programs only without sanitizers.  They take most of the time.
-SLOW_UNIT := meta/state meta/db net/conn script/evaluate plugin/plugin_attack \
-    log/log_compact log/log_threads wire/compress
-UNIT := $(filter-out $(if $(and $(SAN),$(filter-out 0,$(FAST))),$(SLOW_UNIT:%=$(OUT)/unit/%_test)),$(UNIT))
+# FAST=1 runs each program once: these without sanitizers, and all others with them.
+# Under sanitizers, base/base leaves out a check and the others are slow.
+PLAIN_UNIT := base/base meta/state meta/db net/conn script/evaluate \
+    plugin/plugin_attack log/log_compact log/log_threads wire/compress
+ifneq ($(filter-out 0,$(FAST)),)
+UNIT := $(if $(SAN),$(filter-out $(PLAIN_UNIT:%=$(OUT)/unit/%_test),$(UNIT)), \
+    $(filter $(PLAIN_UNIT:%=$(OUT)/unit/%_test),$(UNIT)))
+endif
 PROGRAMS := $(filter-out $(OUT)/lib/% $(OUT)/unit/% %_shim,$(call tests,*/*))
 FUZZERS := $(filter $(OUT)/fuzz/%,$(PROGRAMS))
 SHIMS := $(addsuffix .so,$(call tests,*/*_shim))
