@@ -76,7 +76,10 @@ def test_the_examples_of_the_page_are_good(tmp_path):
                  re.findall(r"^\| `(\w+ = .*?)` \|",
                             page("plugins/PARTITIONERS.md"), re.M)]
     assert len(examples) >= 20
-    Reader(tmp_path).check_config("topics = {}\ngroups = {}\n" + "".join(
-        f"groups.g{n} = {{ {example} }}\n" if example.startswith("assignor")
-        else f"topics.t{n} = {{ partitions = 3, {example} }}\n"
-        for n, example in enumerate(examples)))
+    Reader(tmp_path).check_config(
+        "topics, groups, views = {}, {}, {}\n" + "".join(
+            f"groups.g{n} = {{ {example} }}\n" if example.startswith("assignor")
+            else f'views.v{n} = {{ from = "t0", {example} }}\n'
+            if '"sample"' in example
+            else f"topics.t{n} = {{ partitions = 3, {example} }}\n"
+            for n, example in enumerate(examples)))

@@ -126,7 +126,7 @@ def test_every_listed_group_has_a_state(start_broker):
             json.loads, Cli(broker.bootstrap).lines("group", "list", "--json"))]
     assert list(rows(broker.dir(), "select * from groups")[0]) == [
         "group_id", "generation", "protocol_type", "protocol", "leader",
-        "saved_at", "state", "type"]
+        "saved_at", "state", "type", "topics_digest", "assignor_digest"]
 
 
 def test_one_query_tells_whether_lag_grows_and_when_it_ends(start_broker):
