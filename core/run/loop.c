@@ -34,6 +34,8 @@
 enum {
     LOOP_SLICE_NS = 10 * 1000 * 1000,
     LOOP_SLICE_FREE = 16, /* mails or tasks before the clock is read */
+    /* On a busy core, a scan then gets a third of another thread's time. */
+    LOOP_VIEW_NICENESS = 5,
 };
 
 static _Thread_local struct loop *loop_here;
@@ -230,6 +232,7 @@ enum err loops_open(unsigned count, unsigned work_threads, struct loops **out,
     loops->computers = work_pool_open("plugin", count);
     loops->logins = work_pool_open("login", (count + 1) / 2);
     loops->scanners = work_pool_open("view", count);
+    work_pool_set_niceness(loops->scanners, LOOP_VIEW_NICENESS);
     while (loops->count < count) {
         status = loop_init(&loops->at[loops->count], loops, loops->count);
         if (status != 0) {

@@ -81,6 +81,8 @@ MUST_USE int loop_thread_start(pthread_t *thread, size_t stack_bytes,
 struct work_pool *work_pool_open(const char *name, unsigned threads_max);
 /* Before the first job. */
 void work_pool_limit(struct work_pool *pool, unsigned threads_max);
+/* Likewise. Its threads get a lower priority than the process, as by nice(). */
+void work_pool_set_niceness(struct work_pool *pool, int niceness);
 /* Runs what is queued, then joins the threads. */
 void work_pool_close(struct work_pool *pool);
 struct work_load work_pool_load(struct work_pool *pool);

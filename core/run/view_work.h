@@ -1,5 +1,6 @@
 /* view_work.h - threads that scan logs for the readers of views. They are apart
- * from the plugin threads, so that no producer waits for a scan. */
+ * from the plugin threads and have a lower priority, so that no producer waits
+ * for a scan. */
 #ifndef RUN_VIEW_WORK_H
 #define RUN_VIEW_WORK_H
 

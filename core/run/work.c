@@ -42,6 +42,7 @@
 #include "base/must.h"
 #include "base/trace.h"
 #include "run/loop_private.h"
+#include <unistd.h>
 
 #include <unistd.h>
 
@@ -73,6 +74,7 @@ struct work_queue {
 };
 
 struct work_pool {
+    int niceness;
     pthread_mutex_t lock; /* guards all below */
     pthread_cond_t change;
     struct work_queue queues[1 << WORK_QUEUE_BITS]; /* without a client */
@@ -288,6 +290,9 @@ static void *work_thread(void *arg)
     struct work_pool *pool = arg;
 
     pthread_setname_np(pthread_self(), pool->name);
+    if (pool->niceness > 0) {
+        (void)!nice(pool->niceness); /* on Linux, only of this thread */
+    }
     work_lock(pool);
     work_thread_index = pool->started_count++;
     for (;;) {
@@ -394,6 +399,11 @@ struct work_pool *work_pool_open(const char *name, unsigned threads_max)
     pool->threads_max = threads_max;
     pool->name = name;
     return pool;
+}
+
+void work_pool_set_niceness(struct work_pool *pool, int niceness)
+{
+    pool->niceness = niceness;
 }
 
 void work_pool_limit(struct work_pool *pool, unsigned threads_max)
