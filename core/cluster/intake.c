@@ -39,7 +39,7 @@ static struct str intake_key(const struct intake_item *item)
 static struct uuid intake_name_id(struct str name)
 {
     uint8_t digest[DIGEST_SHA256_BYTES];
-    struct uuid id;
+    struct uuid id = {0};
 
     digest_sha256(name, digest);
     memcpy(id.bytes, digest, sizeof(id.bytes));
