@@ -321,7 +321,9 @@ def test_a_member_sends_its_offsets_in_a_transaction(
             driver.do(end, "p")
             txn.until(lambda: txn.stable_offset(raw, topic, topic)[0] == 0)
     assert txn.stable_offset(raw, topic, topic) == (0, 2)
-    assert {c["MemberId"] for c in commits} == {b["MemberId"] for b in beats}
+    members = {commit["MemberId"] for commit in commits}
+    assert len(members) >= 2  # franz-go sends no offsets before an abort
+    assert members <= {beat["MemberId"] for beat in beats}
 
 
 @pytest.mark.slow
