@@ -3,10 +3,10 @@
 Its members are drivers of tests/it, which print a record before they commit it.
 So a stored record that no member has printed was skipped. No member uses
 librdkafka, whose consumer can deadlock when connections fail."""
-import signal
 import threading
 
 import clients
+from chaos_pipeline import FaultTarget
 from chaos_topics import ASSIGNOR, GROUP, GROUP_TOPIC
 from live_group import MEMBER_TYPES
 from node import die_with_parent
@@ -14,13 +14,12 @@ from node import die_with_parent
 CLIENTS = clients.JAVA, clients.FRANZ, clients.FRANZ
 
 
-class Reader:
-    """One place in the group; its process is replaced when it ends. It has the
-    methods of a PipelineWorker that the faults use."""
+class Reader(FaultTarget):
+    """One place in the group; its process is replaced when it ends."""
 
     def __init__(self, group, client, name):
         self.group, self.client, self.name = group, client, name
-        self.runs, self.is_harmed = 0, False
+        self.runs = 0
         self.start()
 
     def start(self):
@@ -36,20 +35,6 @@ class Reader:
     def revive(self):
         if not self.is_harmed and self.process.poll() is not None:
             self.start()
-
-    def kill(self, takes_new_id=True):
-        """Every new process has a new member id."""
-        self.is_harmed = True
-        self.process.kill()
-        self.process.wait()
-
-    def pause(self):
-        self.is_harmed = True
-        self.process.send_signal(signal.SIGSTOP)
-
-    def recover(self):
-        self.process.send_signal(signal.SIGCONT)
-        self.is_harmed = False
 
 
 class ReadingGroup:

@@ -27,14 +27,31 @@ OFFSETS_REQUEST = re.compile(
     re.M)
 
 
-class PipelineWorker:
+class FaultTarget:
+    """A client's `process`, which the faults kill and pause."""
+    is_harmed = False
+
+    def kill(self, takes_new_id=False):
+        self.is_harmed = True
+        self.process.kill()
+        self.process.wait()
+
+    def pause(self):
+        self.is_harmed = True
+        self.process.send_signal(signal.SIGSTOP)
+
+    def recover(self):
+        self.process.send_signal(signal.SIGCONT)
+        self.is_harmed = False
+
+
+class PipelineWorker(FaultTarget):
     """One place in a pipeline's group; its process is replaced when it ends."""
 
     def __init__(self, pipeline, client):
         self.pipeline, self.client = pipeline, client
         self.name = f"{pipeline.target.name}-{client}"
         self.runs = self.ids = 0
-        self.is_harmed = False
         self.log = pipeline.cluster.folder / f"{self.name}.log"
         self.start()
 
@@ -69,18 +86,8 @@ class PipelineWorker:
 
     def kill(self, takes_new_id=False):
         """With a new id, only the time-out ends its open transaction."""
-        self.is_harmed = True
         self.ids += takes_new_id
-        self.process.kill()
-        self.process.wait()
-
-    def pause(self):
-        self.is_harmed = True
-        self.process.send_signal(signal.SIGSTOP)
-
-    def recover(self):
-        self.process.send_signal(signal.SIGCONT)
-        self.is_harmed = False
+        super().kill()
 
 
 class Pipeline:
