@@ -31,7 +31,7 @@ static bool api_versions_is_name(struct str name)
 }
 
 /* Consumer groups need feature level 8. Below it, franz-go must fall back to
- * the classic protocol, and other clients can say at once what is missing. */
+ * the classic protocol, and it decides that by these keys. */
 static bool api_versions_hides(const struct api_request *r, int16_t key)
 {
     return (key == API_CONSUMER_GROUP_HEARTBEAT ||

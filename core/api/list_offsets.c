@@ -138,7 +138,7 @@ static enum err list_offsets_answer(struct list_offsets_item *item,
     }
 }
 
-/* Prepares what our tools need for the lag of a view. */
+/* Prepares the answers from which our tools compute a view's lag. */
 static enum err list_offsets_look_at_view(struct list_offsets *list,
                                           const struct topic *view,
                                           struct list_offsets_item *item)

@@ -12,8 +12,8 @@ struct lookup_topic {
     struct str name;
     struct uuid id;
     bool by_id;
-    bool
-        takes_views; /* the partitions of a view count as those of its source */
+    /* A view gives the partitions of its source, instead of an error. */
+    bool takes_views;
 };
 
 /* A topic or a view. NULL: there is none; lookup_unknown() gives the error. */

@@ -38,7 +38,7 @@ consumer_classic_convert(struct consumer_group *group,
                          const struct consumer_convert *members, int32_t count,
                          int64_t now_ms, struct why *why);
 
-/* Who sends a request. */
+/* The member that sends a request. */
 struct consumer_caller {
     struct str member_id;
     struct str instance_id;

@@ -71,7 +71,7 @@ struct consumer_context {
         const struct consumer_context *context, struct str group_id);
 };
 
-/* What a member has said about itself. Any text but the id may be null. */
+/* A member's ids and settings. Any text but the id may be null. */
 struct consumer_profile {
     struct str id;
     struct str instance_id;
@@ -242,7 +242,7 @@ struct consumer_effects {
     bool limit_reached; /* some topics or partitions are left unassigned */
 };
 
-/* What all requests of members have in common. */
+/* The fields that all requests of members share. */
 struct consumer_call {
     void *token; /* stands for the answer while it is held */
     int64_t now_ms;

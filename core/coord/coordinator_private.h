@@ -93,9 +93,9 @@ struct hosted {
     struct matcher_user matching; /* of a consumer group */
 };
 
-/* Who is answered for a token of a group. The asker's own memory may be
- * wanted back before the group answers (coordinator_gone()): then ask is NULL,
- * and the answer goes nowhere. */
+/* The request that a group's token stands for. Its connection may close before
+ * the group answers (coordinator_gone()): then ask is NULL, and the answer is
+ * dropped. */
 struct coordinator_waiter {
     struct coordinator_ask *ask;
 };
@@ -190,7 +190,7 @@ struct hosted *hosted_open(struct coordinator *coordinator, struct group *group,
 void hosted_close(struct hosted *hosted);
 /* Closes a classic group. Its parked requests get err, and join the answers. */
 void hosted_abandon(struct hosted *hosted, enum err err, struct list *answers);
-/* Carries out what an event of a classic group came to; afterwards the group
+/* Carries out the effects of a classic group's event; afterwards the group
  * may be gone, as it may when an answer lets the next request in. Empties
  * effects. */
 void hosted_perform(struct hosted *hosted, struct group_effects *effects);

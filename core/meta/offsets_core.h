@@ -30,7 +30,7 @@ struct offsets_topic {
     struct offset *items; /* sorted by partition */
     int32_t count;
     int32_t capacity; /* private */
-    /* Of a view: who committed last, as view_skips_reader() gives it; 0:
+    /* Of a view: view_skips_reader() of the last commit's principal; 0:
      * unknown. It is not stored, and no decision may depend on it. */
     uint64_t reader;
 };

@@ -17,7 +17,9 @@ struct view_skips_place {
     uint64_t reader;   /* view_skips_reader(); 0: unknown */
 };
 
+/* Starts without stretches. Beyond 16 MiB, it forgets the oldest ones. */
 struct view_skips *view_skips_open(void);
+/* Frees it. No thread may use it any more. */
 void view_skips_close(struct view_skips *skips);
 
 /* The number that stands for a principal, such as "User:ann". Commands store
