@@ -133,8 +133,8 @@ void admin_fail(struct admin_call *call, const char *format, ...)
     admin_end(call);
 }
 
-static const struct admin_verb *admin_find(const struct admin_options *options,
-                                           struct str name)
+const struct admin_verb *admin_find(const struct admin_options *options,
+                                    struct str name)
 {
     for (size_t i = 0; options->verbs[i] != NULL; i++) {
         for (const struct admin_verb *verb = options->verbs[i];
@@ -161,6 +161,7 @@ struct admin_call *admin_begin(struct admin *admin,
     call->principal = &caller->principal;
     call->peer = caller->peer;
     call->is_job = caller->is_job;
+    call->is_repeat = caller->is_repeat;
     call->channel = channel;
     call->conn = conn;
     call->out = open_memstream(&call->text, &call->bytes);

@@ -17,7 +17,9 @@
 #include "security/authorizer_core.h"
 #include <stdio.h>
 
+struct console;
 struct coordinator;
+struct history;
 struct net;
 struct plugin_manager;
 struct repair;
@@ -55,6 +57,8 @@ struct admin_options {
     struct repair *repair;
     struct coordinator *coordinator;
     struct txn *txn;
+    struct console *console;
+    struct history *history;
     struct plugin_manager *plugins;
     struct plugin_errors *plugin_errors;
     struct topic_create_defaults topic_defaults;
@@ -84,10 +88,14 @@ void admin_close(struct admin *admin, void (*done)(void *arg), void *arg);
 /* Serves fd as admin.sock for a caller on the network, who is about to send a
  * request of line_bytes. Such callers have places of their own. False: a
  * refusal was written to the socket, and it is closed.
- * admin: NULL is accepted. principal, peer: copied. */
+ * admin: NULL is accepted. principal, peer: copied. is_repeat: as in struct
+ * admin_call. */
 bool admin_serve_remote(struct admin *admin, int fd,
                         const struct principal *principal, struct str peer,
-                        size_t line_bytes);
+                        size_t line_bytes, bool is_repeat);
+/* NULL: there is no such verb. */
+const struct admin_verb *admin_find(const struct admin_options *options,
+                                    struct str name);
 
 /* --- for the files of admin/ --- */
 
@@ -99,6 +107,8 @@ struct admin_call {
     const struct principal *principal;
     struct str peer; /* its address: "10.0.0.7:5123", or "admin.sock" */
     bool is_job;     /* a job asks for that principal: see admin_adopt() */
+    /* A page of the console repeats a query that the audit log has already. */
+    bool is_repeat;
     struct arena arena;
     void *own;         /* the verb's */
     FILE *out;         /* for the rows; admin_end_row() after each */
@@ -140,6 +150,10 @@ enum admin_right {
     /* Added to a right with |. A job may ask without that right, because the
      * job filters the rows itself. Only for verbs that change nothing. */
     ADMIN_OR_JOB = 0x100,
+    /* Added with | too. The console serves only verbs with one of these. A
+     * read-only console serves only the first kind, which changes nothing. */
+    ADMIN_CONSOLE_READS = 0x200,
+    ADMIN_CONSOLE_CHANGES = 0x400,
 };
 
 struct admin_verb {
@@ -153,6 +167,7 @@ struct admin_verb {
 };
 
 /* Verbs of one file, up to one without a name. */
+extern const struct admin_verb admin_help_verbs[];
 extern const struct admin_verb admin_plugin_verbs[];
 extern const struct admin_verb admin_steps_verbs[];
 extern const struct admin_verb admin_policy_verbs[];

@@ -35,10 +35,14 @@ struct admin_caller {
     struct principal principal;
     struct str peer;
     bool is_job;
+    bool is_repeat;
 };
 
 extern const struct admin_caller admin_socket_caller;
 
+/* Whether the caller has logged in by a link of `tidemark console`. It has the
+ * rights of admin.sock, but a name and an address of its own. */
+bool caller_is_console_link(const struct admin_call *call);
 /* For the mesh. */
 void caller_encode(struct writer *w, const struct admin_call *call);
 /* Texts are slices of the input. False: it is malformed. */

@@ -8,6 +8,12 @@ const struct admin_caller admin_socket_caller = {
                   .is_admin_socket = true},
     .peer = {ADMIN_SOCKET, sizeof(ADMIN_SOCKET) - 1}};
 
+bool caller_is_console_link(const struct admin_call *call)
+{
+    return call->principal->is_admin_socket &&
+           !str_eq(call->peer, admin_socket_caller.peer);
+}
+
 void caller_encode(struct writer *w, const struct admin_call *call)
 {
     const struct principal *principal = call->principal;
@@ -54,7 +60,7 @@ struct author admin_author(struct admin_call *call)
 {
     struct str user = admin_text(call, "user");
 
-    if (!call->principal->is_admin_socket) {
+    if (!call->principal->is_admin_socket || caller_is_console_link(call)) {
         return (struct author){.principal = call->principal->name,
                                .client_id = STR_LIT("tidemark"),
                                .address = call->peer};

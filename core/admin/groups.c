@@ -326,16 +326,17 @@ const struct admin_verb admin_group_verbs[] = {
      "\"time\": also finds the first record from then on; \"undo\": true, only "
      "partitions of the last reset, undo or deletion, and what was there "
      "before.",
-     admin_group_offsets, ADMIN_CONTROLLER, ADMIN_PER_ITEM},
+     admin_group_offsets, ADMIN_CONTROLLER,
+     ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
     {"group.reset",
      "Sets offsets of groups, all or none; \"groups\": "
      "[{\"group\":\"g\",\"topics\":[{\"topic\":\"t\",\"offsets\":"
      "[[PARTITION,COMMITTED,NEW]]}]}]; refused unless COMMITTED is right.",
-     change_reset, ADMIN_CONTROLLER, ADMIN_PER_ITEM},
+     change_reset, ADMIN_CONTROLLER, ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
     {"group.undo", "The same, to restore offsets of \"group.offsets\".",
-     change_undo, ADMIN_CONTROLLER, ADMIN_PER_ITEM},
+     change_undo, ADMIN_CONTROLLER, ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
     {"group.delete",
      "Deletes groups; \"groups\" as above, with all their offsets.",
-     change_delete, ADMIN_CONTROLLER, ADMIN_PER_ITEM},
+     change_delete, ADMIN_CONTROLLER, ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
     {0},
 };

@@ -56,7 +56,9 @@ void admin_adopt(const struct admin_call *call, int fd)
         return;
     }
     guests_add(call->admin, fd,
-               &(struct guest){.caller = {*call->principal, call->peer, true}});
+               &(struct guest){.caller = {.principal = *call->principal,
+                                          .peer = call->peer,
+                                          .is_job = true}});
 }
 
 /* NULL: there is a place. */
@@ -108,9 +110,11 @@ static void guests_refuse(int fd, const char *reason)
 
 bool admin_serve_remote(struct admin *admin, int fd,
                         const struct principal *principal, struct str peer,
-                        size_t line_bytes)
+                        size_t line_bytes, bool is_repeat)
 {
-    struct guest guest = {.caller = {*principal, peer, false},
+    struct guest guest = {.caller = {.principal = *principal,
+                                     .peer = peer,
+                                     .is_repeat = is_repeat},
                           .is_remote = true};
     struct access alter = access_to_cluster(ACL_ALTER);
     const char *refusal;

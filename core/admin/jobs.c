@@ -281,14 +281,16 @@ static void job_start(struct admin_call *call)
         asked_ms > 0 ? MIN(asked_ms, (int64_t)JOB_TIMEOUT_MS) : JOB_TIMEOUT_MS;
     job->is_plain = !admin_allows(call, access_to_cluster(ACL_ALTER));
     list_init(&job->node);
-    audit_record(
-        controller_audit(call->options->controller),
-        &(struct audit_event){
-            .kind = AUDIT_QUERY,
-            .principal = call->principal->name,
-            .address = call->peer,
-            .request = str_of(call->verb->name),
-            .reason = jsontree_bytes(call->request, "query", &call->arena)});
+    if (!call->is_repeat) {
+        audit_record(
+            controller_audit(call->options->controller),
+            &(struct audit_event){.kind = AUDIT_QUERY,
+                                  .principal = call->principal->name,
+                                  .address = call->peer,
+                                  .request = str_of(call->verb->name),
+                                  .reason = jsontree_bytes(
+                                      call->request, "query", &call->arena)});
+    }
     if (job_may_run(job, NULL)) {
         job_run(job);
     } else if (admin->jobs_queued < JOBS_QUEUED_MAX) {
@@ -304,7 +306,7 @@ const struct admin_verb admin_job_verbs[] = {
     {"sql",
      "Runs a \"query\" with the caller's rights; \"timeout_ms\", "
      "\"memory_bytes\" and \"rows\" may lower its limits.",
-     job_start, ADMIN_UNRELAYED, ADMIN_PER_ITEM},
+     job_start, ADMIN_UNRELAYED, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
     {"sql.require",
      "Fails unless SQL may show the caller the records of a \"topic\", or the "
      "caller may do an \"operation\" on the cluster.",

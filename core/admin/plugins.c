@@ -386,16 +386,18 @@ static void plugins_errors(struct admin_call *call)
 const struct admin_verb admin_plugin_verbs[] = {
     {"plugin.list",
      "Lists plugins, the topics that have them, and their state.", plugins_list,
-     ADMIN_ALL, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},
+     ADMIN_ALL, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"plugin.settle",
      "Retries failed loads, waits for all loads, and lists the plugins that "
      "cannot be loaded.",
      plugins_settle, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"plugin.stats", "Counts records for each attached plugin.", plugins_stats,
-     ADMIN_ALL, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},
+     ADMIN_ALL, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"plugin.metrics", "Lists what plugins count with tm.metric.",
-     plugins_metrics, ADMIN_ALL, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},
+     plugins_metrics, ADMIN_ALL,
+     ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"plugin.errors", "Lists the last errors of plugins, the oldest first.",
-     plugins_errors, ADMIN_ALL, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},
+     plugins_errors, ADMIN_ALL,
+     ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {0},
 };

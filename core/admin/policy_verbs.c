@@ -173,6 +173,6 @@ const struct admin_verb admin_policy_verbs[] = {
      verbs_apply, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"security.caller",
      "Gives the caller's principal, address and roles; no row on admin.sock.",
-     verbs_caller, ADMIN_HERE, ADMIN_LOGIN},
+     verbs_caller, ADMIN_HERE, ADMIN_LOGIN | ADMIN_CONSOLE_READS},
     {0},
 };

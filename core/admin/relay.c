@@ -85,10 +85,15 @@ static void relay_answered(struct mesh_call *asked)
     relay_pass(relay->call);
 }
 
+static bool relay_can_name_caller(const struct admin_call *call)
+{
+    return controller_state(call->options->controller)->schema_version >=
+           STATE_SCHEMA_OF_FEATURES;
+}
+
 bool relay_check_level(struct admin_call *call)
 {
-    if (controller_state(call->options->controller)->schema_version >=
-        STATE_SCHEMA_OF_FEATURES) {
+    if (relay_can_name_caller(call)) {
         return true;
     }
     admin_fail(call,
@@ -100,7 +105,9 @@ bool relay_check_level(struct admin_call *call)
 
 static void relay_send(struct relay *relay, struct mesh *mesh)
 {
-    bool names_caller = !relay->call->principal->is_admin_socket;
+    bool names_caller = !relay->call->principal->is_admin_socket ||
+                        (caller_is_console_link(relay->call) &&
+                         relay_can_name_caller(relay->call));
     struct writer *w;
 
     if (names_caller && !relay_check_level(relay->call)) {

@@ -89,9 +89,9 @@ bool admin_require(struct admin_call *call, struct access access)
     return false;
 }
 
-static enum admin_right rights_without_job(enum admin_right right)
+static enum admin_right rights_without_flags(enum admin_right right)
 {
-    return (enum admin_right)(right & ~(unsigned)ADMIN_OR_JOB);
+    return (enum admin_right)(right & (ADMIN_OR_JOB - 1));
 }
 
 bool rights_check_verb(struct admin_call *call)
@@ -101,7 +101,7 @@ bool rights_check_verb(struct admin_call *call)
     if (call->is_job && (right & ADMIN_OR_JOB) != 0) {
         return true;
     }
-    switch (rights_without_job(right)) {
+    switch (rights_without_flags(right)) {
     case ADMIN_LOGIN:
     case ADMIN_PER_ITEM:
         return true;
@@ -127,5 +127,5 @@ const char *rights_name(enum admin_right right)
                                         [ADMIN_ALTER_CLUSTER] = "alter",
                                         [ADMIN_SUPERUSER] = "superuser"};
 
-    return names[rights_without_job(right)];
+    return names[rights_without_flags(right)];
 }

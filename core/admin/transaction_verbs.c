@@ -207,10 +207,11 @@ const struct admin_verb admin_transaction_verbs[] = {
     {"transaction.list",
      "Lists the open and ending transactions; \"all\": also the idle "
      "transactional ids; \"transactional_id\": only that one.",
-     transaction_list, ADMIN_CONTROLLER, ADMIN_PER_ITEM},
+     transaction_list, ADMIN_CONTROLLER, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
     {"transaction.abort",
      "Aborts the open transaction of a \"transactional_id\" if it has this "
      "\"serial\", as its timeout would.",
-     transaction_abort, ADMIN_CONTROLLER, ADMIN_PER_ITEM},
+     transaction_abort, ADMIN_CONTROLLER,
+     ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
     {0},
 };

@@ -12,7 +12,6 @@
  * begins when the one before has ended, in the reverse order of the way up. */
 #include "broker/broker.h"
 
-#include "admin/admin_verbs.h"
 #include "api/report.h"
 #include "attach/internal_topics.h"
 #include "audit/audit.h"
@@ -194,7 +193,7 @@ static bool broker_serve_verb(void *arg, int fd,
                               struct str peer, size_t line_bytes)
 {
     return admin_serve_remote(((struct server *)arg)->admin, fd, principal,
-                              peer, line_bytes);
+                              peer, line_bytes, false);
 }
 
 static void broker_open_api(struct server *server)
@@ -277,7 +276,7 @@ static void broker_open_admin(struct server *server)
     struct why why = {""};
 
     server->admin_options = (struct admin_options){
-        .verbs = admin_verbs,
+        .verbs = broker_verbs,
         .data_folder = server->settings->node.data_dir,
         .settings = server->settings,
         .net = server->net,

@@ -79,6 +79,9 @@ struct server {
     bool ready;
 };
 
+/* The value for admin_options.verbs. */
+extern const struct admin_verb *const broker_verbs[];
+
 /* Prints why the broker cannot go on, and ends the process at once. */
 void broker_failed(void *arg, const struct why *why);
 

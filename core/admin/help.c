@@ -1,0 +1,28 @@
+/* help.c - the verb "help". */
+#include "admin/admin_private.h"
+
+#include "base/jsonwrite.h"
+
+static void admin_help(struct admin_call *call)
+{
+    const struct admin_verb *const *tables = call->options->verbs;
+
+    for (size_t i = 0; tables[i] != NULL; i++) {
+        for (const struct admin_verb *verb = tables[i]; verb->name != NULL;
+             verb++) {
+            fprintf(call->out, "{\"verb\":\"%s\",\"about\":", verb->name);
+            jsonwrite_text(call->out, str_of(verb->about));
+            fputs(",\"right\":", call->out);
+            jsonwrite_text(call->out, str_of(rights_name(verb->right)));
+            fputc('}', call->out);
+            admin_end_row(call);
+        }
+    }
+    admin_done(call);
+}
+
+const struct admin_verb admin_help_verbs[] = {
+    {"help", "Lists the verbs, and the right that each needs.", admin_help,
+     ADMIN_HERE, ADMIN_LOGIN | ADMIN_CONSOLE_READS},
+    {0},
+};
