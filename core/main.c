@@ -52,7 +52,7 @@ int main(int argc, char **argv)
     streams_open();
     main_seed_maps();
     if (job_is_meant(argc, argv)) {
-        return job_main();
+        return job_main(groups, ARRAY_COUNT(groups));
     }
     if (argc == 3 && strcmp(argv[1], "help") == 0 &&
         help_print(&help, argv[2])) {

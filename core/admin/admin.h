@@ -106,7 +106,7 @@ struct admin_call {
     /* The caller; never NULL. Borrowed until the call ends. */
     const struct principal *principal;
     struct str peer; /* its address: "10.0.0.7:5123", or "admin.sock" */
-    bool is_job;     /* a job asks for that principal: see admin_adopt() */
+    bool is_job;     /* a job asks that filters its rows: see admin_adopt() */
     /* A page of the console repeats a query that the audit log has already. */
     bool is_repeat;
     struct arena arena;
@@ -147,13 +147,15 @@ enum admin_right {
     ADMIN_DESCRIBE_CLUSTER,
     ADMIN_ALTER_CLUSTER, /* the usual right */
     ADMIN_SUPERUSER,     /* stored bytes, and the sealing key */
-    /* Added to a right with |. A job may ask without that right, because the
-     * job filters the rows itself. Only for verbs that change nothing. */
+    /* Added to a right with |. A job that filters the rows itself may ask
+     * without that right. Only for verbs that change nothing. */
     ADMIN_OR_JOB = 0x100,
     /* Added with | too. The console serves only verbs with one of these. A
      * read-only console serves only the first kind, which changes nothing. */
     ADMIN_CONSOLE_READS = 0x200,
     ADMIN_CONSOLE_CHANGES = 0x400,
+    /* Added with | too. Any job of this broker may ask without the right. */
+    ADMIN_OR_ANY_JOB = 0x1000,
 };
 
 struct admin_verb {
@@ -197,10 +199,10 @@ MUST_USE bool admin_require(struct admin_call *call, struct access access);
  */
 struct author admin_author(struct admin_call *call);
 /* Serves fd, one end of a socket pair, as admin.sock for a job of this caller:
- * its calls have the same principal, and is_job. It takes no place of
- * admin.sock, and closes fd when the other end is closed or the broker stops.
- */
-void admin_adopt(const struct admin_call *call, int fd);
+ * its calls have the same principal, and is_job if it filters_rows. It takes no
+ * place of admin.sock, and closes fd when the other end is closed or the broker
+ * stops. */
+void admin_adopt(const struct admin_call *call, int fd, bool filters_rows);
 /* Ends the row that was written to call->out. False: nobody reads on. */
 bool admin_end_row(struct admin_call *call);
 /* Sends the rows so far, where the answer takes long. False: nobody reads on.

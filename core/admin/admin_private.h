@@ -53,6 +53,8 @@ MUST_USE bool caller_decode(struct reader *r, struct arena *arena,
 const struct admin_caller *guests_caller(const struct line_conn *conn);
 /* Whether request 10000 has brought the connection. */
 bool guests_is_remote(const struct line_conn *conn);
+/* Whether a job has opened it. conn: NULL is accepted. */
+bool guests_is_job(const struct line_conn *conn);
 
 /* Checks the right of the call's verb. False: the call has failed. */
 MUST_USE bool rights_check_verb(struct admin_call *call);

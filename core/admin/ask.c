@@ -6,6 +6,7 @@
 #include "base/must.h"
 #include "client/verbs.h"
 #include "net/local_address.h"
+#include "run/child.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -30,11 +31,11 @@ struct ask {
     bool is_done;
 };
 
-static int ask_job_socket = -1;
+static bool ask_is_job;
 
-void ask_use_socket(int fd)
+void ask_as_job(void)
 {
-    ask_job_socket = fd;
+    ask_is_job = true;
 }
 
 /* NULL: the user has no name, as in some containers. */
@@ -97,10 +98,12 @@ static enum err ask_connect(struct ask *ask, const char *folder,
     enum err err;
     int error = 0;
 
-    if (ask_job_socket >= 0) {
-        ask->fd = fcntl(ask_job_socket, F_DUPFD_CLOEXEC, 0);
-        must(ask->fd >= 0);
-        return ERR_NONE;
+    if (ask_is_job) {
+        ask->fd = child_connect();
+        return ask->fd >= 0
+                   ? ERR_NONE
+                   : why_set(why, ERR_SYSTEM, "could not reach the broker: %s",
+                             strerror(errno));
     }
     err = local_address_open(folder, ADMIN_SOCKET, &address, why);
     if (err) {
@@ -326,10 +329,12 @@ enum err ask_dial(const char *folder, int32_t node, int *fd, struct why *why)
     if (err != ERR_INVALID) {
         return err;
     }
-    return strstr(why->text, "no such verb") != NULL ||
-                   strstr(why->text, "needs feature level") != NULL
-               ? ERR_UNSUPPORTED
-               : ERR_CLOSED;
+    if (strstr(why->text, "no such verb") == NULL &&
+        strstr(why->text, "needs feature level") == NULL) {
+        return ERR_CLOSED;
+    }
+    /* A listener would not know the principal of a job's caller. */
+    return ask_is_job ? ERR_INVALID : ERR_UNSUPPORTED;
 }
 
 static void ask_note_stale(void *arg, const struct jsontree *row,

@@ -52,13 +52,13 @@ MUST_USE enum err ask(const char *place, struct str request,
 /* The dial of a struct connection_route: gives a Kafka connection to a node
  * through admin.sock of the folder. why: not NULL.
  * Errors: ERR_CLOSED, ERR_DENIED, ERR_TIMEOUT; ERR_UNSUPPORTED (a broker's
- *         version is too old). */
+ *         version is too old; in a job that is ERR_INVALID). */
 MUST_USE enum err ask_dial(const char *folder, int32_t node, int *fd,
                            struct why *why);
 
-/* For a job: from now on, this process asks through its socket, which has the
+/* For a job: from now on, this process asks through sockets that have the
  * rights of the job's caller, and never through admin.sock. */
-void ask_use_socket(int fd);
+void ask_as_job(void);
 
 /* Adds the members "user" and "host" to a request that changes something; a
  * comma comes first. Behind sudo or doas, the user is the one who called it. */

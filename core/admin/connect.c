@@ -244,6 +244,6 @@ const struct admin_verb admin_connect_verbs[] = {
      "After its answer, the socket is a Kafka connection to \"broker\" (this "
      "one without it) that needs no login; with \"if_secured\":true only if a "
      "listener has TLS or a login.",
-     connect_verb, ADMIN_UNRELAYED, ADMIN_SUPERUSER | ADMIN_OR_JOB},
+     connect_verb, ADMIN_UNRELAYED, ADMIN_SUPERUSER | ADMIN_OR_ANY_JOB},
     {0},
 };

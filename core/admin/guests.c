@@ -49,7 +49,7 @@ static void guests_add(struct admin *admin, int fd, const struct guest *model)
     line_server_adopt(admin->server, fd, guest, guests_release);
 }
 
-void admin_adopt(const struct admin_call *call, int fd)
+void admin_adopt(const struct admin_call *call, int fd, bool filters_rows)
 {
     if (call->admin->done != NULL) {
         close(fd);
@@ -58,7 +58,7 @@ void admin_adopt(const struct admin_call *call, int fd)
     guests_add(call->admin, fd,
                &(struct guest){.caller = {.principal = *call->principal,
                                           .peer = call->peer,
-                                          .is_job = true}});
+                                          .is_job = filters_rows}});
 }
 
 /* NULL: there is a place. */
@@ -149,4 +149,11 @@ bool guests_is_remote(const struct line_conn *conn)
     const struct guest *guest = line_conn_context(conn);
 
     return guest != NULL && guest->is_remote;
+}
+
+bool guests_is_job(const struct line_conn *conn)
+{
+    const struct guest *guest = conn == NULL ? NULL : line_conn_context(conn);
+
+    return guest != NULL && !guest->is_remote;
 }

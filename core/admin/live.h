@@ -41,7 +41,6 @@ void live_connections(struct admin_call *call);
 void live_audit(struct admin_call *call);
 void live_producers(struct admin_call *call);
 void live_problems(struct admin_call *call); /* problems.c */
-void live_certificates(struct admin_call *call);
 void log_aborted(struct admin_call *call);
 void log_files(struct admin_call *call);
 void log_render(struct admin_call *call);

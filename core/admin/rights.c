@@ -98,7 +98,9 @@ bool rights_check_verb(struct admin_call *call)
 {
     enum admin_right right = call->verb->right;
 
-    if (call->is_job && (right & ADMIN_OR_JOB) != 0) {
+    if (((right & ADMIN_OR_JOB) != 0 && call->is_job) ||
+        ((right & ADMIN_OR_ANY_JOB) != 0 &&
+         guests_is_job(admin_socket(call)))) {
         return true;
     }
     switch (rights_without_flags(right)) {

@@ -23,13 +23,13 @@ bool job_is_meant(int argc, char **argv)
 {
     struct stat info;
 
-    return argc == 2 && strcmp(argv[1], JOB_FLAG) == 0 &&
+    return argc == 2 && strcmp(argv[1], JOB_ARGUMENT) == 0 &&
            fstat(CHILD_SOCKET_FD, &info) == 0 && S_ISSOCK(info.st_mode);
 }
 
 /* --- output --- */
 
-static void job_send(struct job *job)
+void job_send(struct job *job)
 {
     struct str rest = memtext_get(&job->rows);
 
@@ -140,7 +140,7 @@ static void job_read_input(struct job *job)
 
 /* --- limits --- */
 
-static void job_limit(void)
+static void job_limit(const struct job *job)
 {
     FILE *score = fopen("/proc/self/oom_score_adj", "we");
     const rlim_t seconds = JOB_TIMEOUT_MS / 1000;
@@ -152,33 +152,62 @@ static void job_limit(void)
     }
     /* The broker's clock stands still while it waits for the caller, but the
      * job may go on computing. */
-    (void)setrlimit(RLIMIT_CPU, &(struct rlimit){seconds, seconds + 1});
+    if (jsontree_member(job->input, "is_long")->whole == 0) {
+        (void)setrlimit(RLIMIT_CPU, &(struct rlimit){seconds, seconds + 1});
+    }
+    if (jsontree_member(job->input, "has_low_priority")->whole != 0) {
+        sql_bounds_lower_priority();
+    }
     (void)prctl(PR_SET_NAME, "tidemark-job");
     (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
     sql_bounds_limit_memory(JOB_MEMORY_BYTES);
 }
 
-int job_main(void)
+/* --- the verbs --- */
+
+/* The verbs of job_run_rows() that do more than run their command. */
+static const struct {
+    const char *verb;
+    int (*run)(struct job *job);
+} job_functions[] = {
+    {"produce", job_produce},
+};
+
+/* Returns the exit code of the process. */
+static int job_run(struct job *job, struct str verb)
 {
-    struct job job = {0};
-    struct str verb;
+    int (*run)(struct job * job) = job_command;
+
+    if (str_eq(verb, STR_LIT("sql"))) {
+        job_sql(job);
+        return EXIT_SUCCESS;
+    }
+    if (str_eq(verb, STR_LIT("plan")) || str_eq(verb, STR_LIT("export"))) {
+        job_run_printing(job,
+                         str_eq(verb, STR_LIT("plan")) ? job_plan : job_export);
+        return EXIT_SUCCESS;
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(job_functions); i++) {
+        if (str_eq(verb, str_of(job_functions[i].verb))) {
+            run = job_functions[i].run;
+        }
+    }
+    return job_run_rows(job, run) ? EXIT_SUCCESS : JOB_EXIT_ANSWERED;
+}
+
+int job_main(const struct args_group *groups, size_t count)
+{
+    struct job job = {.groups = groups, .groups_count = count};
+    int code;
 
     child_follow_parent();
-    job_limit();
     job_read_input(&job);
-    ask_use_socket(CHILD_SOCKET_FD);
+    job_limit(&job);
+    ask_as_job();
     (void)memtext_open(&job.rows);
-    verb = jsontree_member(job.request, "verb")->text;
-    if (str_eq(verb, STR_LIT("sql"))) {
-        /* Not for a plan, which must end in time on a busy broker too. */
-        sql_bounds_lower_priority();
-        job_sql(&job);
-    } else {
-        job_run_printing(&job,
-                         str_eq(verb, STR_LIT("plan")) ? job_plan : job_export);
-    }
+    code = job_run(&job, jsontree_member(job.request, "verb")->text);
     job_send(&job);
     memtext_free(&job.rows);
     arena_reset(&job.arena);
-    return EXIT_SUCCESS;
+    return code;
 }

@@ -2,6 +2,7 @@
 #ifndef JOB_JOB_PRIVATE_H
 #define JOB_JOB_PRIVATE_H
 
+#include "base/args.h"
 #include "base/jsontree.h"
 #include "base/memtext.h"
 #include "security/principal_core.h"
@@ -11,6 +12,8 @@ struct job {
     const struct jsontree *request;
     char *folder; /* the broker's data folder */
     struct principal principal;
+    const struct args_group *groups; /* the commands of the program */
+    size_t groups_count;
     struct memtext rows; /* that are not sent yet */
     off_t row_begin;
     int64_t sent_ms;
@@ -20,8 +23,17 @@ struct job {
 /* Ends the row that was written to job->rows.out. False: the row is too long
  * for the caller, and was dropped. */
 bool job_end_row(struct job *job);
+/* Sends the rows that wait. */
+void job_send(struct job *job);
 /* Sends a text of any length as rows {"text":NAME,"base64":PART}. */
 void job_send_text(struct job *job, const char *name, struct str text);
+
+/* Runs a command, or a function that prints like one and returns its exit code.
+ * README.md says how its output becomes rows. False: it has failed, and the
+ * line {"error":...} is written. */
+bool job_run_rows(struct job *job, int (*run)(struct job *job));
+/* Runs the command of the verb's struct job_kind. */
+int job_command(struct job *job);
 
 /* The verbs, each in its file. */
 void job_sql(struct job *job);
@@ -29,5 +41,7 @@ void job_sql(struct job *job);
  * caller gets the texts "stdout" and "stderr", and the row {"exit":N}. */
 int job_plan(struct job *job);
 int job_export(struct job *job);
+/* For job_run_rows(). */
+int job_produce(struct job *job);
 
 #endif

@@ -23,6 +23,14 @@ enum { CHILD_PART_BYTES = 64 << 10, CHILD_LIFELINE_FD = CHILD_SOCKET_FD + 1 };
 /* Places in the arrays of socketpair(). */
 enum { CHILD_OURS, CHILD_THEIRS };
 
+/* One byte that carries one descriptor. */
+struct child_message {
+    struct msghdr header;
+    struct iovec part;
+    char byte;
+    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
+};
+
 struct child {
     struct child_options options;
     struct work work; /* owns the next five fields while it runs */
@@ -34,6 +42,7 @@ struct child {
     bool is_running; /* its pid is ours, so a signal reaches no other process */
     bool is_killed;
     uv_pipe_t pipe;
+    uv_poll_t poll; /* of the socket */
     char bytes[CHILD_PART_BYTES];
 };
 
@@ -93,6 +102,65 @@ void child_follow_parent(void)
     child_tie(getpid(), CHILD_LIFELINE_FD);
     if (poll(&lifeline, 1, 0) > 0 && (lifeline.revents & POLLHUP) != 0) {
         _exit(EXIT_FAILURE);
+    }
+}
+
+static void child_message_init(struct child_message *message)
+{
+    *message = (struct child_message){
+        .header = {.msg_iov = &message->part,
+                   .msg_iovlen = 1,
+                   .msg_control = message->control,
+                   .msg_controllen = sizeof(message->control)},
+        .part = {&message->byte, 1}};
+}
+
+int child_connect(void)
+{
+    struct child_message message;
+    struct cmsghdr *control;
+    ssize_t sent;
+    int ends[2];
+
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
+        return -1;
+    }
+    child_message_init(&message);
+    control = CMSG_FIRSTHDR(&message.header);
+    *control = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof(int)),
+                                .cmsg_level = SOL_SOCKET,
+                                .cmsg_type = SCM_RIGHTS};
+    memcpy(CMSG_DATA(control), &ends[CHILD_THEIRS], sizeof(int));
+    do {
+        sent = sendmsg(CHILD_SOCKET_FD, &message.header, MSG_NOSIGNAL);
+    } while (sent < 0 && errno == EINTR);
+    child_close(&ends[CHILD_THEIRS]);
+    if (sent < 0) {
+        child_close(&ends[CHILD_OURS]);
+    }
+    return ends[CHILD_OURS];
+}
+
+/* If this process has no descriptor left, the kernel closes the one that was
+ * sent, and the child sees its socket end. */
+static void child_accept(uv_poll_t *handle, int status, int events)
+{
+    struct child *child = handle->data;
+    struct child_message message;
+    const struct cmsghdr *control;
+    ssize_t count;
+    int fd;
+
+    (void)events;
+    child_message_init(&message);
+    count = recvmsg(child->socket[CHILD_OURS], &message.header,
+                    MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+    control = count > 0 ? CMSG_FIRSTHDR(&message.header) : NULL;
+    if (control != NULL && control->cmsg_len == CMSG_LEN(sizeof(fd))) {
+        memcpy(&fd, CMSG_DATA(control), sizeof(fd));
+        child->options.connected(child->options.arg, fd);
+    } else if (count == 0 || status != 0) {
+        uv_poll_stop(handle);
     }
 }
 
@@ -185,7 +253,11 @@ static void child_started(struct work *work)
     must(uv_pipe_init(loop_uv(child->options.loop), &child->pipe, 0) == 0);
     must(uv_pipe_open(&child->pipe, child->output[CHILD_OURS]) == 0);
     child->pipe.data = child;
-    child->options.started(child->options.arg, child->socket[CHILD_OURS]);
+    must(uv_poll_init(loop_uv(child->options.loop), &child->poll,
+                      child->socket[CHILD_OURS]) == 0);
+    must(uv_poll_start(&child->poll, UV_READABLE, child_accept) == 0);
+    child->poll.data = child;
+    child->options.started(child->options.arg);
 }
 
 static void child_work(struct child *child, void (*run)(struct work *work),
@@ -217,6 +289,15 @@ void child_kill(struct child *child)
     }
 }
 
+void child_terminate(struct child *child)
+{
+    if (child->is_running) {
+        (void)kill(child->pid, SIGTERM);
+    } else {
+        child_kill(child);
+    }
+}
+
 static void child_reap(struct work *work)
 {
     struct child *child = container_of(work, struct child, work);
@@ -239,9 +320,17 @@ static void child_closed(uv_handle_t *handle)
 {
     struct child *child = handle->data;
 
+    child_close(&child->socket[CHILD_OURS]);
     child_kill(child);
     child->is_running = false;
     child_work(child, child_reap, child_end);
+}
+
+static void child_output_closed(uv_handle_t *handle)
+{
+    struct child *child = handle->data;
+
+    uv_close((uv_handle_t *)&child->poll, child_closed);
 }
 
 static void child_alloc(uv_handle_t *handle, size_t hint, uv_buf_t *out)
@@ -258,7 +347,7 @@ static void child_got(uv_stream_t *stream, ssize_t count,
     struct child *child = stream->data;
 
     if (count < 0) {
-        uv_close((uv_handle_t *)stream, child_closed);
+        uv_close((uv_handle_t *)stream, child_output_closed);
     } else if (count > 0) {
         uv_read_stop(stream);
         child->options.output(child->options.arg,

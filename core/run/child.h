@@ -2,9 +2,9 @@
  *
  * The child runs the same code as this process, also after an upgrade has
  * replaced the file. It has five descriptors: its input, its output, /dev/null
- * for errors, a socket, and a pipe by which it dies with this process. Of the
- * environment it gets only TZ and LD_LIBRARY_PATH. All calls and callbacks
- * happen on one loop. */
+ * for errors, a socket for child_connect(), and a pipe by which it dies with
+ * this process. Of the environment it gets only TZ and LD_LIBRARY_PATH. All
+ * calls and callbacks happen on one loop. */
 #ifndef RUN_CHILD_H
 #define RUN_CHILD_H
 
@@ -20,8 +20,9 @@ struct child_options {
     struct loop *loop;
     const char *const *argv; /* up to a NULL */
     struct str input;
-    /* socket: the other end of the child's socket; the callee closes it. */
-    void (*started)(void *arg, int socket);
+    void (*started)(void *arg);
+    /* socket: the other end of a child_connect(); the callee closes it. */
+    void (*connected)(void *arg, int socket);
     /* Answers child_read(). bytes: valid until it returns. */
     void (*output)(void *arg, struct str bytes);
     /* The last callback: in place of started, or as the answer to child_read().
@@ -39,9 +40,14 @@ void child_read(struct child *child);
 /* Sends SIGKILL, also to a child that is still being started. The caller goes
  * on reading until the child has ended. */
 void child_kill(struct child *child);
+/* The same with SIGTERM, which the child may catch. */
+void child_terminate(struct child *child);
 
 /* The child calls this first. The parent may have died during the spawn, before
  * it could arrange that the child dies with it. */
 void child_follow_parent(void);
+/* In the child, on any thread: opens a socket to the parent. -1: errno says
+ * why. */
+int child_connect(void);
 
 #endif

@@ -1,0 +1,100 @@
+/* job_verbs.c - the verbs that run as jobs: their members, rights and limits.
+ *
+ * job/README.md says how to add one. */
+#include "admin/jobs.h"
+
+static void job_start_sql(struct admin_call *call)
+{
+    static const struct job_kind kind = {.filters_rows = true,
+                                         .has_low_priority = true};
+
+    job_start(call, &kind);
+}
+
+/* It keeps its priority, because a plan must end in time on a busy broker. */
+static void job_start_plan(struct admin_call *call)
+{
+    static const struct job_kind kind = {.filters_rows = true,
+                                         .gets_secrets = true};
+
+    job_start(call, &kind);
+}
+
+static void job_start_export(struct admin_call *call)
+{
+    static const struct job_kind kind = {.filters_rows = true};
+
+    job_start(call, &kind);
+}
+
+static void job_start_produce(struct admin_call *call)
+{
+    static const struct job_member members[] = {
+        {"topic", JOB_OPERAND},      {"partition", JOB_OPTION},
+        {"compression", JOB_OPTION}, {"acks", JOB_OPTION},
+        {"records", JOB_OWN},        {0}};
+    static const struct job_kind kind = {.command = "produce --records --json",
+                                         .members = members,
+                                         .on_topic = ACL_WRITE};
+
+    job_start(call, &kind);
+}
+
+/* Whether the stored bytes show more than a consumer gets. No consumer can read
+ * a journal. */
+static bool job_hides_stored_bytes(const struct admin_call *call,
+                                   struct str name)
+{
+    const struct topic *topic =
+        image_find_topic(controller_image(call->options->controller), name);
+
+    return topic_name_is_lanes(name) ||
+           (topic != NULL && topic->serializers != NULL &&
+            (topic->serializers->flags & ATTACHMENT_HAS_ON_FETCH) != 0);
+}
+
+/* A job asks it, so that its denials are decided and recorded like all others.
+ */
+static void job_require(struct admin_call *call)
+{
+    struct str topic = admin_text(call, "topic");
+    enum acl_operation operation =
+        acl_operation_of(admin_text(call, "operation"));
+
+    if (!str_is_null(topic)) {
+        if (admin_require(call, (struct access){ACL_READ, ACL_TOPIC, topic}) &&
+            (!job_hides_stored_bytes(call, topic) ||
+             admin_require(call, access_to_cluster(ACL_ALTER)))) {
+            admin_done(call);
+        }
+    } else if (operation != ACL_DESCRIBE && operation != ACL_ALTER) {
+        admin_fail(call, "expected a \"topic\", or the \"operation\" describe "
+                         "or alter");
+    } else if (admin_require(call, access_to_cluster(operation))) {
+        admin_done(call);
+    }
+}
+
+const struct admin_verb admin_job_verbs[] = {
+    {"sql",
+     "Runs a \"query\" with the caller's rights; \"timeout_ms\", "
+     "\"memory_bytes\" and \"rows\" may lower its limits.",
+     job_start_sql, ADMIN_UNRELAYED, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
+    {"sql.require",
+     "Fails unless SQL may show the caller the records of a \"topic\", or the "
+     "caller may do an \"operation\" on the cluster.",
+     job_require, ADMIN_UNRELAYED, ADMIN_PER_ITEM},
+    {"plan",
+     "Compares an evaluated \"config\", or a \"saved\" plan, with the cluster.",
+     job_start_plan, ADMIN_UNRELAYED, ADMIN_ALTER_CLUSTER},
+    {"export",
+     "Prints the topics that match \"patterns\" as a config file, or as "
+     "\"json\".",
+     job_start_export, ADMIN_UNRELAYED, ADMIN_ALTER_CLUSTER},
+    {"produce",
+     "Writes \"records\", each as `consume --json` prints it, to a \"topic\"; "
+     "\"partition\", \"compression\" and \"acks\" are the command's options.",
+     job_start_produce, ADMIN_UNRELAYED,
+     ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
+    {0},
+};

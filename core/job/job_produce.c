@@ -1,0 +1,52 @@
+/* job_produce.c - the verb produce: its "records" are the command's input. */
+#include "job/job_private.h"
+
+#include "base/jsonwrite.h"
+#include "cli/cli_private.h"
+#include "cli/record_json.h"
+
+#include <sys/mman.h>
+#include <unistd.h>
+
+/* Writes a line for each record. It checks them all, so that a mistake in one
+ * record writes none. */
+static enum err produce_write_lines(const struct jsontree *records, FILE *out,
+                                    struct why *why)
+{
+    enum err err = ERR_NONE;
+    size_t number = 0;
+
+    if (records->kind != JSONTREE_ARRAY || records->first == NULL) {
+        return why_set(why, ERR_INVALID,
+                       "the request needs \"records\", such as "
+                       "[{\"key\":\"a\",\"value\":\"b\"}]");
+    }
+    for (const struct jsontree *at = records->first; !err && at != NULL;
+         at = at->next) {
+        struct arena arena = {0};
+        struct record_json record;
+        struct memtext line;
+
+        number++;
+        jsonwrite_tree(memtext_open(&line), at);
+        err = record_json_read(memtext_get(&line), &arena, &record, why);
+        fprintf(out, "%.*s\n", STR_ARG(memtext_get(&line)));
+        memtext_free(&line);
+        arena_reset(&arena);
+    }
+    return err ? why_wrap(why, err, "record %zu", number) : ERR_NONE;
+}
+
+int job_produce(struct job *job)
+{
+    int fd = memfd_create("records", MFD_CLOEXEC);
+    FILE *lines = fd < 0 ? NULL : fdopen(fd, "w");
+    struct why why = {""};
+    enum err err;
+
+    must(lines != NULL && dup2(fd, STDIN_FILENO) == STDIN_FILENO);
+    err = produce_write_lines(jsontree_member(job->request, "records"), lines,
+                              &why);
+    must(fclose(lines) == 0 && lseek(STDIN_FILENO, 0, SEEK_SET) == 0);
+    return err ? cli_failed(&why) : job_command(job);
+}
