@@ -1,0 +1,69 @@
+// The frame around all pages: the side bar, the theme, and "connection lost".
+import { events, logOut } from "./api.js";
+import { ROUTES } from "./routes.js";
+import { badge, button, h, icon, session, toast } from "./ui.js";
+
+const lost = h("div.lost", { role: "alert", hidden: true }, icon("warning"),
+  h("span", h("strong", "Connection lost. "), "The broker does not answer, so this page may be out of date."));
+events.addEventListener("lost", () => (lost.hidden = false));
+events.addEventListener("found", () => (lost.hidden = true));
+
+const prefersDark = matchMedia("(prefers-color-scheme: dark)");
+
+function applyTheme() {
+  document.documentElement.dataset.theme = localStorage.getItem("theme") ?? (prefersDark.matches ? "dark" : "light");
+  events.dispatchEvent(new Event("theme"));
+}
+prefersDark.addEventListener("change", applyTheme);
+applyTheme();
+
+/** A choice that equals the system's is not stored, so the console follows the system again. */
+function switchTheme() {
+  const wantsDark = document.documentElement.dataset.theme !== "dark";
+  if (wantsDark === prefersDark.matches) localStorage.removeItem("theme");
+  else localStorage.setItem("theme", wantsDark ? "dark" : "light");
+  applyTheme();
+}
+
+export const brand = () => h("a.brand", { href: "#/" }, h("img", { src: "logo.svg", alt: "" }), "Tidemark");
+
+function account() {
+  const name = session.user.replace(/^User:/, "");
+  return h("div.account",
+    h("div.account-name", h("strong", { title: name }, name),
+      h("span", session.superuser && "Superuser · ", `Broker ${session.broker}`)),
+    button("", { icon: "theme", label: "Switch between light and dark", kind: "quiet", onclick: switchTheme }),
+    button("", { icon: "logout", label: "Log out", kind: "quiet", onclick: () => logOut().catch((error) => toast(error.message, "bad")) }));
+}
+
+export function frame() {
+  const main = h("main", { tabindex: -1 });
+  const listed = ROUTES.filter((route) => route.label);
+  const links = listed.map((route) => h("a", { href: `#/${route.path}` }, icon(route.icon ?? ""), route.label));
+  /** @param {boolean} isOpen */
+  const openMenu = (isOpen) => {
+    side.classList.toggle("open", isOpen);
+    menu.setAttribute("aria-expanded", String(isOpen));
+  };
+  const menu = button("", { icon: "menu", label: "Menu", kind: "quiet", onclick: () => openMenu(!side.classList.contains("open")) });
+  const side = h("aside.side",
+    h("div.side-top", brand(), session.read_only && badge("Read-only", "warn"), menu),
+    h("nav", { "aria-label": "Pages", onclick: () => openMenu(false) },
+      listed.map((route, index) => [route.section && h("div.side-section", route.section), links[index]])),
+    account(),
+    h("div.side-version", `Version ${session.version} · `, h("a", { href: "licences.txt", target: "_blank" }, "Licences")));
+  const skip = h("button.skip", { onclick: () => main.focus() }, "Skip to the page");
+  let shownPath = "";
+
+  /** @param {string | undefined} section the first part of the path @param {import("./dom.js").Child} content */
+  const show = (section, content) => {
+    const path = location.hash.split("?")[0];
+    listed.forEach((route, index) => links[index].setAttribute("aria-current", route.path === section ? "page" : "false"));
+    main.replaceChildren(h("div.page", content));
+    if (path !== shownPath) scrollTo(0, 0);
+    if (shownPath !== "") main.focus({ preventScroll: true });
+    /** @type {HTMLElement | null} */ (main.querySelector("[autofocus]"))?.focus({ preventScroll: true });
+    shownPath = path;
+  };
+  return { node: h("div.frame", skip, side, h("div.content", lost, main)), show };
+}

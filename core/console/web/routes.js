@@ -1,0 +1,77 @@
+// The list of pages, and their URLs.
+
+/**
+ * @typedef {object} View What a page gets.
+ * @property {Record<string, string>} params the named parts of its path
+ * @property {URLSearchParams} query
+ * @property {AbortSignal} signal aborts when the user leaves the page
+ * @property {(changes: Query) => void} setQuery changes the URL without drawing the page again; null removes a parameter
+ */
+/** @typedef {Record<string, string | number | bigint | null | undefined>} Query */
+
+/** `page` names a file of pages/. A route with a label is in the side bar. */
+export const ROUTES = [
+  { path: "", page: "overview", label: "Overview", icon: "overview" },
+  { path: "topics", page: "topics", label: "Topics", icon: "topics" },
+  { path: "topics/:topic", page: "topic" },
+  { path: "topics/:topic/records", page: "records" },
+  { path: "topics/:topic/dead-letters", page: "dead-letters" },
+  { path: "groups", page: "groups", label: "Groups", icon: "groups" },
+  { path: "groups/:group", page: "group" },
+  { path: "transactions", page: "transactions", label: "Transactions", icon: "transactions" },
+  { path: "sql", page: "sql", label: "SQL", icon: "sql", section: "Tools" },
+  { path: "playground", page: "playground", label: "Playground", icon: "playground" },
+  { path: "plugins", page: "plugins", label: "Plugins", icon: "plugins" },
+  { path: "brokers", page: "brokers", label: "Brokers", icon: "brokers", section: "Cluster" },
+  { path: "security", page: "security", label: "Security", icon: "security" },
+];
+
+/**
+ * href(["topics", name], { tab: "configs" }) is "#/topics/NAME?tab=configs".
+ * @param {string[]} parts @param {Query} [query]
+ */
+export function href(parts, query = {}) {
+  const given = Object.entries(query).filter(([, value]) => value != null && value !== "");
+  const search = String(new URLSearchParams(given.map(([name, value]) => [name, String(value)])));
+  return `#/${parts.map(encodeURIComponent).join("/")}${search && "?"}${search}`;
+}
+
+/** @param {string} url from href() */
+export function navigate(url) {
+  location.hash = url;
+}
+
+/** @param {string} part */
+function decodePart(part) {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part;
+  }
+}
+
+/**
+ * Finds the route of the current URL.
+ * @param {AbortSignal} signal
+ */
+export function currentView(signal) {
+  const [path, ...search] = location.hash.replace(/^#\/?/, "").split("?");
+  const parts = path.split("/").map(decodePart);
+  const query = new URLSearchParams(search.join("?"));
+  const route = ROUTES.find((candidate) => {
+    const pattern = candidate.path.split("/");
+    return pattern.length === parts.length && pattern.every((word, i) => word.startsWith(":") || word === parts[i]);
+  });
+  const named = (route?.path ?? "").split("/").flatMap((word, i) => (word.startsWith(":") ? [[word.slice(1), parts[i]]] : []));
+  /** @param {Query} changes */
+  const setQuery = (changes) => {
+    for (const [name, value] of Object.entries(changes)) {
+      if (value == null || value === "") query.delete(name);
+      else query.set(name, String(value));
+    }
+    if (!signal.aborted) history.replaceState(null, "", href(parts, Object.fromEntries(query)));
+  };
+  /** @type {View} */
+  const view = { params: Object.fromEntries(named), query, signal, setQuery };
+  return { route, view };
+}
