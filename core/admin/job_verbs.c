@@ -40,6 +40,100 @@ static void job_start_produce(struct admin_call *call)
     job_start(call, &kind);
 }
 
+/* A plugin as text: see cli_plugin/kit_sent.h. */
+#define JOB_PLUGIN_MEMBERS                                                     \
+    {"source", JOB_OWN}, {"name", JOB_OWN}, {"options", JOB_OWN},              \
+    {                                                                          \
+        "files", JOB_OWN                                                       \
+    }
+
+static void job_start_plugin_try(struct admin_call *call)
+{
+    static const struct job_member members[] = {
+        {"topic", JOB_OPTION}, {"last", JOB_OPTION}, JOB_PLUGIN_MEMBERS, {0}};
+    static const struct job_kind kind = {.command = "plugin replay",
+                                         .members = members,
+                                         .on_topic = ACL_READ,
+                                         .has_low_priority = true};
+
+    job_start(call, &kind);
+}
+
+/* Starts a job on the dead letters of "topic". A fix needs alter on the
+ * cluster, because the sandbox is not made for hostile authors. */
+static void job_start_on_letters(struct admin_call *call,
+                                 const struct job_kind *kind)
+{
+    struct str topic = admin_text(call, "topic");
+    struct str letters;
+    struct str group;
+
+    if (topic.len == 0 || !str_is_null(topic_name_without_dlq(topic))) {
+        admin_fail(call, "the request needs a \"topic\", without \".dlq\"");
+        return;
+    }
+    letters = arena_printf(&call->arena, "%.*s.dlq", STR_ARG(topic));
+    group = arena_printf(&call->arena, "tidemark.dlq.%.*s", STR_ARG(topic));
+    if (admin_require(call, (struct access){ACL_READ, ACL_TOPIC, letters}) &&
+        admin_require(call, (struct access){ACL_READ, ACL_GROUP, group}) &&
+        (admin_member(call, "source") == NULL ||
+         admin_require(call, access_to_cluster(ACL_ALTER)))) {
+        job_start(call, kind);
+    }
+}
+
+static const struct job_member job_dlq_members[] = {
+    {"topic", JOB_OPERAND}, {"since", JOB_OPTION}, {0}};
+
+static void job_start_dlq_list(struct admin_call *call)
+{
+    static const struct job_kind kind = {.command = "dlq list --json",
+                                         .members = job_dlq_members,
+                                         .has_low_priority = true};
+
+    job_start_on_letters(call, &kind);
+}
+
+static void job_start_dlq_reasons(struct admin_call *call)
+{
+    static const struct job_kind kind = {.command = "dlq reasons --json",
+                                         .members = job_dlq_members,
+                                         .has_low_priority = true};
+
+    job_start_on_letters(call, &kind);
+}
+
+static void job_start_dlq_show(struct admin_call *call)
+{
+    static const struct job_member members[] = {{"topic", JOB_OPERAND},
+                                                {"since", JOB_OPTION},
+                                                {"reason", JOB_OPTION},
+                                                {"count", JOB_OPTION},
+                                                {"all", JOB_FLAG},
+                                                JOB_PLUGIN_MEMBERS,
+                                                {0}};
+    static const struct job_kind kind = {.command = "dlq show --json",
+                                         .members = members,
+                                         .has_low_priority = true};
+
+    job_start_on_letters(call, &kind);
+}
+
+static void job_start_dlq_replay(struct admin_call *call)
+{
+    static const struct job_member members[] = {
+        {"topic", JOB_OPERAND},      {"since", JOB_OPTION},
+        {"compression", JOB_OPTION}, {"dry_run", JOB_FLAG},
+        {"force", JOB_FLAG},         {"drop_held", JOB_FLAG},
+        JOB_PLUGIN_MEMBERS,          {0}};
+    static const struct job_kind kind = {.command = "dlq replay --json",
+                                         .members = members,
+                                         .on_topic = ACL_WRITE,
+                                         .is_long = true};
+
+    job_start_on_letters(call, &kind);
+}
+
 /* Whether the stored bytes show more than a consumer gets. No consumer can read
  * a journal. */
 static bool job_hides_stored_bytes(const struct admin_call *call,
@@ -95,6 +189,26 @@ const struct admin_verb admin_job_verbs[] = {
      "Writes \"records\", each as `consume --json` prints it, to a \"topic\"; "
      "\"partition\", \"compression\" and \"acks\" are the command's options.",
      job_start_produce, ADMIN_UNRELAYED,
+     ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
+    {"plugin.try",
+     "Runs the Lua \"source\" with \"options\" on the \"last\" records of a "
+     "\"topic\", and changes nothing.",
+     job_start_plugin_try, ADMIN_UNRELAYED,
+     ADMIN_ALTER_CLUSTER | ADMIN_CONSOLE_READS},
+    {"dlq.list",
+     "Counts the waiting and the replayed dead letters of a \"topic\".",
+     job_start_dlq_list, ADMIN_UNRELAYED, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
+    {"dlq.reasons", "Counts the waiting dead letters of a \"topic\" by reason.",
+     job_start_dlq_reasons, ADMIN_UNRELAYED,
+     ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
+    {"dlq.show",
+     "Lists waiting dead letters of a \"topic\", and what the fix in "
+     "\"source\" would make of each.",
+     job_start_dlq_show, ADMIN_UNRELAYED, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
+    {"dlq.replay",
+     "Sends the dead letters of a \"topic\" again, through the fix in "
+     "\"source\" if there is one; \"dry_run\" only counts.",
+     job_start_dlq_replay, ADMIN_UNRELAYED,
      ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
     {0},
 };

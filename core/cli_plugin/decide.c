@@ -157,6 +157,7 @@ static void decide_place(struct decide *decide, struct arena *arena,
     begin_ns = decide_now_ns();
     plugin_partition(decide->partitioner.plugin, batch);
     decide->spent_ns += decide_now_ns() - begin_ns;
+    decide->overruns += batch->overruns.count;
     record_iter_init(&iter, batch->header, batch->payload);
     for (int32_t i = 0; record_iter_next(&iter, &record); i++) {
         struct decision *decision = &item->next->decision;
@@ -301,6 +302,7 @@ static enum err decide_serialize(struct decide *decide, struct arena *arena,
     decide->spent_ns += decide_now_ns() - begin_ns;
     decide_note_verdicts(decide, result, last);
     for (int32_t i = 0; i < decide->serializers_count; i++) {
+        decide->overruns += members[i].tally.overruns.count;
         if (members[i].tally.failures > 0) {
             decide_note_tally(decide, &members[i].tally, last);
         }

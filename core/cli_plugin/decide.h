@@ -70,6 +70,7 @@ struct decide {
     int64_t failed;     /* ... for how many the plugin failed ... */
     int64_t moved;      /* ... and how many go to another partition ... */
     int64_t spent_ns;   /* ... in this time, that of the plugin alone */
+    int64_t overruns;   /* out: how often a plugin ran out of time or memory */
     struct arena arena; /* private from here on: of what is queued */
     struct decide_item *items;  /* from mem_, as are the lanes */
     struct decide_item **lanes; /* the last record of each partition */

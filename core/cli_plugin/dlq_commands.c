@@ -16,6 +16,7 @@ static const struct args_option dlq_list_options[] = {
 
 static const struct args_option dlq_show_options[] = {
     DLQ_SINCE,
+    {"reason", "TEXT", "only those with this reason of `dlq reasons`"},
     {"all", NULL, "also those that were replayed"},
     {"count", "N", "at most so many (default: 20; all with --json)"},
     CLI_JSON,
@@ -48,6 +49,16 @@ static const struct args_command dlq_table[] = {
      .example = "tidemark dlq list --since 1h",
      OPTIONS(dlq_list_options),
      .run = dlq_verb_list},
+    {.name = "dlq reasons",
+     .operands = "TOPIC",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Counts the waiting dead letters of a topic by reason. Reasons "
+              "that differ only\nin numbers and quoted texts count together. "
+              "It reads at most 100,000 letters\nand 128 MiB.",
+     .example = "tidemark dlq reasons orders",
+     OPTIONS(dlq_list_options),
+     .run = dlq_verb_reasons},
     {.name = "dlq show",
      .operands = "TOPIC",
      .operands_min = 1,

@@ -4,11 +4,29 @@
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "cli_plugin/dlq_letter_core.h"
+#include "cli_plugin/kit_sent.h"
 #include "cli_plugin/option_json.h"
 #include "plugin/chain.h"
 #include "plugin/trial.h"
 
 enum { DLQ_FIX_BYTES_MAX = 256 << 20 }; /* the broker checks the real limit */
+
+const char *dlq_fate_name(enum dlq_fate fate)
+{
+    static const char *const names[DLQ_FATES] = {[DLQ_SEND] = "send",
+                                                 [DLQ_DROP] = "drop",
+                                                 [DLQ_FAIL] = "fail",
+                                                 [DLQ_HOLD] = "hold",
+                                                 [DLQ_DISCARD] = "discard"};
+
+    return names[fate];
+}
+
+static bool dlq_fix_has_hook(const struct dlq_fix *fix)
+{
+    return (plugin_program_manifest(fix->kit.program)->hooks &
+            PLUGIN_BIT(PLUGIN_ON_PRODUCE)) != 0;
+}
 
 int dlq_fix_open(struct dlq_fix *fix, const struct args *args, struct str topic,
                  int32_t partitions)
@@ -37,12 +55,32 @@ int dlq_fix_open(struct dlq_fix *fix, const struct args *args, struct str topic,
         print_text(stderr, kit_report(kit, &why));
         return ARGS_FAILED;
     }
-    if ((plugin_program_manifest(kit->program)->hooks &
-         PLUGIN_BIT(PLUGIN_ON_PRODUCE)) == 0) {
+    if (!dlq_fix_has_hook(fix)) {
         why_set(&why, ERR_INVALID,
                 "--fix: plugin \"%s\" has no on_produce(); start one with "
                 "`tidemark plugin new NAME --kind serializer`",
                 name);
+        return cli_failed(&why);
+    }
+    return ARGS_DONE;
+}
+
+int dlq_fix_open_sent(struct dlq_fix *fix, const struct jsontree *request,
+                      struct str topic, int32_t partitions)
+{
+    struct why why = {{0}};
+
+    fix->topic = topic;
+    if (jsontree_member(request, "source")->kind == JSONTREE_NULL) {
+        return ARGS_DONE;
+    }
+    if (kit_sent_open(&fix->kit, request, partitions, &why)) {
+        return cli_failed(&why);
+    }
+    if (!dlq_fix_has_hook(fix)) {
+        why_set(&why, ERR_INVALID,
+                "a fix needs the function on_produce(record), which returns "
+                "the repaired value");
         return cli_failed(&why);
     }
     return ARGS_DONE;
@@ -55,20 +93,17 @@ void dlq_fix_close(struct dlq_fix *fix)
 }
 
 /* Runs the plugin over a batch of this one record. */
-static enum err dlq_fix_run(struct plugin *plugin, struct str topic,
+static enum err dlq_fix_run(struct chain_member *member, struct str topic,
                             const struct receiver_record *in,
                             struct arena *arena, struct chain_result *out,
                             struct why *why)
 {
     const struct record *record = in->record;
-    struct chain_member member = {.plugin = plugin,
-                                  .hooks = PLUGIN_BIT(PLUGIN_ON_PRODUCE),
-                                  .allows_key_change = true};
     struct plugin_context context = {
         .topic = topic,
         .client_id = dlq_letter_note(record, "client_id"),
         .principal = dlq_letter_note(record, "principal")};
-    struct chain_input input = {.members = &member,
+    struct chain_input input = {.members = member,
                                 .members_count = 1,
                                 .context = &context,
                                 .partition = in->partition,
@@ -95,6 +130,9 @@ static struct dlq_fixed dlq_fix_with(struct plugin *plugin, struct str topic,
                                      const struct receiver_record *in,
                                      struct arena *arena)
 {
+    struct chain_member member = {.plugin = plugin,
+                                  .hooks = PLUGIN_BIT(PLUGIN_ON_PRODUCE),
+                                  .allows_key_change = true};
     struct dlq_fixed out = {.fate = DLQ_SEND};
     struct record record = *in->record;
     int64_t timestamp = in->timestamp_ms;
@@ -106,7 +144,7 @@ static struct dlq_fixed dlq_fix_with(struct plugin *plugin, struct str topic,
         out.record = dlq_letter_strip(&record, timestamp, arena);
         return out;
     }
-    if (dlq_fix_run(plugin, topic, in, arena, &result, &why)) {
+    if (dlq_fix_run(&member, topic, in, arena, &result, &why)) {
         out.fate = DLQ_FAIL;
         out.reason = arena_str(arena, str_of(why.text));
     } else if (result.verdicts[0].fate > CHAIN_MARKED) {
@@ -119,6 +157,7 @@ static struct dlq_fixed dlq_fix_with(struct plugin *plugin, struct str topic,
         }
     }
     out.record = dlq_letter_strip(&record, timestamp, arena);
+    out.is_overrun = member.tally.overruns.count > 0;
     return out;
 }
 

@@ -3,6 +3,7 @@
 #ifndef CLI_PLUGIN_DLQ_FIX_H
 #define CLI_PLUGIN_DLQ_FIX_H
 
+#include "base/jsontree.h"
 #include "cli_plugin/kit.h"
 #include "client/receiver.h"
 
@@ -26,6 +27,7 @@ struct dlq_fixed {
     enum dlq_fate fate;
     struct batch_record record; /* without the broker's notes */
     struct str reason;          /* null for DLQ_SEND */
+    bool is_overrun;            /* the fix ran out of time or memory */
 };
 
 /* A dead letter during a replay. */
@@ -39,10 +41,16 @@ struct dlq_item {
     bool is_finished;
 };
 
+/* "send" */
+const char *dlq_fate_name(enum dlq_fate fate);
+
 /* Loads the plugin of --fix, if any, with --option. Reports problems and gives
  * an exit code. topic: borrowed. */
 int dlq_fix_open(struct dlq_fix *fix, const struct args *args, struct str topic,
                  int32_t partitions);
+/* The same for the "source" of a request, if it has one: see kit_sent.h. */
+int dlq_fix_open_sent(struct dlq_fix *fix, const struct jsontree *request,
+                      struct str topic, int32_t partitions);
 void dlq_fix_close(struct dlq_fix *fix);
 /* The plugin's on_produce() sees the notes too. The result is in the arena. */
 struct dlq_fixed dlq_fix_apply(const struct dlq_fix *fix,

@@ -5,11 +5,12 @@
 #include "cli/print.h"
 #include "cli_plugin/dlq_replay.h"
 #include "cli_plugin/dlq_verb.h"
+#include "cli_plugin/shown.h"
 #include <inttypes.h>
 #include <unistd.h>
 
 enum {
-    DLQ_PREVIEWS = 10, /* of each fate, for people */
+    DLQ_PREVIEWS = 10, /* of each fate, for people and pages */
     DLQ_BAR_MS = 100,
     DLQ_LINE_MS = 5000,
 };
@@ -17,6 +18,7 @@ enum {
 struct dlq_job {
     struct dlq_replay replay;
     const struct args *args;
+    const struct jsontree *request; /* of a page; NULL: it is a command */
     bool is_json;
     bool is_dry;
     bool has_bar;
@@ -44,10 +46,18 @@ static void dlq_job_show_progress(struct dlq_replay *replay)
     struct arena arena = {0};
 
     if (client_now_ms() <
-        job->told_ms + (job->has_bar ? DLQ_BAR_MS : DLQ_LINE_MS)) {
+        job->told_ms +
+            (job->has_bar || job->request != NULL ? DLQ_BAR_MS : DLQ_LINE_MS)) {
         return;
     }
     job->told_ms = client_now_ms();
+    if (job->request != NULL) {
+        printf("{\"progress\":%" PRId64 ",\"total\":%" PRId64
+               ",\"searching\":%s}\n",
+               done, total, is_searching ? "true" : "false");
+        fflush(stdout);
+        return;
+    }
     if (job->has_bar) {
         streams_clear_line();
     }
@@ -62,22 +72,23 @@ static void dlq_job_show_progress(struct dlq_replay *replay)
 static bool dlq_job_preview(struct dlq_replay *replay,
                             const struct dlq_item *item)
 {
-    static const char *const actions[DLQ_FATES] = {[DLQ_SEND] = "send",
-                                                   [DLQ_DROP] = "drop",
-                                                   [DLQ_FAIL] = "fail",
-                                                   [DLQ_HOLD] = "hold",
-                                                   [DLQ_DISCARD] = "discard"};
     const struct dlq_job *job = container_of(replay, struct dlq_job, replay);
     const struct dlq_fixed *fixed = &item->fixed;
 
+    if (replay->counts[fixed->fate] > DLQ_PREVIEWS &&
+        (!job->is_json || job->request != NULL)) {
+        return true;
+    }
     if (job->is_json) {
-        dlq_verb_begin_json(item->partition, item->offset, &fixed->record);
-        printf(",\"action\":\"%s\",\"reason\":", actions[fixed->fate]);
+        dlq_verb_begin_json(item->partition, item->offset, &fixed->record,
+                            job->request == NULL ? SHOWN_WHOLE
+                                                 : SHOWN_FOR_PAGES_BYTES);
+        printf(",\"action\":\"%s\",\"reason\":", dlq_fate_name(fixed->fate));
         print_json_text(stdout, fixed->reason);
         fputs("}\n", stdout);
-    } else if (replay->counts[fixed->fate] <= DLQ_PREVIEWS) {
+    } else {
         printf("partition %" PRId32 ", offset %" PRId64 ": would %s\n",
-               item->partition, item->offset, actions[fixed->fate]);
+               item->partition, item->offset, dlq_fate_name(fixed->fate));
         dlq_verb_print(fixed->reason, &fixed->record);
     }
     return !ferror(stdout);
@@ -186,15 +197,18 @@ static int dlq_job_run(struct dlq_job *job)
     if (err) {
         return cli_failed(&why);
     }
-    return replay->counts[DLQ_FAIL] + replay->counts[DLQ_HOLD] == 0
+    return job->request != NULL ||
+                   replay->counts[DLQ_FAIL] + replay->counts[DLQ_HOLD] == 0
                ? ARGS_DONE
                : ARGS_FAILED;
 }
 
-int dlq_verb_replay(const struct args *args)
+int dlq_verb_replay_sent(const struct args *args,
+                         const struct jsontree *request)
 {
     struct dlq_job job = {.replay.progress = dlq_job_show_progress,
                           .args = args,
+                          .request = request,
                           .is_json = args_has(args, "json"),
                           .is_dry = args_has(args, "dry-run")};
     const char *codec = args_value(args, "compression");
@@ -220,10 +234,15 @@ int dlq_verb_replay(const struct args *args)
         !cli_connect(args, &queue->client, &code)) {
         return code;
     }
-    code = dlq_queue_open(queue, str_of(args->operands[0]), &why)
-               ? cli_failed(&why)
-               : dlq_fix_open(&job.replay.fix, args, queue->topic,
-                              queue->partitions);
+    if (dlq_queue_open(queue, str_of(args->operands[0]), &why)) {
+        code = cli_failed(&why);
+    } else if (request != NULL) {
+        code = dlq_fix_open_sent(&job.replay.fix, request, queue->topic,
+                                 queue->partitions);
+    } else {
+        code = dlq_fix_open(&job.replay.fix, args, queue->topic,
+                            queue->partitions);
+    }
     if (code == ARGS_DONE) {
         code = dlq_job_run(&job);
     }
@@ -231,4 +250,9 @@ int dlq_verb_replay(const struct args *args)
     dlq_queue_close(queue);
     client_close(queue->client);
     return code;
+}
+
+int dlq_verb_replay(const struct args *args)
+{
+    return dlq_verb_replay_sent(args, NULL);
 }

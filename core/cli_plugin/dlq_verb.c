@@ -1,15 +1,13 @@
-/* dlq_verb.c - dlq list and dlq show. Both only read. */
+/* dlq_verb.c - dlq list, and the output that the commands of dlq share. */
 #include "cli_plugin/dlq_verb.h"
 
 #include "cli/cli_private.h"
 #include "cli/print.h"
-#include "cli_plugin/dlq_letter_core.h"
 #include "cli_plugin/dlq_queue.h"
+#include "cli_plugin/shown.h"
 #include "meta/topic_config_core.h"
 #include <inttypes.h>
 #include <stdlib.h>
-
-enum { DLQ_SHOWN = 20 }; /* for people, without --count */
 
 static int dlq_verb_compare(const void *a, const void *b)
 {
@@ -103,26 +101,15 @@ int dlq_verb_list(const struct args *args)
 }
 
 void dlq_verb_begin_json(int32_t partition, int64_t offset,
-                         const struct batch_record *record)
+                         const struct batch_record *record, size_t bytes_max)
 {
     printf("{\"partition\":%" PRId32 ",\"offset\":%" PRId64
            ",\"timestamp\":%" PRId64 ",",
            partition, offset, record->timestamp);
-    print_json_bytes(stdout, "key", record->key);
-    fputc(',', stdout);
-    print_json_bytes(stdout, "value", record->value);
-    fputs(",\"headers\":[", stdout);
-    for (int32_t i = 0; i < record->headers_count; i++) {
-        fputs(i == 0 ? "{" : ",{", stdout);
-        print_json_bytes(stdout, "name", record->headers[i].key);
-        fputc(',', stdout);
-        print_json_bytes(stdout, "value", record->headers[i].value);
-        fputc('}', stdout);
-    }
-    fputc(']', stdout);
+    shown_record(record, bytes_max);
 }
 
-static void dlq_verb_print_line(const char *title, struct str text)
+void dlq_verb_print_line(const char *title, struct str text)
 {
     if (!str_is_null(text)) {
         printf("  %-8s", title);
@@ -145,75 +132,4 @@ void dlq_verb_print(struct str reason, const struct batch_record *record)
     dlq_verb_print_line("value", str_is_null(record->value) ? STR_LIT("(null)")
                                                             : record->value);
     fputc('\n', stdout);
-}
-
-struct dlq_show {
-    bool is_json;
-    int64_t limit;
-    int64_t shown;
-};
-
-/* receiver_cb */
-static bool dlq_verb_show_one(void *arg, const struct receiver_record *in)
-{
-    static const char *const notes[] = {"topic",     "stage",  "plugin",
-                                        "version",   "reason", "client_id",
-                                        "principal", "held"};
-    struct dlq_show *show = arg;
-    struct arena arena = {0};
-    struct batch_record record =
-        dlq_letter_strip(in->record, in->timestamp_ms, &arena);
-    int64_t at_ms = dlq_letter_time(in->record, in->timestamp_ms);
-    char time[PRINT_TIME_BYTES];
-
-    if (show->is_json) {
-        dlq_verb_begin_json(in->partition, in->offset, &record);
-        for (size_t i = 0; i < ARRAY_COUNT(notes); i++) {
-            printf(",\"%s\":", notes[i]);
-            print_json_text(stdout, dlq_letter_note(in->record, notes[i]));
-        }
-        printf(",\"at\":%" PRId64 "}\n", at_ms);
-    } else {
-        printf("partition %" PRId32 ", offset %" PRId64 ", %s\n", in->partition,
-               in->offset, print_time(at_ms, time));
-        dlq_verb_print_line("client", dlq_letter_note(in->record, "client_id"));
-        dlq_verb_print_line("held", dlq_letter_note(in->record, "held"));
-        dlq_verb_print(dlq_letter_note(in->record, "reason"), &record);
-    }
-    arena_reset(&arena);
-    return ++show->shown < show->limit && !ferror(stdout);
-}
-
-int dlq_verb_show(const struct args *args)
-{
-    struct dlq_show show = {.is_json = args_has(args, "json")};
-    struct dlq_visitor visitor = {.take = dlq_verb_show_one, .arg = &show};
-    struct dlq_queue queue = {.with_replayed = args_has(args, "all")};
-    struct why why = {{0}};
-    int code = ARGS_MISUSED;
-    enum err err;
-
-    if (!args_number(args, "count", 1, INT64_MAX,
-                     show.is_json ? INT64_MAX : DLQ_SHOWN, &show.limit) ||
-        !dlq_queue_read_since(args, &queue.since_ms) ||
-        !cli_connect(args, &queue.client, &code)) {
-        return code;
-    }
-    err = dlq_queue_open(&queue, str_of(args->operands[0]), &why);
-    err = err ? err : dlq_queue_walk(&queue, &visitor, &why);
-    if (!err && !show.is_json) {
-        int64_t more = visitor.has_enough
-                           ? dlq_queue_count_waiting(&queue) - show.shown
-                           : 0;
-
-        if (show.shown == 0) {
-            puts("No dead letters are waiting.");
-        } else if (more > 0) {
-            printf("%s more; raise --count to see them.\n",
-                   print_number(args->arena, more).ptr);
-        }
-    }
-    dlq_queue_close(&queue);
-    client_close(queue.client);
-    return err ? cli_failed(&why) : ARGS_DONE;
 }

@@ -1,11 +1,13 @@
 /* kit.c - a plugin's file, loaded for the verbs that try it. */
 #include "attach/runner.h"
 #include "base/mem.h"
-#include "cli_plugin/decide.h"
+#include "cli/print.h"
 #include "cli_plugin/kit.h"
 #include "plugin/message.h"
 #include "plugin/plugin_shipped.h"
 #include "run/installed.h"
+#include "security/principal_core.h"
+#include <inttypes.h>
 #include <stdio.h>
 
 enum { KIT_PARTITIONS = 12 }; /* of the topic, where nobody says */
@@ -81,7 +83,7 @@ enum err kit_load(struct kit *kit, struct str options, int32_t partitions,
                                .generation = 1,
                                .kind = PLUGIN_ANY_KIND,
                                .is_check = str_is_null(options),
-                               .splits_lists = true,
+                               .splits_lists = !kit->is_sent,
                                .logs_load_once = true,
                                .logs_all = kit->logs_all,
                                .complaints = &kit->complaints};
@@ -100,13 +102,39 @@ enum err kit_load(struct kit *kit, struct str options, int32_t partitions,
     return plugin_program_new(&spec, &kit->program, why);
 }
 
+void kit_hand_over(const struct kit *kit, struct decide *decide)
+{
+    const struct plugin_manifest *manifest =
+        plugin_program_manifest(kit->program);
+    const struct decide_plugin plugin = {kit->plugin, &kit->attachment,
+                                         manifest->hooks};
+
+    if (manifest->kind_id == PLUGIN_SERIALIZER) {
+        decide->serializers[decide->serializers_count++] = plugin;
+    } else {
+        decide->partitioner = plugin;
+    }
+}
+
+struct plugin_context kit_context(struct str topic)
+{
+    return (struct plugin_context){.topic = str_is_null(topic) ? STR_LIT("test")
+                                                               : topic,
+                                   .client_id = STR_LIT("tidemark"),
+                                   .principal = STR_LIT(PRINCIPAL_ANONYMOUS),
+                                   .host = STR_LIT("127.0.0.1"),
+                                   .listener = STR_LIT("PLAINTEXT"),
+                                   .is_idempotent = true};
+}
+
 struct str kit_report(struct kit *kit, const struct why *why)
 {
     struct str out = STR_LIT("");
     const char *given =
-        kit->declared == NULL
-            ? "--option "
-            : arena_printf(&kit->arena, "%s: option ", kit->name.ptr).ptr;
+        kit->declared != NULL
+            ? arena_printf(&kit->arena, "%s: option ", kit->name.ptr).ptr
+        : kit->is_sent ? "option "
+                       : "--option ";
     char *report;
 
     if (kit->complaints.count == 0 && kit->program != NULL &&
@@ -129,6 +157,30 @@ struct str kit_report(struct kit *kit, const struct why *why)
     }
     mem_free(report);
     return out;
+}
+
+void kit_print_faults(const char *name, struct str report)
+{
+    const char *at = report.ptr;
+    const char *end = at + report.len;
+    const char *comma = "";
+
+    printf(",\"%s\":[", name);
+    while (at < end) {
+        const char *stop = memchr(at, '\n', (size_t)(end - at));
+        struct message message;
+
+        stop = stop == NULL ? end : stop;
+        message = message_split(str_sub(at, (size_t)(stop - at)));
+        printf("%s{\"file\":", comma);
+        print_json_text(stdout, message.file);
+        printf(",\"line\":%" PRId32 ",\"message\":", message.line);
+        print_json_text(stdout, message.text);
+        fputc('}', stdout);
+        comma = ",";
+        at = stop + 1;
+    }
+    fputc(']', stdout);
 }
 
 void kit_warn(const struct complaints *complaints)

@@ -4,6 +4,7 @@
 #define CLI_PLUGIN_KIT_H
 
 #include "base/args.h"
+#include "cli_plugin/decide.h"
 #include "plugin/plugin_files.h"
 #include "script/complaint.h"
 #include "settings/settings.h"
@@ -18,8 +19,9 @@ struct kit {
     struct plugin_program *program; /* NULL: not loaded */
     struct plugin *plugin;          /* NULL: not started */
     /* May be set before kit_load(). */
-    struct str topic;                       /* for init(); null: "test" */
-    bool logs_all;                          /* as in struct plugin_spec */
+    struct str topic; /* for init(); null: "test" */
+    bool logs_all;    /* as in struct plugin_spec */
+    bool is_sent;     /* its options are not from a command line */
     const struct settings *settings;        /* NULL: the default limits */
     const struct settings_plugin *declared; /* in the settings, or NULL */
     struct attachment attachment;           /* its settings */
@@ -40,8 +42,15 @@ MUST_USE enum err kit_find(struct kit *kit, const char *operand,
  * Errors: ERR_INVALID, ERR_LIMIT: kit->complaints or why say what is wrong. */
 MUST_USE enum err kit_load(struct kit *kit, struct str options,
                            int32_t partitions, struct why *why);
+/* Lends the started plugin to decide. */
+void kit_hand_over(const struct kit *kit, struct decide *decide);
+/* The made-up client of the records that are tried. topic: null is "test". */
+struct plugin_context kit_context(struct str topic);
 /* What is wrong, a line for each fault: in the arena. */
 struct str kit_report(struct kit *kit, const struct why *why);
+/* Prints the lines of a report as a further member of a JSON object: a list of
+ * objects with file, line and message. */
+void kit_print_faults(const char *name, struct str report);
 /* Prints each complaint to stderr as a warning. */
 void kit_warn(const struct complaints *complaints);
 void kit_free(struct kit *kit);

@@ -1,7 +1,6 @@
 /* kit_chain.c - the plugins that `plugin run`, `bench` and `replay` try. */
 #include "cli_plugin/kit_chain.h"
 
-#include "security/principal_core.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
 #include "cli_plugin/option_json.h"
@@ -233,29 +232,13 @@ static void kit_chain_hand_over(const struct kit_chain *chain,
     const struct settings_topic *view = kit_chain_find_view(chain);
 
     for (int32_t i = 0; i < chain->count; i++) {
-        const struct kit *kit = &chain->kits[i];
-        const struct plugin_manifest *manifest =
-            plugin_program_manifest(kit->program);
-        const struct decide_plugin plugin = {kit->plugin, &kit->attachment,
-                                             manifest->hooks};
-
-        if (manifest->kind_id == PLUGIN_SERIALIZER) {
-            decide->serializers[decide->serializers_count++] = plugin;
-        } else {
-            decide->partitioner = plugin;
-        }
+        kit_hand_over(&chain->kits[i], decide);
     }
     if (view != NULL && decide->serializers_count > 0) {
         decide->view = view->view;
     }
     decide->is_declared = chain->kits[0].declared != NULL;
-    decide->context = (struct plugin_context){
-        .topic = str_is_null(chain->topic) ? STR_LIT("test") : chain->topic,
-        .client_id = STR_LIT("tidemark"),
-        .principal = STR_LIT(PRINCIPAL_ANONYMOUS),
-        .host = STR_LIT("127.0.0.1"),
-        .listener = STR_LIT("PLAINTEXT"),
-        .is_idempotent = true};
+    decide->context = kit_context(chain->topic);
 }
 
 /* --principal and --role */

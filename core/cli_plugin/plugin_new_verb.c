@@ -1,12 +1,15 @@
-/* plugin_new_verb.c - plugin new: a plugin to start from, and its tests.
+/* plugin_new_verb.c - plugin new and plugin types: the files that an author
+ * starts with.
  *
- * Both files are made before one is written, so that no file is replaced and
- * nothing is left of an attempt that fails. */
+ * `plugin new` makes both its files before one is written, so that no file is
+ * replaced and nothing is left of an attempt that fails. */
 #include "base/mem.h"
 #include "base/must.h"
 #include "cli/cli_private.h"
+#include "cli/print.h"
 #include "cli_plugin/plugin_templates.h"
 #include "cli_plugin/plugin_verb.h"
+#include "plugin/types.h"
 #include "run/installed.h"
 #include "settings/machine.h"
 #include "settings/settings.h"
@@ -203,5 +206,11 @@ int plugin_verb_new(const struct args *args)
     printf("created %s and %s\nnext: tidemark plugin test %s\n", files[0].path,
            files[1].path, files[0].path);
     plugin_new_advise(args->arena, files[0].path);
+    return ARGS_DONE;
+}
+
+int plugin_verb_types(const struct args *args)
+{
+    print_text(stdout, types_text(args->arena));
     return ARGS_DONE;
 }

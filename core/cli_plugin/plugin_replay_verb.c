@@ -1,8 +1,7 @@
 /* plugin_replay_verb.c - plugin replay: what a plugin would do with the
  * latest records of a topic, or with a group. Only reads.
  *
- * 1. replay_place(): of each partition so large a part of its records as of the
- *    whole topic, so that busy partitions count more.
+ * 1. latest_place() chooses the records of each partition.
  * 2. The receiver hands on the records up to the ends as they were then.
  * 3. Moves are counted for each pair of partitions. */
 #include "base/map.h"
@@ -10,10 +9,10 @@
 #include "cli/print.h"
 #include "cli_plugin/kit_assignor.h"
 #include "cli_plugin/kit_chain.h"
+#include "cli_plugin/latest.h"
 #include "cli_plugin/plugin_verb.h"
 #include "cli_plugin/verdicts.h"
 #include "client/client_topic.h"
-#include "client/place.h"
 #include "client/receiver.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -84,45 +83,10 @@ static bool replay_take(void *arg, const struct receiver_record *in)
     return !job->err && !client_stop;
 }
 
-/* Sets where each partition begins and ends. */
-static enum err replay_place(struct replay_job *job,
-                             const struct metadata_response_topic *topic,
-                             int64_t last, struct why *why)
-{
-    size_t count = (size_t)topic->partitions_count;
-    int64_t *first = arena_array(&job->arena, count, sizeof(*first));
-    int64_t *end = arena_array(&job->arena, count, sizeof(*end));
-    enum err err =
-        place_find(job->client, topic, PLACE_FIRST, first, &job->arena, why);
-    double all = 0;
-
-    err = err ? err
-              : place_find(job->client, topic, PLACE_STABLE_RECORDS_END, end,
-                           &job->arena, why);
-    for (size_t i = 0; !err && i < count; i++) {
-        all += (double)(end[i] - first[i]);
-    }
-    job->receiver.partitions =
-        arena_array(&job->arena, count, sizeof(*job->receiver.partitions));
-    job->receiver.partition_count = (int32_t)count;
-    for (size_t i = 0; !err && i < count; i++) {
-        double share = all <= (double)last ? 1 : (double)last / all;
-        int64_t records = (int64_t)((double)(end[i] - first[i]) * share + 0.5);
-
-        job->receiver.partitions[i] = (struct receiver_partition){
-            .index = topic->partitions[i].partition_index,
-            .leader = topic->partitions[i].leader_id,
-            .position = end[i] - records,
-            .end = end[i]};
-    }
-    return err;
-}
-
 static enum err replay_read(struct replay_job *job, struct why *why)
 {
     enum err err = ERR_NONE;
 
-    job->receiver.client = job->client;
     job->receiver.take = replay_take;
     job->receiver.arg = job;
     while (!err && !receiver_is_done(&job->receiver) && !client_stop) {
@@ -246,6 +210,7 @@ static int replay_topic(struct replay_job *job, int64_t last)
                      &topic, &why)) {
         return cli_failed(&why);
     }
+    job->receiver.client = job->client;
     job->decide.partitions = topic->partitions_count;
     code = kit_chain_open(&job->chain, args, &job->decide);
     if (code != ARGS_DONE) {
@@ -260,7 +225,8 @@ static int replay_topic(struct replay_job *job, int64_t last)
         err = client_topic(job->client, job->receiver.topic, false, &job->arena,
                            &topic, &why);
     }
-    err = err ? err : replay_place(job, topic, last, &why);
+    err = err ? err
+              : latest_place(&job->receiver, topic, last, &job->arena, &why);
     err = err ? err : replay_read(job, &why);
     if (err && !client_stop) {
         return cli_failed(&why);

@@ -10,6 +10,7 @@
 #include "cli_plugin/kit_assignor.h"
 #include "cli_plugin/kit_chain.h"
 #include "cli_plugin/plugin_verb.h"
+#include "cli_plugin/shown.h"
 #include "cli_plugin/verdicts.h"
 #include "client/client_topic.h"
 #include "script/value.h"
@@ -63,21 +64,6 @@ static const char *run_note(struct arena *arena,
                                             : "moves";
 }
 
-static void run_json(const struct decision *decision)
-{
-    printf("{\"line\":%" PRId64 ",", decision->line);
-    print_json_bytes(stdout, "key", decision->key);
-    printf(",\"from\":%" PRId32 ",\"to\":%" PRId32 ",\"error\":",
-           decision->from, decision->to);
-    print_json_text(stdout, str_of(decision->why));
-    if (decision->fate != CHAIN_KEEP) {
-        printf(",\"verdict\":\"%s\",\"reason\":",
-               chain_fate_name(decision->fate));
-        print_json_text(stdout, str_of(decision->reason));
-    }
-    fputs("}\n", stdout);
-}
-
 /* decide.take */
 static void run_take(void *arg, const struct decision *decision)
 {
@@ -85,7 +71,9 @@ static void run_take(void *arg, const struct decision *decision)
     struct arena *arena = &job->arena;
 
     if (job->json) {
-        run_json(decision);
+        fputc('{', stdout);
+        shown_placement(decision, SHOWN_WHOLE);
+        fputs("}\n", stdout);
         return;
     }
     print_table_add(
@@ -99,75 +87,6 @@ static void run_take(void *arg, const struct decision *decision)
                            : arena_printf(arena, "%" PRId32, decision->to),
                        arena_str(arena, str_of(run_note(arena, decision)))});
     job->rows++;
-}
-
-/* Without the config, on_error is unknown, and so is the fate of a failure. */
-static const char *run_verdict(const struct run_job *job,
-                               const struct decision *decision)
-{
-    return decision->why != NULL && !job->decide.is_declared
-               ? "error"
-               : chain_fate_name(decision->fate);
-}
-
-static bool run_needs_key_change(const struct run_job *job,
-                                 const struct decision *decision)
-{
-    return decision->is_changed[DECIDE_KEY] && !job->decide.is_declared;
-}
-
-/* Prints the members for the record that consumers get. */
-static void run_json_record(const struct decision *decision)
-{
-    const struct batch_record *result = &decision->result;
-    struct record_header header;
-    struct reader r;
-
-    print_json_bytes(stdout, "key", result->key);
-    fputc(',', stdout);
-    print_json_bytes(stdout, "value", result->value);
-    if (decision->fate > CHAIN_MARKED) {
-        fputs(",\"headers\":null,\"timestamp\":null", stdout);
-        return;
-    }
-    fputs(",\"headers\":[", stdout);
-    reader_init(&r, result->headers_encoded.ptr, result->headers_encoded.len);
-    for (int32_t i = 0;
-         i < result->headers_count && record_header_next(&r, &header); i++) {
-        fputs(i == 0 ? "{" : ",{", stdout);
-        print_json_bytes(stdout, "name", header.key);
-        fputc(',', stdout);
-        print_json_bytes(stdout, "value", header.value);
-        fputc('}', stdout);
-    }
-    printf("],\"timestamp\":%" PRId64, result->timestamp);
-}
-
-static void run_json_verdict(const struct run_job *job,
-                             const struct decision *decision)
-{
-    const char *comma = "";
-
-    printf("{\"line\":%" PRId64 ",\"verdict\":\"%s\",", decision->line,
-           run_verdict(job, decision));
-    run_json_record(decision);
-    fputs(",\"changed\":[", stdout);
-    for (enum decide_part part = 0; part < DECIDE_PARTS; part++) {
-        if (decision->is_changed[part]) {
-            printf("%s\"%s\"", comma, decide_part_name(part));
-            comma = ",";
-        }
-    }
-    printf("],\"from\":%" PRId32 ",\"to\":%" PRId32
-           ",\"stored_bytes\":%zu,\"reason\":",
-           decision->from, decision->to, decision->stored_bytes);
-    print_json_text(stdout, str_of(decision->reason));
-    fputs(",\"error\":", stdout);
-    print_json_text(stdout, str_of(decision->why));
-    if (run_needs_key_change(job, decision)) {
-        fputs(",\"note\":\"the new key " VERDICTS_KEY_NOTE "\"", stdout);
-    }
-    fputs("}\n", stdout);
 }
 
 /* "a=1, b=2" */
@@ -218,7 +137,7 @@ static struct str run_result(struct run_job *job,
         out = run_join(arena, out, "key: ",
                        run_cell(arena, result->key, RUN_RESULT_BYTES).ptr);
     }
-    if (run_needs_key_change(job, decision)) {
+    if (shown_needs_key_change(&job->decide, decision)) {
         out = arena_printf(arena, "%s (" VERDICTS_KEY_NOTE ")", out.ptr);
     }
     if (decision->is_changed[DECIDE_HEADERS]) {
@@ -242,7 +161,9 @@ static void run_take_verdict(void *arg, const struct decision *decision)
     size_t count = 0;
 
     if (job->json) {
-        run_json_verdict(job, decision);
+        fputc('{', stdout);
+        shown_result(&job->decide, decision, SHOWN_WHOLE);
+        fputs("}\n", stdout);
         return;
     }
     cells[count++] = arena_printf(arena, "%" PRId64, decision->line);
@@ -254,7 +175,7 @@ static void run_take_verdict(void *arg, const struct decision *decision)
                              ? STR_LIT("-")
                              : arena_printf(arena, "%" PRId32, decision->to);
     }
-    cells[count++] = str_of(run_verdict(job, decision));
+    cells[count++] = str_of(shown_verdict(&job->decide, decision));
     cells[count] = run_result(job, decision);
     print_table_add(&job->table, cells);
     job->rows++;

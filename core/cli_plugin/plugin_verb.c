@@ -5,35 +5,8 @@
 #include "cli_plugin/kit.h"
 #include "cli_plugin/option_json.h"
 #include "cli_plugin/plugin_verb.h"
-#include "plugin/message.h"
 #include "plugin/review.h"
-#include <inttypes.h>
 #include <stdio.h>
-
-/* Prints the faults as a list of objects. report: a line for each. */
-static void plugin_verb_json_faults(const char *name, struct str report)
-{
-    const char *at = report.ptr;
-    const char *end = at + report.len;
-    const char *comma = "";
-
-    printf(",\"%s\":[", name);
-    while (at < end) {
-        const char *stop = memchr(at, '\n', (size_t)(end - at));
-        struct message message;
-
-        stop = stop == NULL ? end : stop;
-        message = message_split(str_sub(at, (size_t)(stop - at)));
-        printf("%s{\"file\":", comma);
-        print_json_text(stdout, message.file);
-        printf(",\"line\":%" PRId32 ",\"message\":", message.line);
-        print_json_text(stdout, message.text);
-        fputc('}', stdout);
-        comma = ",";
-        at = stop + 1;
-    }
-    fputc(']', stdout);
-}
 
 /* Prints a plugin that is good. */
 static void plugin_verb_manifest(const struct plugin_manifest *manifest,
@@ -109,8 +82,8 @@ static size_t plugin_verb_check_one(const struct args *args,
     if (json) {
         char *warned = complaint_report(&warnings);
 
-        plugin_verb_json_faults("errors", report);
-        plugin_verb_json_faults("warnings", str_of(warned));
+        kit_print_faults("errors", report);
+        kit_print_faults("warnings", str_of(warned));
         fputs("}\n", stdout);
         mem_free(warned);
     } else {

@@ -171,6 +171,9 @@ static const struct {
     int (*run)(struct job *job);
 } job_functions[] = {
     {"produce", job_produce},
+    {"plugin.try", job_plugin_try},
+    {"dlq.show", job_dlq_show},
+    {"dlq.replay", job_dlq_replay},
 };
 
 /* Returns the exit code of the process. */

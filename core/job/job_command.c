@@ -161,3 +161,41 @@ int job_command(struct job *job)
     }
     return args_run(job->groups, job->groups_count, "", "", argc, argv);
 }
+
+/* A copy of a command that runs another function. */
+struct command_copy {
+    struct args_command command; /* first, so that args leads to the copy */
+    int (*run)(const struct args *args, const struct jsontree *request);
+    const struct jsontree *request;
+};
+
+static int command_run_copy(const struct args *args)
+{
+    const struct command_copy *copy =
+        (const struct command_copy *)args->command;
+
+    return copy->run(args, copy->request);
+}
+
+int job_command_with(struct job *job, const char *name,
+                     int (*run)(const struct args *args,
+                                const struct jsontree *request))
+{
+    struct command_copy *copy = ARENA_NEW(&job->arena, struct command_copy);
+    struct args_group *only = ARENA_NEW(&job->arena, struct args_group);
+
+    for (size_t i = 0; i < job->groups_count; i++) {
+        for (size_t j = 0; j < job->groups[i].count; j++) {
+            if (strcmp(job->groups[i].commands[j].name, name) == 0) {
+                *copy = (struct command_copy){job->groups[i].commands[j], run,
+                                              job->request};
+            }
+        }
+    }
+    must(copy->run != NULL);
+    copy->command.run = command_run_copy;
+    *only = (struct args_group){&copy->command, 1};
+    job->groups = only;
+    job->groups_count = 1;
+    return job_command(job);
+}

@@ -34,6 +34,11 @@ void job_send_text(struct job *job, const char *name, struct str text);
 bool job_run_rows(struct job *job, int (*run)(struct job *job));
 /* Runs the command of the verb's struct job_kind. */
 int job_command(struct job *job);
+/* Reads the options of that command, which has this name, and calls run() in
+ * its place. */
+int job_command_with(struct job *job, const char *name,
+                     int (*run)(const struct args *args,
+                                const struct jsontree *request));
 
 /* The verbs, each in its file. */
 void job_sql(struct job *job);
@@ -43,5 +48,8 @@ int job_plan(struct job *job);
 int job_export(struct job *job);
 /* For job_run_rows(). */
 int job_produce(struct job *job);
+int job_plugin_try(struct job *job);
+int job_dlq_show(struct job *job);
+int job_dlq_replay(struct job *job);
 
 #endif

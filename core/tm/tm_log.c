@@ -2,16 +2,41 @@
  *
  * Each place in the source has a gate of its own, by its file and line, so that
  * a busy line does not silence a rare one. */
-#include "tm/tm.h"
+#include "tm/tm_log.h"
 
 #include "base/map.h"
 #include "script/vm.h"
 #include "tm/show.h"
+#include "tm/tm.h"
 #include <lauxlib.h>
 #include <stdarg.h>
 #include <stdio.h>
 
 enum { TM_LOG_A_SECOND = 5, TM_LOG_BYTES_MAX = 1024 };
+
+static tm_log_cb tm_log_take;
+static void *tm_log_take_arg;
+
+void tm_log_divert(tm_log_cb take, void *arg)
+{
+    tm_log_take = take;
+    tm_log_take_arg = arg;
+}
+
+/* more: a remark that follows the text. */
+static void tm_log_emit(const struct tm_host *host, enum trace_level level,
+                        struct str text, const char *more)
+{
+    struct str begin =
+        str_sub(text.ptr, MIN(text.len, (size_t)TM_LOG_BYTES_MAX));
+
+    if (tm_log_take != NULL) {
+        tm_log_take(tm_log_take_arg, level, begin);
+    } else {
+        trace(level, "plugin %s: %.*s%s%s", host->plugin, STR_ARG(begin),
+              begin.len < text.len ? "..." : "", more);
+    }
+}
 
 /* The gate of the line that called. */
 static struct trace_gate *tm_log_gate(lua_State *lua)
@@ -88,9 +113,7 @@ static int tm_log_write(lua_State *lua, enum trace_level level,
     if (held > 0) {
         snprintf(more, sizeof(more), " (and %u lines like it)", held);
     }
-    trace(level, "plugin %s: %.*s%s%s", host->plugin,
-          (int)MIN(text.len, (size_t)TM_LOG_BYTES_MAX), text.ptr,
-          text.len > TM_LOG_BYTES_MAX ? "..." : "", more);
+    tm_log_emit(host, level, text, more);
     return 0;
 }
 
@@ -139,7 +162,7 @@ void tm_log_pitfall(lua_State *lua, const char *format, ...)
         }
     }
     host->warned[host->warned_count++] = hash;
-    trace(TRACE_WARN, "plugin %s: %s", host->plugin, text);
+    tm_log_emit(host, TRACE_WARN, str_of(text), "");
 }
 
 static const struct tm_function functions[] = {
