@@ -3,6 +3,8 @@ import { parseJson, stringifyJson } from "./json.js";
 
 /** @typedef {Record<string, any>} Row */
 
+/** The largest answer that a page keeps in memory. */
+export const ANSWER_BYTES_MAX = 64 << 20;
 const POLL_MS = 2000;
 const POLL_MAX_MS = 30_000;
 /** After a slow answer, a poll waits this many times as long as the answer took. */
@@ -53,31 +55,39 @@ async function post(name, members, signal) {
  * Sends a verb and returns its rows. With `onRow`, rows are passed on as they arrive, and are not kept.
  * @param {string} verb
  * @param {Row} [members]
- * @param {{signal?: AbortSignal, onRow?: (row: Row) => void}} options the signal cancels the verb
+ * @param {{signal?: AbortSignal, onRow?: (row: Row) => void, bytesMax?: number}} options the signal cancels the verb
  * @returns {Promise<Row[]>}
  */
-export async function call(verb, members = {}, { signal, onRow } = {}) {
+export async function call(verb, members = {}, { signal, onRow, bytesMax = onRow ? Infinity : ANSWER_BYTES_MAX } = {}) {
   const response = await post(verb, members, signal);
   const reader = /** @type {ReadableStream<Uint8Array>} */ (response.body).getReader();
   const decoder = new TextDecoder();
   const rows = [];
   let rest = "";
+  let bytes = 0;
   let isDone = false;
-  for (;;) {
-    const { value } = await reader.read().catch(() => failAsLost(signal));
-    if (signal?.aborted) throw signal.reason;
-    if (!value) return isDone ? rows : failAsLost(signal);
-    const lines = decoder.decode(value, { stream: true }).split("\n");
-    lines[0] = rest + lines[0];
-    rest = lines.pop() ?? "";
-    // The broker closes a line with 0x18 if a job has ended within it.
-    for (const line of lines.filter((text) => text !== "" && !text.endsWith("\x18"))) {
-      const row = parseJson(line);
-      if (line.startsWith('{"error":')) throw new ApiError(row.error, row);
-      if (line.startsWith('{"done":')) isDone = true;
-      else if (onRow) onRow(row);
-      else rows.push(row);
+  try {
+    for (;;) {
+      const { value } = await reader.read().catch(() => failAsLost(signal));
+      if (signal?.aborted) throw signal.reason;
+      if (!value) return isDone ? rows : failAsLost(signal);
+      if ((bytes += value.length) > bytesMax) {
+        throw new ApiError(`the answer is larger than ${bytesMax >> 20} MiB: ask for less, or use the command line`);
+      }
+      const lines = decoder.decode(value, { stream: true }).split("\n");
+      lines[0] = rest + lines[0];
+      rest = lines.pop() ?? "";
+      // The broker closes a line with 0x18 if a job has ended within it.
+      for (const line of lines.filter((text) => text !== "" && !text.endsWith("\x18"))) {
+        const row = parseJson(line);
+        if (line.startsWith('{"error":')) throw new ApiError(row.error, row);
+        if (line.startsWith('{"done":')) isDone = true;
+        else if (onRow) onRow(row);
+        else rows.push(row);
+      }
     }
+  } finally {
+    reader.cancel().catch(() => {});
   }
 }
 

@@ -1,5 +1,5 @@
 // Writes and runs SQL.
-import { ApiError, call } from "./api.js";
+import { ANSWER_BYTES_MAX, ApiError, call } from "./api.js";
 import { fromBase64, toHex } from "./json.js";
 
 /** @typedef {import("./api.js").Row} Row */
@@ -87,7 +87,7 @@ export async function runSql(text, { signal, rows } = {}) {
       for (const column of line.times ?? []) result.times.add(column);
     }
   };
-  await call("sql", { query: text, rows }, { signal, onRow });
+  await call("sql", { query: text, rows }, { signal, onRow, bytesMax: ANSWER_BYTES_MAX });
   if (mistakes.length > 0) throw new ApiError(mistakes[0].mistake, mistakes[0]);
   return { results, warnings };
 }

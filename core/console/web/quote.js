@@ -12,8 +12,8 @@ const escapeBytes = (char) =>
 /** @param {string} word */
 function shellWord(word) {
   if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)) return word;
-  // A terminal would act on a pasted control character, even between quotes.
-  const visible = word.replace(INVISIBLE, (char) => `\0${escapeBytes(char)}\0`).split("\0");
+  // A terminal would act on a pasted control character, even between quotes. Only a line feed is harmless there.
+  const visible = word.replace(INVISIBLE, (char) => (char === "\n" ? char : `\0${escapeBytes(char)}\0`)).split("\0");
   return visible.map((part, index) => (index % 2 ? `$'${part}'` : `'${part.replaceAll("'", "'\\''")}'`)).join("");
 }
 

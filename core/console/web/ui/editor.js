@@ -44,7 +44,7 @@ function addCompletion(mirror, complete) {
   });
 }
 
-/** @param {any} mirror @param {{line: number, column?: number, message: string}} error @returns {() => void} removes the marks */
+/** @param {any} mirror @param {{line: number, column?: number, message: import("../dom.js").Child}} error @returns {() => void} removes the marks */
 function markError(mirror, { line, column, message }) {
   const index = Math.min(Math.max(line - 1, 0), mirror.lineCount() - 1);
   const handle = mirror.addLineClass(index, "background", "editor-error-line");
@@ -101,15 +101,10 @@ export async function editor({ mode, label, value = "", placeholder, height = 16
       clearError();
       mirror.setValue(text);
     },
-    /**
-     * Replaces the selection.
-     * @param {string} text
-     */
-    insert: (text) => void mirror.replaceSelection(text),
     focus: () => void mirror.focus(),
     /**
      * Lines and columns count from 1.
-     * @param {{line: number, column?: number, message: string}} error
+     * @param {{line: number, column?: number, message: import("../dom.js").Child}} error
      */
     showError(error) {
       clearError();
