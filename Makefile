@@ -155,7 +155,7 @@ $(PROGRAMS): $(OUT)/lib/test.a $(ARCHIVES)
 
 # What people type.  A part of the tests is an executable tests/<part>/run that
 # closes with "N passed, N failed"; its C programs are built below $(OUT)/<part>.
-PARTS := sim golden it crash cluster house
+PARTS := sim golden it crash cluster web house
 .PHONY: all run install uninstall deb debhelper test test-all test-tools test-downloads \
     unit unit-programs $(PARTS) it-san chaos fuzz fuzzers \
     debian package-test tidy fmt lint deps clean help
@@ -176,7 +176,7 @@ test test-all:
 	+@scripts/deps build test lint && FAST=$(if $(filter test,$@),1,0) tests/lib/gate
 test-tools: test-downloads $(BIN) $(SHIMS)
 test-downloads:
-	@tests/it/setup && tests/it/setup-configs && tests/lint/run --setup
+	@tests/it/setup && tests/it/setup web && tests/it/setup-configs && tests/lint/run --setup
 unit: ## the unit tests; T=log or T=log/segment: these, ONLY=NAME: this one; SAN=...
 	+@test -n "$(UNIT)" || { echo "no unit test '$(T)'"; exit 1; }; broken=0; \
 	$(MAKE) -ks $(UNIT) || broken=1; BROKEN=$$broken tests/lib/unit $(UNIT)
@@ -186,6 +186,7 @@ golden: ## the wire against bytes of Kafka's own classes
 it: $(BIN) ## real clients against a real broker; SAN=... works
 crash: $(BIN) ## kill -9, failing disks, power cuts; ROUNDS=500; SAN=... works
 cluster: $(BIN) $(SHIMS) ## several brokers that fail, join and leave; SAN=... works
+web: $(BIN) ## the console in Chromium against real brokers
 house: $(ARCHIVES) ## what the pure objects may refer to
 $(foreach p,$(PARTS),$(eval $(p): $(filter $(OUT)/$(p)/%,$(PROGRAMS) $(SHIMS))))
 $(PARTS):

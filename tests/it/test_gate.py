@@ -123,7 +123,7 @@ TABLE = "echo client version; echo kcat 1 5 5; echo java 4 5 {}; echo; "
 PASSED = "echo 1 passed, 0 failed"
 
 
-@pytest.mark.parametrize("fast,total", [("1", 12), ("0", 13)])
+@pytest.mark.parametrize("fast,total", [("1", 13), ("0", 14)])
 def test_the_closing_table_lists_each_repeat(tmp_path, fast, total):
     done = run_gate(
         tmp_path, TABLE.format(5) + "echo repeated: a: why; " + PASSED, fast)
