@@ -27,6 +27,15 @@ static void job_start_export(struct admin_call *call)
     job_start(call, &kind);
 }
 
+static void job_start_doctor(struct admin_call *call)
+{
+    static const struct job_member members[] = {{"listeners", JOB_FLAG}, {0}};
+    static const struct job_kind kind = {.members = members,
+                                         .has_low_priority = true};
+
+    job_start(call, &kind);
+}
+
 static void job_start_produce(struct admin_call *call)
 {
     static const struct job_member members[] = {
@@ -185,6 +194,11 @@ const struct admin_verb admin_job_verbs[] = {
      "Prints the topics that match \"patterns\" as a config file, or as "
      "\"json\".",
      job_start_export, ADMIN_UNRELAYED, ADMIN_ALTER_CLUSTER},
+    {"doctor",
+     "Runs the checks of `tidemark doctor` that ask this broker; with "
+     "\"listeners\", those that connect to its advertised addresses.",
+     job_start_doctor, ADMIN_UNRELAYED,
+     ADMIN_ALTER_CLUSTER | ADMIN_CONSOLE_READS},
     {"produce",
      "Writes \"records\", each as `consume --json` prints it, to a \"topic\"; "
      "\"partition\", \"compression\" and \"acks\" are the command's options.",

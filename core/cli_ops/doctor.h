@@ -73,6 +73,11 @@ struct str doctor_read_address(struct doctor *doctor, char *folder);
 /* Reports that address. */
 void doctor_find_server(struct doctor *doctor, char *folder);
 
+/* For the verb `doctor`: prints the findings about the broker of that data
+ * folder as `doctor --json` does. of_listeners: only the checks that connect to
+ * its listeners; otherwise only the others. Returns an exit code. */
+int doctor_in_job(char *folder, bool of_listeners);
+
 /* Tells a finding. Texts: in the arena, or constant. */
 void doctor_tell(struct doctor *doctor, const char *check,
                  enum doctor_status status, struct str text, struct str remedy);

@@ -173,14 +173,38 @@ static void doctor_run_plain(struct doctor *doctor, const struct args *args)
     mem_free(folder);
 }
 
+static struct doctor doctor_for(struct doctor_out *out)
+{
+    return (struct doctor){.names = {doctor_names_resolve, NULL},
+                           .answer_ms = DOCTOR_ANSWER_MS,
+                           .stop = &client_stop,
+                           .tell = doctor_print,
+                           .arg = out};
+}
+
+int doctor_in_job(char *folder, bool of_listeners)
+{
+    struct doctor doctor = doctor_for(&(struct doctor_out){.json = true});
+    char cluster[DOCTOR_CLUSTER_ID_BYTES] = "";
+    struct why why = {{0}};
+
+    if (ask(folder, STR_LIT("{\"verb\":\"cluster.quorum\"}"),
+            doctor_take_cluster, cluster, &why)) {
+        return cli_failed(&why);
+    }
+    if (of_listeners) {
+        doctor_check_listeners(&doctor, folder);
+    } else {
+        doctor_check_place(&doctor, folder, str_of(cluster));
+    }
+    arena_reset(&doctor.arena);
+    return ARGS_DONE;
+}
+
 int doctor_verb(const struct args *args)
 {
     struct doctor_out out = {.json = args_has(args, "json")};
-    struct doctor doctor = {.names = {doctor_names_resolve, NULL},
-                            .answer_ms = DOCTOR_ANSWER_MS,
-                            .stop = &client_stop,
-                            .tell = doctor_print,
-                            .arg = &out};
+    struct doctor doctor = doctor_for(&out);
     struct client *client = NULL;
     const struct profile *profile;
     struct why why = {{0}};

@@ -5,6 +5,7 @@
 #include "admin/jobs.h"
 #include "base/base64.h"
 #include "cli/sql_bounds.h"
+#include "cli_ops/doctor.h"
 #include "client/client.h"
 #include "job/job_private.h"
 #include "run/child.h"
@@ -165,11 +166,18 @@ static void job_limit(const struct job *job)
 
 /* --- the verbs --- */
 
+static int job_doctor(struct job *job)
+{
+    return doctor_in_job(
+        job->folder, jsontree_member(job->request, "listeners")->whole != 0);
+}
+
 /* The verbs of job_run_rows() that do more than run their command. */
 static const struct {
     const char *verb;
     int (*run)(struct job *job);
 } job_functions[] = {
+    {"doctor", job_doctor},
     {"produce", job_produce},
     {"plugin.try", job_plugin_try},
     {"dlq.show", job_dlq_show},
