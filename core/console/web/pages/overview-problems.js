@@ -1,0 +1,73 @@
+// The findings of `tidemark doctor`, at the top of the overview.
+import { button, call, card, dialog, format, h, live, notice, sentence, stack } from "../ui.js";
+
+/** @typedef {import("../ui.js").Row} Row */
+
+/** The checks read all the metadata, so they run less often than a query. */
+const CHECK_EVERY_MS = 10_000;
+/** @type {Record<string, import("../ui/layout.js").Tone>} */
+const TONES = { problem: "bad", advice: "warn", skipped: "info", ok: "ok" };
+
+/**
+ * The checks can run out of time while the cluster is in trouble. The findings up to then still count.
+ * @param {{listeners?: boolean}} members @param {AbortSignal} signal
+ */
+async function runDoctor(members, signal) {
+  /** @type {Row[]} */
+  const findings = [];
+  try {
+    await call("doctor", members, { signal, onRow: (row) => row.status && findings.push(row) });
+  } catch (error) {
+    if (findings.length === 0 || signal.aborted || error.isLost) throw error;
+    findings.push({ status: "skipped", text: `the other checks did not finish: ${error.message}` });
+  }
+  const order = Object.keys(TONES);
+  return findings.sort((a, b) => order.indexOf(a.status) - order.indexOf(b.status));
+}
+
+/** @param {Row} finding */
+const findingOf = ({ status, text, remedy }) =>
+  notice({ tone: TONES[status], title: remedy && sentence(text) }, sentence(remedy ?? text));
+
+/** These checks open connections to the advertised addresses, so they run only on request. */
+function checkListeners() {
+  const body = h("div.stack", h("p.muted", "The broker connects to the addresses that it gives to clients. "
+    + "A client on another network may get another result, so run the command there too."));
+  const { signal } = dialog({ title: "Can clients connect?", body, command: () => ["tidemark", "doctor"] });
+  const once = new AbortController();
+  signal.addEventListener("abort", () => once.abort());
+  body.append(live(once, (mine) => runDoctor({ listeners: true }, mine), (findings) => {
+    once.abort();
+    return findings.map(findingOf);
+  }));
+}
+
+export const listenersButton = () => button("Check listeners", { icon: "link", onclick: checkListeners });
+
+/** @param {Row[]} findings */
+function draw(findings) {
+  const shown = findings.filter(({ status }) => status !== "ok");
+  const problems = shown.filter(({ status }) => status === "problem").length;
+  if (problems > 0) {
+    return card({ title: format.plural(problems, "problem"), hint: sentence("`tidemark doctor` runs the same checks") }, stack(shown.map(findingOf)));
+  }
+  return [
+    !shown.some(({ status }) => status === "skipped")
+      && notice({ tone: "ok" }, h("strong", "No problems found. "), sentence("`tidemark doctor` has checked replicas, files, certificates and groups")),
+    shown.map(findingOf),
+  ];
+}
+
+/**
+ * A denial ends the polling, because the audit log records each denial.
+ * @param {import("../ui.js").View} view
+ */
+export function problems(view) {
+  /** @type {Row[] | undefined} */
+  let denial;
+  return live(view, async (signal) => denial ?? runDoctor({}, signal).catch((error) => {
+    if (!error.isDenied) throw error;
+    denial = [{ status: "skipped", text: "problems were not checked", remedy: error.message }];
+    return denial;
+  }), draw, CHECK_EVERY_MS);
+}

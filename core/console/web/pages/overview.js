@@ -1,0 +1,157 @@
+// The overview: problems first, then the cluster in numbers, its traffic, the groups furthest behind, and the brokers.
+import {
+  badge, button, call, card, columns, command, empty, format, h, href, link, live, page, patch, plainTable, queries, session, sql, tile, tiles,
+} from "../ui.js";
+import { historyCharts } from "./history.js";
+import { listenersButton, problems } from "./overview-problems.js";
+
+/** @typedef {import("../ui.js").Row} Row */
+
+const GROUPS_SHOWN = 6;
+const BROKERS_SHOWN = 6;
+
+const TOTALS = sql`select
+  (select count(*) from topics where name not glob '__*' and view_of is null) as topics,
+  (select count(*) from groups) as groups,
+  (select count(*) from groups where state != 'Empty') as active_groups,
+  count(*) as partitions, sum(bytes) as bytes from partitions where topic not glob '__*'`;
+
+// Only the groups that are shown pay for the timestamps and the rates.
+const BEHIND = sql`select group_id, sum(lag) as lag, max(behind_ms) as behind_ms,
+    iif(count(growth_per_second) = count(*), sum(growth_per_second), null) as growth, sum(consumed_per_second) as consumed
+  from lag where group_id in (
+    select group_id from lag group by group_id having sum(lag) > 0 order by sum(lag) desc, group_id limit ${GROUPS_SHOWN})
+  group by group_id order by lag desc, group_id`;
+
+const BROKERS = sql`select broker_id, state, leaving,
+    (select nullif(host, '') || ':' || port from broker_listeners l where l.broker_id = b.broker_id order by place) as address,
+    (select count(*) from partitions where leader = broker_id and topic not glob '__*') as leads
+  from brokers b order by state = 'live', broker_id`;
+
+/**
+ * Returns the function that loads the page. Only users with describe on the cluster get its brokers.
+ */
+function loader() {
+  let mayDescribe = true;
+  /** @param {AbortSignal} signal */
+  return async (signal) => {
+    const quorum = !mayDescribe ? [] : await call("cluster.quorum", {}, { signal }).catch((error) => {
+      if (!error.isDenied) throw error;
+      mayDescribe = false;
+      return [];
+    });
+    const [[totals], behind, brokers] = await queries(mayDescribe ? [TOTALS, BEHIND, BROKERS] : [TOTALS, BEHIND], { signal });
+    return { totals, behind, brokers: brokers?.map((broker) => withHealth(broker, quorum)) };
+  };
+}
+
+/**
+ * Without a controller, nobody updates the stored state of a broker.
+ * @param {Row} broker @param {Row[]} quorum the rows of cluster.quorum
+ * @returns {Row}
+ */
+function withHealth(broker, [{ controller }, ...members]) {
+  let health = broker.state === "fenced" ? "down" : broker.leaving ? "leaving" : broker.state;
+  if (controller === null) health = members.find(({ id }) => id === broker.broker_id)?.reachable ? "live" : "unreachable";
+  return { ...broker, health, isUp: !["down", "unreachable"].includes(health), isController: controller === broker.broker_id };
+}
+
+/** @param {Row} totals @param {Row[] | undefined} brokers @param {import("./history.js").Latest} latest */
+function tilesOf(totals, brokers, latest) {
+  const down = brokers?.filter(({ isUp }) => !isUp).length ?? 0;
+  return tiles(
+    brokers && tile({
+      label: "Brokers",
+      value: down > 0 ? `${brokers.length - down} of ${brokers.length}` : brokers.length,
+      hint: down > 0 ? `${down} down` : `Tidemark ${session.version}`,
+      tone: down > 0 ? "bad" : null,
+      href: href(["brokers"]),
+    }),
+    tile({ label: "Topics", value: format.count(totals.topics), hint: format.plural(totals.partitions, "partition"), href: href(["topics"]) }),
+    tile({ label: "Groups", value: format.count(totals.groups), hint: `${format.count(totals.active_groups)} with members`, href: href(["groups"]) }),
+    tile({ label: "Stored", value: format.bytes(totals.partitions === 0 ? 0 : totals.bytes), hint: "without copies" }),
+    tile({ label: "Records produced", value: format.rate(latest.records_in_per_second), hint: format.byteRate(latest.bytes_in_per_second) }),
+    tile({ label: "Records fetched", value: format.rate(latest.records_out_per_second), hint: format.byteRate(latest.bytes_out_per_second) }));
+}
+
+/** @param {Row} group */
+function trendOf({ lag, growth, consumed, behind_ms }) {
+  if (growth === null) return "–";
+  if (consumed === 0) return badge("not reading", growth > 0 ? "warn" : null);
+  // A consumer that keeps up still lags by the records since its last commit.
+  if (behind_ms !== null && behind_ms < 10_000) return badge("keeps up", "ok");
+  return growth < 0 ? badge(`done in ${format.duration(1000 * Math.ceil(lag / -growth))}`, "info") : badge("falls behind", "warn");
+}
+
+/** @param {Row[]} behind @param {number} groups */
+function groupsCard(behind, groups) {
+  const none = groups === 0
+    ? empty({ title: "No groups yet", text: "A group appears when a consumer with a group id reads a topic.", icon: "groups" })
+    : empty({ title: "No group is behind", text: "Every group has read all records of the partitions that have a leader.", icon: "ok" });
+  return card({ title: "Groups furthest behind", actions: groups > 0 && link("All groups", href(["groups"])), flush: true },
+    behind.length === 0 ? none : plainTable([
+      { key: "group_id", label: "Group", format: (id) => link(h("span.clip", { title: id }, id), href(["groups", id])) },
+      { key: "lag", label: "Records", numeric: true, format: format.count },
+      { key: "behind_ms", label: "Behind", numeric: true, format: format.duration },
+      { key: "growth", label: "Trend", cell: trendOf },
+    ], behind, { rowKey: (row) => row.group_id }));
+}
+
+/** @param {Row[] | undefined} brokers */
+function brokersCard(brokers) {
+  if (!brokers) {
+    return card({ title: "Brokers", flush: true },
+      empty({ title: "You do not have the right to see this", text: "The list of brokers needs describe on the cluster.", icon: "lock" }));
+  }
+  return card({ title: "Brokers", actions: link(brokers.length > BROKERS_SHOWN ? `All ${brokers.length} brokers` : "Details", href(["brokers"])), flush: true },
+    plainTable([
+      { key: "broker_id", label: "Broker", cell: (row) => h("span.nowrap", h("strong", row.broker_id), " ", row.isController && badge("controller", "info")) },
+      { key: "health", label: "State", cell: (row) => badge(row.health, row.health === "live" ? "ok" : row.isUp ? "warn" : "bad") },
+      { key: "leads", label: "Leads", numeric: true, format: (count) => format.plural(count, "partition") },
+      { key: "address", label: "Address", format: (address) => h("span.mono.nowrap", address ?? "–") },
+    ], brokers.slice(0, BROKERS_SHOWN), { rowKey: (row) => row.broker_id }));
+}
+
+/** @param {Row[] | undefined} brokers */
+function firstSteps(brokers) {
+  const address = brokers?.find((broker) => broker.broker_id === session.broker)?.address;
+  const server = address ? ["--server", address] : [];
+  const text = session.superuser
+    ? "Point any Kafka client at this broker, or try the command line. This page updates as soon as there is a topic."
+    : "The cluster has no topic that you may describe.";
+  return card({}, empty({ title: "No topics yet", text, icon: "topics" },
+    h("div.stack",
+      command(["tidemark", "topic", "create", "hello", ...server]),
+      command(["tidemark", "produce", "hello", ...server]),
+      command(["tidemark", "consume", "hello", "--group", "first", ...server])),
+    button("Create a topic", { kind: "primary", icon: "plus", href: href(["topics"]), changes: true })));
+}
+
+/** @param {import("../ui.js").View} view */
+export default function (view) {
+  /** @type {import("./history.js").Latest} */
+  let latest = {};
+  /** @type {Awaited<ReturnType<ReturnType<typeof loader>>> | undefined} */
+  let last;
+  const found = problems(view);
+  const numbers = h("div");
+  const drawTiles = () => last && patch(numbers, tilesOf(last.totals, last.brokers, latest));
+  const charts = historyCharts(view, {
+    charts: ["records", "bytes", "lag"],
+    onLatest: (values) => {
+      latest = values;
+      drawTiles();
+    },
+  });
+  /** @param {Row[] | undefined} brokers */
+  const healthOf = (brokers) => String(brokers?.map(({ health }) => health));
+  const lists = live(view, loader(), (data) => {
+    const isEmpty = data.totals.topics === 0 && data.totals.groups === 0;
+    if (last && healthOf(last.brokers) !== healthOf(data.brokers)) found.reload();
+    last = data;
+    drawTiles();
+    charts.hidden = isEmpty;
+    return isEmpty ? firstSteps(data.brokers) : columns(groupsCard(data.behind, data.totals.groups), brokersCard(data.brokers));
+  });
+  return page({ title: "Overview", actions: listenersButton() }, found, numbers, charts, lists);
+}
