@@ -83,6 +83,20 @@ create temp table rebalances (
     duration_ms integer
 );
 
+create temp table history_latest (
+    at integer,
+    metric text,
+    topic text,
+    group_id text,
+    value real
+);
+
+create temp view history as
+select cast(p.key as integer) as at, s.metric, s.topic, s.group_id,
+    cast(p.value as real) as value
+from history_latest s
+cross join json_each(live_history(s.metric, s.topic, s.group_id)) p;
+
 -- The rows that several brokers have for a plugin are added up.
 create temp table plugin_stats (
     topic text,

@@ -103,7 +103,7 @@ static bool live_rates_row(struct admin_call *call)
     if (!lag_walk_next_rates(call->own, &rates)) {
         return false;
     }
-    if (!str_is_null(rates.topic)) {
+    if (rates.replica != NULL) {
         live_text(call, "{\"group_id\":", rates.group_id);
         live_text(call, ",\"topic\":", rates.topic);
         live_number(call, ",\"partition\":", rates.partition);

@@ -23,6 +23,7 @@
 #include "redo/redo.h"
 #include "cluster/auto_balance.h"
 #include "cluster/digest_check.h"
+#include "history/history.h"
 #include "sasl/issuer.h"
 #include "settings/settings_create.h"
 
@@ -293,6 +294,7 @@ static void broker_open_admin(struct server *server)
         .plugins = server->plugins,
         .plugin_errors = server->plugin_errors,
         .scrub = server->scrub,
+        .history = server->history,
         .topic_defaults = settings_create_defaults(server->settings),
         .reserve_bytes = folder_reserve_bytes(server->folder),
         .counts = server->counts,
@@ -382,6 +384,7 @@ static void broker_metadata_ready(void *arg,
         .data_folder = settings->node.data_dir,
         .bytes_per_second = settings->storage.scan_bytes_per_second,
         .pause_ms = settings->storage.scan_pause_ms});
+    server->history = history_open(server->controller, server->replicas);
     broker_show_settings(server);
     broker_open_admin(server);
     broker_open_api(server);

@@ -46,6 +46,7 @@ struct server {
     struct txn_link *txn_link;
     struct controller_task *auto_balance;
     struct scrub *scrub;
+    struct history *history;
     struct coordinator *coordinator;
     struct txn *txn;
     struct plugin_manager *plugins;

@@ -18,6 +18,7 @@
 #include "base/must.h"
 #include "base/trace.h"
 #include "broker/deadline.h"
+#include "history/history.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -123,9 +124,14 @@ static void broker_scrub_closed(void *arg)
     txn_close(((struct server *)arg)->txn, broker_txn_closed, arg);
 }
 
-static void broker_admin_closed(void *arg)
+static void broker_history_closed(void *arg)
 {
     scrub_close(((struct server *)arg)->scrub, broker_scrub_closed, arg);
+}
+
+static void broker_admin_closed(void *arg)
+{
+    history_close(((struct server *)arg)->history, broker_history_closed, arg);
 }
 
 static void broker_http_closed(void *arg)

@@ -274,21 +274,31 @@ static struct lag_partition lag_take_place(struct lag_walk *walk,
 
 /* ---- their numbers ---- */
 
+/* p: has a replica. */
+static int64_t lag_next(const struct lag_partition *p)
+{
+    int64_t next = p->offset != NULL ? p->offset->offset
+                                     : replica_start_offset(p->replica);
+
+    return MAX(next, p->position);
+}
+
+int64_t lag_records(struct replica *replica, int64_t next)
+{
+    int64_t end = replica_high_watermark(replica);
+    int64_t records = next < end ? replica_records_end(replica, end) - next : 0;
+
+    return MAX(records, (int64_t)0);
+}
+
 static void lag_add(struct lag *lag, const struct lag_partition *p)
 {
-    int64_t records = 0;
+    int64_t records =
+        p->replica == NULL ? 0 : lag_records(p->replica, lag_next(p));
 
-    if (p->replica != NULL) {
-        int64_t next = p->offset != NULL ? p->offset->offset
-                                         : replica_start_offset(p->replica);
-        int64_t end = replica_high_watermark(p->replica);
-
-        next = MAX(next, p->position);
-        records = next < end ? replica_records_end(p->replica, end) - next : 0;
-    }
     lag->topic = p->topic->name;
     lag->partitions++;
-    lag->records += MAX(records, (int64_t)0);
+    lag->records += records;
     lag->most_records = MAX(lag->most_records, records);
 }
 
@@ -365,12 +375,17 @@ bool lag_walk_next_rates(struct lag_walk *walk, struct lag_rates *out)
     }
     out->partition = walk->places[walk->place].partition;
     p = lag_take_place(walk, wall_ms);
-    if (p.topic != NULL && p.replica != NULL) {
+    if (p.topic == NULL) {
+        return true;
+    }
+    out->topic = p.topic->name;
+    if (p.replica != NULL) {
         const struct stored_group *stored =
             groups_find(&lag_state(walk)->groups, out->group_id);
         struct pace_rate consumed = lag_consumed(stored, p.offset, wall_ms);
 
-        out->topic = p.topic->name;
+        out->replica = p.replica;
+        out->next = lag_next(&p);
         out->consumed = consumed.per_second;
         out->position = p.position;
         out->produced =

@@ -41,8 +41,12 @@ struct lag {
  * time where they can; -1: unknown. */
 struct lag_rates {
     struct str group_id;
-    struct str topic; /* borrowed for this turn; null: no numbers here */
+    struct str topic; /* borrowed for this turn; null: the group has left it */
     int32_t partition;
+    /* Borrowed for this turn. NULL: this broker does not lead the partition,
+     * and has none of the following numbers. */
+    struct replica *replica;
+    int64_t next; /* the first offset that the group has not read */
     double produced;
     double consumed;  /* by the committed offset */
     int64_t position; /* lag_view_position() */
@@ -62,6 +66,9 @@ struct lag_view_place {
 int64_t lag_view_position(const struct controller *controller,
                           const struct replicas *replicas,
                           const struct lag_view_place *place);
+
+/* Control loop. The lag of a group that reads `next` next. */
+int64_t lag_records(struct replica *replica, int64_t next);
 
 /* Control loop. only: a group; null: all. arena: keeps the names of the groups.
  */

@@ -32,6 +32,7 @@ static struct replica *replica_new(const struct replica_options *options)
     replica->flush_commit = options->config.flush_commit;
     replica->retention_check_ms = options->retention_check_ms;
     replica->wall = options->wall;
+    replica->traffic = options->traffic;
     replica->failed = options->failed;
     replica->failed_arg = options->failed_arg;
     replica->damage_changed = options->damage_changed;

@@ -15,6 +15,7 @@
 #include "replica/wall.h"
 #include "run/call.h"
 
+struct bell;
 struct gate_joiner;
 struct gate_request;
 struct replica;
@@ -39,6 +40,7 @@ struct replica_options {
     int64_t retention_check_ms;
     uint32_t producers_max;    /* idempotent ones to remember; 0: any number */
     struct wall *wall;         /* retention's clock; borrowed */
+    struct bell *traffic;      /* replicas_traffic_bell(); may be NULL */
     struct wal *wal;           /* of the owner loop; borrowed; may be NULL */
     struct disk_names *parent; /* as in struct log_options */
     bool clean;                /* the last stop was clean */

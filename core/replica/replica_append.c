@@ -172,6 +172,7 @@ static void replica_append_written(struct log_append *log_append, enum err err)
         counter_add(&replica->records_in, records);
         meter_add(&replica->rate, env_now_ms(replica->env), records);
         counter_add(&replica->bytes_in, log_append->bytes);
+        bell_ring(replica->traffic);
     }
     if (!replica_leads(replica)) {
         replica_append_finish(append, replica_refusal(replica));

@@ -132,6 +132,7 @@ static void load_run(struct call *call)
             replica_manager_log_config(part->manager, &part->topic->settings),
         .retention_check_ms = options->retention_check_ms,
         .wall = part->manager->wall,
+        .traffic = replicas_traffic_bell(options->replicas),
         .wal = wals_here(part->manager->wals),
         .parent = &part->manager->log_names,
         .producers_max = options->producers_max,

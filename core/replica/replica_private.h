@@ -17,6 +17,7 @@
 
 #include "base/counter.h"
 #include "base/meter.h"
+#include "run/bell.h"
 #include "log/log_txn.h"
 #include "log/producer_state_core.h"
 #include "replica/replica.h"
@@ -79,6 +80,7 @@ struct replica {
     bool removing;
     int64_t retention_check_ms;
     struct wall *wall;
+    struct bell *traffic;
     struct waiter flushed;
     int64_t retention_at_ms; /* when it is due; INT64_MAX: never */
     struct env_timer retention;

@@ -179,6 +179,7 @@ void replica_note_fetch(struct replica *replica, int64_t offset,
     counter_add(&here->records_out,
                 (uint64_t)MAX(range->end_offset - offset, (int64_t)0));
     counter_add(&here->bytes_out, range->bytes);
+    bell_ring(replica->traffic);
     atomic_store_explicit(&here->read_at_ms,
                           env_wall_ms(loop_env(loop_current())),
                           memory_order_relaxed);

@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "run/bell.h"
 #include "view/view_skips.h"
 
 #include <stdatomic.h>
@@ -33,6 +34,7 @@ struct replicas {
     struct env *env;
     struct replicas_table *_Atomic table;
     struct view_skips *view_skips;
+    struct bell traffic;
     uint32_t retiring;
     void (*closed)(void *arg); /* NULL: open */
     void *closed_arg;
@@ -115,6 +117,7 @@ struct replicas *replicas_open(struct env *control_env)
     struct replicas *replicas = MEM_NEW(struct replicas);
 
     replicas->env = control_env;
+    replicas->traffic.env = control_env;
     replicas->view_skips = view_skips_open();
     atomic_store(&replicas->table, replicas_new_table(0));
     return replicas;
@@ -246,4 +249,9 @@ struct replica *replicas_find(const struct replicas *replicas,
 struct view_skips *replicas_view_skips(const struct replicas *replicas)
 {
     return replicas->view_skips;
+}
+
+struct bell *replicas_traffic_bell(struct replicas *replicas)
+{
+    return &replicas->traffic;
 }

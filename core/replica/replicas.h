@@ -41,5 +41,8 @@ bool replicas_has(const struct replicas *replicas, struct uuid topic_id);
 
 /* Any loop. The records of these replicas that views have skipped. */
 struct view_skips *replicas_view_skips(const struct replicas *replicas);
+/* Any loop. Rings for the control loop when replica_traffic() of any replica
+ * has grown. */
+struct bell *replicas_traffic_bell(struct replicas *replicas);
 
 #endif

@@ -41,6 +41,7 @@ enum mesh_purpose {
     MESH_SURVEY,  /* ends and rates of partitions, for assignors */
     MESH_REPAIR,  /* damaged ranges of logs; from feature level 8 on */
     MESH_TXN,     /* Join and Ended of transactions; from level 8 on */
+    MESH_HISTORY, /* traffic and lag, for a console; from level 8 on */
     MESH_PURPOSES,
 };
 

@@ -28,6 +28,7 @@ static const struct live_table {
     {"producers", "{\"verb\":\"live.producers\"}", ""},
     {"settings", "{\"verb\":\"live.settings\"}", ""},
     {"rebalances", "{\"verb\":\"live.rebalances\"}", ""},
+    {"history_latest", "{\"verb\":\"history.latest\"}", ""},
     {"plugin_stats", "{\"verb\":\"plugin.stats\"}",
      " on conflict do update set batches = batches + excluded.batches, "
      "records = records + excluded.records, moved = moved + excluded.moved, "

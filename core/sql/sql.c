@@ -12,6 +12,7 @@
 #include "base/units.h"
 #include "sql/filter.h"
 #include "sql/group_live.h"
+#include "sql/history_live.h"
 #include "sql/live.h"
 #include "sql/mistake.h"
 #include "sql/partition_live.h"
@@ -42,6 +43,7 @@ struct sql {
     const struct sql_source *source;
     struct partition_live *partitions;
     struct group_live *groups;
+    struct history_live *history;
     struct permit permit;
     struct records_place read;
     int64_t now_ms;     /* when the query began */
@@ -143,6 +145,7 @@ static enum err sql_define(struct sql *sql, struct why *why)
     time_functions_register(sql->db, &sql->warning);
     sql->partitions = partition_live_open(sql->db, sql->source);
     sql->groups = group_live_open(sql->db, sql->source);
+    sql->history = history_live_open(sql->db, sql->source);
     records.source = sql->source;
     records.partitions = sql->partitions;
     records_time_register(sql->db, &records);
@@ -246,6 +249,7 @@ void sql_close(struct sql *sql)
         sqlite3_close(sql->db);
         partition_live_close(sql->partitions);
         group_live_close(sql->groups);
+        history_live_close(sql->history);
         filter_close(sql->filter);
         mem_free(sql);
     }
@@ -412,6 +416,7 @@ static void sql_end(struct sql *sql)
     }
     partition_live_forget(sql->partitions);
     group_live_forget(sql->groups);
+    history_live_forget(sql->history);
 }
 
 enum err sql_run(struct sql *sql, struct str text, const struct sql_sink *sink,

@@ -12,6 +12,7 @@ static const struct table_rule table_rules[] = {
     {"deleted_topics", BY_ROW, true},
     {"group_members", BY_ROW, false},
     {"groups", BY_ROW, false},
+    {"history_latest", BY_ROW, false}, /* and so the view `history` */
     {"members", BY_ROW, false},
     {"migrations", BY_ROW, false}, /* `lag` reads the feature level there */
     {"offsets", BY_ROW, false},
