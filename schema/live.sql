@@ -40,6 +40,22 @@ create temp table connections (
     tls integer
 );
 
+create temp table cluster_connections (
+    broker integer,
+    connection_id integer,
+    client_id text,
+    software text,
+    software_version text,
+    address text,
+    listener text,
+    opened_at integer,
+    requests integer,
+    last_request_at integer,
+    principal text,
+    mechanism text,
+    tls integer
+);
+
 create temp table producers (
     topic text,
     partition integer,

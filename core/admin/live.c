@@ -23,6 +23,14 @@ void live_number(struct admin_call *call, const char *before, int64_t number)
     }
 }
 
+void live_name_broker(struct admin_call *call)
+{
+    if (!call->names_broker) {
+        live_number(call, ",\"broker\":",
+                    controller_node_id(call->options->controller));
+    }
+}
+
 struct live_sync {
     struct admin_call *call;
     struct controller_barrier barrier;

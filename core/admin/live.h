@@ -50,6 +50,8 @@ void cluster_accept_loss(struct admin_call *call); /* in live_problems.c */
  * to the value, such as ",\"topic\":". */
 void live_text(struct admin_call *call, const char *before, struct str text);
 void live_number(struct admin_call *call, const char *before, int64_t number);
+/* Writes ,"broker":ID where admin_end_row() would leave it out. */
+void live_name_broker(struct admin_call *call);
 
 struct problems;
 

@@ -19,10 +19,7 @@ static void live_audit_row(struct admin_call *call,
         live_text(call, "", event->fields[i]);
     }
     live_number(call, ",\"count\":", event->count);
-    if (!call->names_broker) {
-        live_number(call, ",\"broker\":",
-                    controller_node_id(call->options->controller));
-    }
+    live_name_broker(call);
     fputc('}', call->out);
     admin_end_row(call);
 }

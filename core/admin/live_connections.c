@@ -33,6 +33,7 @@ static void live_connections_write(struct admin_call *call,
     live_text(call, ",\"principal\":", connection->principal);
     live_text(call, ",\"mechanism\":", str_of(connection->mechanism));
     live_number(call, ",\"tls\":", connection->is_tls);
+    live_name_broker(call);
     fputc('}', call->out);
     admin_end_row(call);
 }

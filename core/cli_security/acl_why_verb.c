@@ -73,28 +73,30 @@ static const char *why_remedy(const struct auth *auth,
                                          : NULL;
 }
 
-/* Clients stop at their first denial, which is seldom the right that they need.
- * Each text is a comment for a shell. */
-static const char *why_hint(const struct audit_event *event)
+/* Advice on a remedy that adds an ACL, or NULL. Clients stop at their first
+ * denial, which is seldom the right that they need. */
+static const char *why_hint(const struct audit_event *event, const char *remedy)
 {
     struct access access = denial_access(event);
 
+    if (remedy == NULL || strncmp(remedy, "tidemark acl allow", 18) != 0) {
+        return NULL;
+    }
     if (access.operation == ACL_IDEMPOTENT_WRITE) {
-        return "  # or write on any topic";
+        return "or write on any topic";
     }
     if (access.operation == ACL_ALTER && access.resource == ACL_CLUSTER) {
-        return "  # only for administrators: it can then grant itself any "
-               "right";
+        return "only for administrators: it can then grant itself any right";
     }
     if (access.operation != ACL_DESCRIBE) {
-        return "";
+        return NULL;
     }
     return access.resource == ACL_TOPIC
-               ? "  # or write, for a producer; or read, for a consumer"
-           : access.resource == ACL_GROUP ? "  # or read, for a consumer"
+               ? "or write, for a producer; or read, for a consumer"
+           : access.resource == ACL_GROUP ? "or read, for a consumer"
            : access.resource == ACL_TRANSACTIONAL_ID
-               ? "  # or write, for a producer"
-               : "";
+               ? "or write, for a producer"
+               : NULL;
 }
 
 /* In the machine's time zone, with the date unless it is today's. */
@@ -141,8 +143,8 @@ static void why_print(const struct audit_event *event, const char *remedy,
     puts(event->kind == AUDIT_WOULD_DENY ? " (audit mode let it pass)" : "");
     if (remedy != NULL) {
         why_print_part("       -> ", str_of(remedy));
-        puts(strncmp(remedy, "tidemark acl allow", 18) == 0 ? why_hint(event)
-                                                            : "");
+        why_print_part("  # ", str_of(why_hint(event, remedy)));
+        putchar('\n');
     }
 }
 
@@ -160,6 +162,8 @@ static void why_print_json(const struct audit_event *event, const char *remedy)
     }
     fputs(",\"remedy\":", stdout);
     jsonwrite_text(stdout, str_of(remedy));
+    fputs(",\"hint\":", stdout);
+    jsonwrite_text(stdout, str_of(why_hint(event, remedy)));
     puts("}");
 }
 

@@ -25,6 +25,8 @@ static const struct live_table {
 } live_tables[] = {
     {"members", "{\"verb\":\"live.members\"}", ""},
     {"connections", "{\"verb\":\"live.connections\"}", ""},
+    {"cluster_connections",
+     "{\"verb\":\"live.connections\",\"broker\":\"all\"}", ""},
     {"producers", "{\"verb\":\"live.producers\"}", ""},
     {"settings", "{\"verb\":\"live.settings\"}", ""},
     {"rebalances", "{\"verb\":\"live.rebalances\"}", ""},

@@ -33,6 +33,7 @@ static const struct table_rule table_rules[] = {
     {"broker_listeners", ACL_DESCRIBE, false},
     {"brokers", ACL_DESCRIBE, false},
     {"cluster", ACL_DESCRIBE, false},
+    {"cluster_connections", ACL_DESCRIBE, false},
     {"connections", ACL_DESCRIBE, false},
     {"coordinators", ACL_DESCRIBE, false},
     {"digest", ACL_DESCRIBE, false},
