@@ -143,6 +143,56 @@ static void job_start_dlq_replay(struct admin_call *call)
     job_start_on_letters(call, &kind);
 }
 
+/* The command only asks group.offsets, which checks the rights on topics. */
+static void job_start_group_preview(struct admin_call *call)
+{
+    static const struct job_member of_reset[] = {{"group", JOB_OPERAND},
+                                                 {"change", JOB_OWN},
+                                                 {"to", JOB_OPTION},
+                                                 {"shift", JOB_OPTION},
+                                                 {"topic", JOB_OPTIONS},
+                                                 {"partition", JOB_OPTION},
+                                                 {0}};
+    static const struct job_member of_others[] = {
+        {"group", JOB_OPERAND}, {"change", JOB_OWN}, {0}};
+    static const struct {
+        const char *change;
+        struct job_kind kind;
+    } previews[] = {
+        {"reset",
+         {.command = "group reset --dry-run --json", .members = of_reset}},
+        {"undo",
+         {.command = "group undo --dry-run --json", .members = of_others}},
+        {"delete",
+         {.command = "group delete --dry-run --json", .members = of_others}},
+    };
+
+    if (!admin_require(call, (struct access){ACL_DESCRIBE, ACL_GROUP,
+                                             admin_text(call, "group")})) {
+        return;
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(previews); i++) {
+        if (str_eq(admin_text(call, "change"), str_of(previews[i].change))) {
+            job_start(call, &previews[i].kind);
+            return;
+        }
+    }
+    admin_fail(call, "\"change\" must be reset, undo or delete");
+}
+
+static void job_start_acl_why(struct admin_call *call)
+{
+    static const struct job_member members[] = {{"principal", JOB_OPERAND},
+                                                {"since", JOB_OPTION},
+                                                {"last", JOB_OPTION},
+                                                {0}};
+    static const struct job_kind kind = {.command = "acl why --json",
+                                         .members = members,
+                                         .has_low_priority = true};
+
+    job_start(call, &kind);
+}
+
 /* Whether the stored bytes show more than a consumer gets. No consumer can read
  * a journal. */
 static bool job_hides_stored_bytes(const struct admin_call *call,
@@ -224,5 +274,16 @@ const struct admin_verb admin_job_verbs[] = {
      "\"source\" if there is one; \"dry_run\" only counts.",
      job_start_dlq_replay, ADMIN_UNRELAYED,
      ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
+    {"group.preview",
+     "Lists the old and new offsets of a \"change\" (reset, undo, delete) of a "
+     "\"group\", and changes nothing; \"to\", \"shift\", \"topic\" and "
+     "\"partition\" are the options of `group reset`.",
+     job_start_group_preview, ADMIN_UNRELAYED,
+     ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
+    {"acl.why",
+     "Lists denials and failed logins with their remedies; \"principal\", "
+     "\"since\" and \"last\" narrow them as in `acl why`.",
+     job_start_acl_why, ADMIN_UNRELAYED,
+     ADMIN_ALTER_CLUSTER | ADMIN_CONSOLE_READS},
     {0},
 };

@@ -170,13 +170,20 @@ static void why_print_json(const struct audit_event *event, const char *remedy)
 int acl_verb_why(const struct args *args)
 {
     struct security_job job = {.args = args};
-    struct denials denials = denials_read(&job, "1d", true);
-    bool is_text = security_job_prints_text(&job);
-    size_t first = is_text && denials.count > WHY_LINES_MAX
-                       ? denials.count - WHY_LINES_MAX
-                       : 0;
+    struct denials denials;
+    int64_t last;
+    size_t first;
+    bool is_text;
 
-    if (first > 0) {
+    if (!args_number(args, "last", 1, INT32_MAX,
+                     args_has(args, "json") ? INT32_MAX : WHY_LINES_MAX,
+                     &last)) {
+        return ARGS_MISUSED;
+    }
+    denials = denials_read(&job, "1d", true);
+    is_text = security_job_prints_text(&job);
+    first = denials.count - MIN(denials.count, (size_t)last);
+    if (is_text && first > 0) {
         printf("%zu older entries are not shown; --json prints all\n", first);
     }
     for (size_t i = first; i < denials.count; i++) {

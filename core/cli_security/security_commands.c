@@ -127,6 +127,7 @@ static const struct args_option acl_check_options[] = {
 
 static const struct args_option acl_why_options[] = {
     {"since", "DURATION", "how far to look back (default: 1d)"},
+    {"last", "N", "only the latest N entries (default: 50; with --json all)"},
     CLI_JSON,
     CLI_DATA,
 };
