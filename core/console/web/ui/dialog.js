@@ -38,8 +38,13 @@ export async function copy(text) {
  * A command line with a button to copy it.
  * @param {Words} words they are quoted for the shell
  */
-export function command(words) {
-  const line = shellLine(words);
+export const command = (words) => commandLine(shellLine(words));
+
+/**
+ * The same for a line that the broker has quoted.
+ * @param {string} line
+ */
+export function commandLine(line) {
   return h("div.command", code(line),
     button("", { icon: "copy", label: "Copy the command", kind: "quiet", small: true, onclick: () => copy(line) }));
 }

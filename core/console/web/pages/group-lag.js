@@ -1,0 +1,71 @@
+// The sums of the table `lag`, and the words for them. The list of groups and the page of a group share them.
+import { badge, format, h, sql } from "../ui.js";
+
+/** @typedef {import("../ui.js").Row} Row */
+
+/** A group that reads and is less far behind than this only has the lag of its commit interval. */
+const KEEPS_UP_MS = 15_000;
+/** A smaller growth of lag is noise: in records a second, and as a share of the produced rate. */
+const GROWTH_MIN = 0.05;
+const GROWTH_MIN_SHARE = 0.02;
+
+/** The columns that trendOf() needs. A rate is known only if all partitions have one. */
+export const LAG_SUMS = sql`sum(lag) as lag, sum(lost) as lost, max(behind_ms) as behind_ms,
+  iif(count(produced_per_second) = count(*), sum(produced_per_second), null) as produced,
+  sum(consumed_per_second) as consumed`;
+
+/** @param {string | null} state */
+export function stateBadge(state) {
+  if (state === null) return badge("Unknown");
+  if (state === "Stable") return badge(state, "ok");
+  return state === "Empty" ? badge(state) : h("span", { title: state }, badge("Rebalancing", "warn"));
+}
+
+/**
+ * Whether lag shrinks, and how long it takes to catch up.
+ * @param {Row} sums
+ * @returns {{text: string, hint?: string, tone?: "ok" | "warn"}}
+ */
+export function trendOf({ lag, lost, behind_ms: behindMs, produced, consumed }) {
+  if (lag == null) return { text: "–" };
+  if (lag === 0) return { text: "Up to date", tone: "ok" };
+  if (consumed === 0) return { text: "Not reading", hint: "its offsets do not advance", tone: "warn" };
+  if (produced == null || consumed == null) return { text: "–", hint: "the rates are not known yet" };
+  if (behindMs != null && behindMs < KEEPS_UP_MS) return { text: "Keeps up", tone: "ok" };
+  const growth = produced - consumed;
+  if (Math.abs(growth) < Math.max(GROWTH_MIN, GROWTH_MIN_SHARE * produced)) return { text: "Steady", hint: "lag does not shrink" };
+  if (growth > 0) return { text: "Falls behind", hint: `lag grows by ${format.rate(growth)}`, tone: "warn" };
+  const seconds = Math.ceil((Number(lag) - Number(lost)) / -growth);
+  return { text: `In ${format.duration(1000 * seconds)}`, hint: `lag shrinks by ${format.rate(-growth)}` };
+}
+
+/** @type {import("../ui/table.js").Column} */
+export const TREND_COLUMN = {
+  label: "Catches up",
+  hint: "An estimate from the rates of the last half minute",
+  wide: true,
+  cell: (row) => {
+    const { text, hint, tone } = trendOf(row);
+    return h("span.nowrap", { class: tone ? `toned ${tone}` : "muted", title: hint }, text);
+  },
+};
+
+/** @type {import("../ui/table.js").Column} */
+export const BEHIND_COLUMN = {
+  key: "behind_ms",
+  label: "Time behind",
+  hint: "The age of the oldest unread record",
+  numeric: true,
+  wide: true,
+  format: format.duration,
+};
+
+/** @type {import("../ui/table.js").Column} */
+export const LAG_COLUMN = {
+  key: "lag",
+  label: "Lag",
+  hint: "Records that the group has not read yet",
+  numeric: true,
+  sortable: true,
+  cell: ({ lag, lost }) => [lost > 0 && [badge(`${format.compact(lost)} lost`, "bad"), " "], format.count(lag)],
+};

@@ -1,0 +1,53 @@
+// Users, ACLs, quotas, connections and denials. The page only shows them; each list names the command that changes it.
+import { badge, command, h, href, notice, page, patch, poll, query, sql, tabs } from "../ui.js";
+import { checkForm, denialTable } from "./security-access.js";
+import { aclTable, connectionTable, quotaTable, userTable, USERS } from "./security-lists.js";
+
+/** @typedef {import("../ui.js").Row} Row */
+
+const STATUS_EVERY_MS = 10_000;
+
+const TABS = [
+  { name: "users", label: "Users", draw: userTable },
+  { name: "acls", label: "ACLs", draw: aclTable },
+  { name: "quotas", label: "Quotas", draw: quotaTable },
+  { name: "connections", label: "Connections", draw: connectionTable },
+  { name: "denials", label: "Denials", draw: denialTable },
+  { name: "check", label: "Check a right", draw: checkForm },
+];
+
+/** The counts have the names of their tabs. */
+const STATUS = sql`select ifnull((select mode from security), 'off') as mode, (select count(*) from (${USERS})) as users,
+  (select count(*) from acls) as acls, (select count(*) from quotas) as quotas`;
+
+/** @param {string} mode */
+function modeBadge(mode) {
+  return mode === "enforce" ? badge("ACLs are enforced", "ok") : mode === "audit" ? badge("Audit mode", "warn") : badge("Off");
+}
+
+/** @param {string} mode */
+function modeNotice(mode) {
+  if (mode === "audit") {
+    return notice({ tone: "warn", title: "The brokers record requests without a right, and still allow them" },
+      "This prints the ACLs that the recorded traffic needs before you enforce them:", command(["tidemark", "acl", "suggest"]));
+  }
+  return mode === "off" && notice({ title: "Security is off" },
+    "Every client that reaches a listener may do everything; only quotas apply. This starts a broker with TLS, logins and ACLs:",
+    command(["tidemark", "serve", "--secure"]));
+}
+
+/** @param {import("../ui.js").View} view */
+export default function (view) {
+  const tab = TABS.find(({ name }) => name === view.query.get("tab")) ?? TABS[0];
+  const [badges, bar, advice] = [h("span"), h("div"), h("div")];
+  /** @param {Row} status */
+  const show = (status) => {
+    patch(badges, status.mode && modeBadge(status.mode));
+    patch(advice, modeNotice(status.mode));
+    patch(bar, tabs(TABS.map(({ name, label }) => ({ label, href: href(["security"], { tab: name }), active: name === tab.name, count: status[name] }))));
+  };
+  show({});
+  // Every tab needs at least the same right, and shows the error.
+  poll(view.signal, async (signal) => show((await query(STATUS, { signal }))[0]), STATUS_EVERY_MS);
+  return page({ title: "Security", badges }, bar, advice, tab.draw(view));
+}
