@@ -19,6 +19,7 @@
 #include "base/streams.h"
 #include "cli/cli_private.h"
 #include "cli/print.h"
+#include "cli/record_json.h"
 #include "client/client_topic.h"
 #include "client/member.h"
 #include "client/place.h"
@@ -88,38 +89,6 @@ static void consume_check_reader(struct consume_job *job)
     }
 }
 
-/* A record as one object; the headers were checked with the batch. */
-static void consume_json(const struct consume_job *job,
-                         const struct receiver_record *in)
-{
-    struct record_header header;
-    struct reader headers;
-    const char *comma = "";
-
-    fputs("{\"topic\":", stdout);
-    print_json_text(stdout, job->topic);
-    printf(",\"partition\":%" PRId32 ",\"offset\":%" PRId64
-           ",\"timestamp\":%" PRId64 ",",
-           in->partition, in->offset, in->timestamp_ms);
-    print_json_bytes(stdout, "key", in->record->key);
-    fputc(',', stdout);
-    print_json_bytes(stdout, "value", in->record->value);
-    fputs(",\"headers\":[", stdout);
-    reader_init(&headers, in->record->headers.ptr, in->record->headers.len);
-    for (int32_t i = 0; i < in->record->headers_count; i++) {
-        if (!record_header_next(&headers, &header)) {
-            break;
-        }
-        printf("%s{", comma);
-        print_json_bytes(stdout, "name", header.key);
-        fputc(',', stdout);
-        print_json_bytes(stdout, "value", header.value);
-        fputc('}', stdout);
-        comma = ",";
-    }
-    fputs("]}\n", stdout);
-}
-
 /* A record as a line: the chosen fields, then the value, tabs between. */
 static void consume_line(const struct consume_job *job,
                          const struct receiver_record *in)
@@ -162,7 +131,7 @@ static bool consume_take(void *arg, const struct receiver_record *in)
         return !client_stop;
     }
     if (job->json) {
-        consume_json(job, in);
+        record_json_write(stdout, job->topic, in, RECORD_JSON_WHOLE);
     } else {
         consume_line(job, in);
     }

@@ -1,4 +1,4 @@
-/* record_json.c - reads a record as `consume --json` prints it.
+/* record_json.c - reads and writes a record as `consume --json` prints it.
  *
  * {"topic":"t","partition":0,"offset":7,"timestamp":1766069190000,
  *  "key":null,"value_base64":"//4=","headers":[{"name":"h","value":"1"}]}
@@ -7,8 +7,11 @@
  * Bytes that are not UTF-8 are in a member with "_base64" behind its name. */
 #include "cli/record_json.h"
 #include "base/base64.h"
-#include "base/jsontree.h"
+#include "base/jsonwrite.h"
+#include "base/text.h"
 #include <inttypes.h>
+
+enum { RECORD_JSON_CUT_HEADERS_MAX = 32 };
 
 enum record_json_member {
     RECORD_JSON_TOPIC,
@@ -228,4 +231,67 @@ enum err record_json_read(struct str line, struct arena *arena,
                        "\"value\":null");
     }
     return err;
+}
+
+/* A cut text ends with a whole character. Cut binary data stays base64. */
+static void record_json_write_cut(FILE *out, const char *name, struct str bytes,
+                                  size_t bytes_max)
+{
+    struct str start;
+
+    if (bytes.len <= bytes_max) {
+        jsonwrite_bytes(out, name, bytes);
+        return;
+    }
+    start = str_sub(bytes.ptr, bytes_max);
+    if (text_is_utf8(bytes)) {
+        jsonwrite_bytes(out, name, str_sub(start.ptr, text_utf8(start)));
+    } else {
+        fprintf(out, "\"%s_base64\":\"", name);
+        base64_write(out, start);
+        fputc('"', out);
+    }
+    fprintf(out, ",\"%s_bytes\":%zu", name, bytes.len);
+}
+
+void record_json_write_fields(FILE *out, const struct record *record,
+                              size_t bytes_max)
+{
+    int32_t count =
+        bytes_max == RECORD_JSON_WHOLE
+            ? record->headers_count
+            : MIN(record->headers_count, (int32_t)RECORD_JSON_CUT_HEADERS_MAX);
+    struct record_header header;
+    struct reader headers;
+
+    record_json_write_cut(out, "key", record->key, bytes_max);
+    fputc(',', out);
+    record_json_write_cut(out, "value", record->value, bytes_max);
+    fputs(",\"headers\":[", out);
+    reader_init(&headers, record->headers.ptr, record->headers.len);
+    for (int32_t i = 0; i < count && record_header_next(&headers, &header);
+         i++) {
+        fputs(i == 0 ? "{" : ",{", out);
+        record_json_write_cut(out, "name", header.key, bytes_max / 8);
+        fputc(',', out);
+        record_json_write_cut(out, "value", header.value, bytes_max / 8);
+        fputc('}', out);
+    }
+    fputc(']', out);
+    if (count < record->headers_count) {
+        fprintf(out, ",\"headers_count\":%" PRId32, record->headers_count);
+    }
+}
+
+void record_json_write(FILE *out, struct str topic,
+                       const struct receiver_record *record, size_t bytes_max)
+{
+    fputs("{\"topic\":", out);
+    jsonwrite_text(out, topic);
+    fprintf(out,
+            ",\"partition\":%" PRId32 ",\"offset\":%" PRId64
+            ",\"timestamp\":%" PRId64 ",",
+            record->partition, record->offset, record->timestamp_ms);
+    record_json_write_fields(out, record->record, bytes_max);
+    fputs("}\n", out);
 }

@@ -264,6 +264,7 @@ static enum err receiver_partition(struct receiver *receiver,
     if (err == ERR_NONE) {
         struct isolation isolation;
 
+        receiver->fetched_bytes += MAX(in->records.bytes, 0);
         isolation_init(&isolation, in);
         err = receiver_records(receiver, part, &in->records, &isolation, why);
         isolation_fini(&isolation);
@@ -316,7 +317,9 @@ static void receiver_request(const struct receiver *receiver, int32_t node,
         out->partition = part->index;
         out->current_leader_epoch = -1;
         out->fetch_offset = part->position;
-        out->partition_max_bytes = RECEIVER_PARTITION_BYTES_MAX;
+        out->partition_max_bytes = receiver->partition_bytes > 0
+                                       ? receiver->partition_bytes
+                                       : RECEIVER_PARTITION_BYTES_MAX;
     }
 }
 

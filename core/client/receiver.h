@@ -39,12 +39,14 @@ struct receiver {
     struct str topic;
     struct receiver_partition *partitions;
     int32_t partition_count;
-    bool reads_uncommitted; /* also open and aborted transactions */
+    bool reads_uncommitted;  /* also open and aborted transactions */
+    int32_t partition_bytes; /* of one fetch; 0: 1 MiB */
     receiver_cb take;
     /* Gets the header of each marker and aborted batch. May be NULL. */
     void (*skip)(void *arg, int32_t partition,
                  const struct batch_header *batch);
     void *arg;
+    int64_t fetched_bytes; /* out: of all batches that have come */
     /* private from here on */
     bool enough;
     bool told_held;
