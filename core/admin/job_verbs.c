@@ -36,6 +36,23 @@ static void job_start_doctor(struct admin_call *call)
     job_start(call, &kind);
 }
 
+static void job_start_records(struct admin_call *call)
+{
+    static const struct job_member members[] = {
+        {"topic", JOB_OWN},  {"partition", JOB_OWN}, {"from", JOB_OWN},
+        {"before", JOB_OWN}, {"count", JOB_OWN},     {"where", JOB_OWN},
+        {"follow", JOB_OWN}, {"whole", JOB_OWN},     {0}};
+    static const struct job_kind page = {
+        .members = members, .on_topic = ACL_READ, .has_low_priority = true};
+    static const struct job_kind tail = {.members = members,
+                                         .on_topic = ACL_READ,
+                                         .is_long = true,
+                                         .has_low_priority = true};
+    bool follows = jsontree_member(call->request, "follow")->whole != 0;
+
+    job_start(call, follows ? &tail : &page);
+}
+
 static void job_start_produce(struct admin_call *call)
 {
     static const struct job_member members[] = {
@@ -249,6 +266,11 @@ const struct admin_verb admin_job_verbs[] = {
      "\"listeners\", those that connect to its advertised addresses.",
      job_start_doctor, ADMIN_UNRELAYED,
      ADMIN_ALTER_CLUSTER | ADMIN_CONSOLE_READS},
+    {"records",
+     "Gives the latest \"count\" records of a \"topic\" as a consumer gets "
+     "them, or those \"from\" a position; \"partition\" and \"where\" narrow "
+     "them, and \"follow\" waits for more.",
+     job_start_records, ADMIN_UNRELAYED, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
     {"produce",
      "Writes \"records\", each as `consume --json` prints it, to a \"topic\"; "
      "\"partition\", \"compression\" and \"acks\" are the command's options.",

@@ -177,11 +177,9 @@ static const struct {
     const char *verb;
     int (*run)(struct job *job);
 } job_functions[] = {
-    {"doctor", job_doctor},
-    {"produce", job_produce},
-    {"plugin.try", job_plugin_try},
-    {"dlq.show", job_dlq_show},
-    {"dlq.replay", job_dlq_replay},
+    {"doctor", job_doctor},     {"produce", job_produce},
+    {"records", job_records},   {"plugin.try", job_plugin_try},
+    {"dlq.show", job_dlq_show}, {"dlq.replay", job_dlq_replay},
 };
 
 /* Returns the exit code of the process. */

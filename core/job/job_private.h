@@ -48,6 +48,7 @@ int job_plan(struct job *job);
 int job_export(struct job *job);
 /* For job_run_rows(). */
 int job_produce(struct job *job);
+int job_records(struct job *job);
 int job_plugin_try(struct job *job);
 int job_dlq_show(struct job *job);
 int job_dlq_replay(struct job *job);

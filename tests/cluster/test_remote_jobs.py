@@ -1,10 +1,10 @@
-"""`sql`, `plan` and `apply` from another machine, on a broker that lacks the
-partitions in question."""
+"""`sql`, `plan`, `apply`, `records` and `produce` from another machine, on a
+broker that lacks the partitions in question."""
 import time
 
 import pytest
 
-from calls import produce
+from calls import produce, verb, verb_rows
 from cluster import Cluster, until
 from records import batch
 from secure import PASSWORD, Remote, connect_tls, log_in
@@ -68,3 +68,52 @@ def test_ci_applies_plugins_and_reads_records_of_all_brokers(secure):
     remote = ci.run("plan", code=2)
     assert "3 records" in remote[1]
     assert remote == ci.run("plan", "--data", first.data)
+
+
+def test_records_come_from_all_leaders_also_while_one_is_dead(secure):
+    """It kills a broker, so it is the last test of the file."""
+    first = secure[1]
+    first.cli("user", "add", "eve", "--password-file", "-", "--read", "post",
+              "--write", "post", data=PASSWORD)
+    (secure.folder / "post.lua").write_text(
+        CONFIG.replace("mails", "post").replace("wages", "-- wages"))
+    first.cli("apply", "--yes", "--config", secure.folder / "post.lua",
+              "--data", first.data)
+    leaders = dict(until("each partition has its leader", lambda: first.sql(
+        "select leader, partition from partitions where topic = 'post'")))
+    assert len(leaders) == 3
+
+    def write(*partitions):
+        for partition in partitions:
+            assert verb(eve, "produce", topic="post", partition=partition,
+                        records=[{"value": '{"to":"a@b.c"}'}])[-1] == {
+                            "done": True}
+
+    def take(rows, count):
+        records = (row for row in rows if "offset" in row or "error" in row)
+        taken = [next(records) for _ in range(count)]
+        assert "a@b.c" not in str(taken)
+        return sorted((row["partition"], row["offset"]) for row in taken)
+
+    ca = first.data / "ca.crt"
+    with connect_tls(first.bootstrap, ca) as eve, \
+            connect_tls(first.bootstrap, ca) as follower:
+        log_in(eve, "eve")
+        log_in(follower, "eve")
+        write(0, 1, 2)
+        tail = verb_rows(follower, "records", topic="post", follow=True)
+        assert take(tail, 3) == [(0, 0), (1, 0), (2, 0)]
+
+        dead = secure[3]
+        dead.kill()
+        lost = leaders.pop(dead.id)
+        assert next(r for r in tail if "unavailable" in r) == {
+            "unavailable": [lost]}
+        until("the partition has no leader", lambda: first.sql(
+            "select state from brokers where id = ?", dead.id) != [("live",)])
+        write(*leaders.values())
+        assert take(tail, 2) == sorted((p, 1) for p in leaders.values())
+        page = verb(eve, "records", topic="post")
+        assert {"unavailable": [lost]} in page
+        assert take(page, 4) == sorted(
+            (p, offset) for p in leaders.values() for offset in (0, 1))

@@ -5,6 +5,7 @@ writes its requests out."""
 import json
 import socket
 import struct
+import time
 
 import records
 
@@ -43,6 +44,21 @@ def verb(connection, name, **members):
             data += (more := verb_piece(connection))
             assert more, f"the answer was cut off: {lines[-3:]}"
     return lines
+
+
+def verb_rows(connection, name, **members):
+    """The lines of a verb that may never end, as they come, without those that
+    only say that it runs. It fails after a minute without another line."""
+    line = json.dumps({"verb": name, **members}).encode() + b"\n"
+    data, deadline = verb_piece(connection, line), time.monotonic() + 60
+    while True:
+        *lines, data = data.split(b"\n")
+        for row in map(json.loads, lines):
+            if "running" not in row:
+                yield row
+                deadline = time.monotonic() + 60
+        assert time.monotonic() < deadline, f"{name} sends no row"
+        data += verb_piece(connection)
 
 
 def topic_id(connection, topic):
