@@ -69,6 +69,26 @@ build/gen/sql/texts.c: scripts/embed.lua core/docs/sql.md schema/live.sql
 	@mkdir -p $(@D) && $(LUA) $< sql_texts sql/texts.h $@ $(filter-out $<,$^)
 build/gen/plugin/shipped.c: scripts/embed.lua $(filter-out %_test.lua,$(wildcard plugins/*.lua plugins/lib/*.lua))
 	@mkdir -p $(@D) && $(LUA) $< --paths plugin_shipped_texts plugin/plugin_shipped.h $@ $(filter-out $<,$^)
+# The console's files, each as URL=FILE: ours, Debian's libraries, and their licences.
+WEB := core/console/web
+WEB_PACKAGES := libjs-chart.js libjs-codemirror
+WEB_LIBRARIES := $(shell awk '/^[a-z]/ { print $$1 "=" $$2 }' $(WEB)/libraries.txt)
+WEB_LICENCES := $(wildcard $(WEB_PACKAGES:%=/usr/share/doc/%/copyright))
+web_sources = $(foreach f,$(1),$(lastword $(subst =, ,$(f))))
+WEB_MISSING := $(foreach f,$(call web_sources,$(WEB_LIBRARIES)),$(if $(wildcard $(f)),,$(f)))
+WEB_FILES := $(if $(strip $(WEB_MISSING)),,$(WEB_LIBRARIES) $(WEB_LICENCES:%=licences.txt=%) \
+    $(sort $(shell find $(WEB) -regex '.*\.\(html\|css\|js\|svg\)' -printf '%P=%p\n')))
+# The list changes when a file is removed, and when dpkg updates a library.
+WEB_LIST := $(strip $(WEB_FILES) $(if $(WEB_FILES),$(shell cat $(call web_sources,$(WEB_LIBRARIES)) < /dev/null | cksum)))
+ifneq ($(WEB_LIST),$(shell cat build/gen/console/list 2> /dev/null))
+.PHONY: build/gen/console/list
+endif
+build/gen/console/list:
+	@mkdir -p $(@D) && echo '$(WEB_LIST)' > $@
+build/gen/console/packed.c: scripts/embed.lua build/gen/console/list $(call web_sources,$(WEB_FILES))
+	@$(if $(WEB_FILES),,echo "build: no web console: $(firstword $(WEB_MISSING)) is missing (Debian: $(WEB_PACKAGES))" >&2;) \
+	    $(LUA) $< --gzip console_packed console/packed.h $@ $(WEB_FILES)
+GEN_console := build/gen/console/packed.c
 GEN_plugin := build/gen/plugin/shipped.c
 GEN_base := build/gen/base/errors.c
 GEN_meta := build/gen/meta/schema.c

@@ -77,6 +77,7 @@ static void broker_tell_ready(const struct server *server)
            report->partitions == 1 ? "" : "s", ms, is_dated ? " at " : "",
            is_dated ? trace_time(time) : "");
     broker_tls_tell_next_step(server);
+    broker_console_tell(server);
     fflush(stdout);
     notify_ready(server->notify,
                  arena_printf(&arena, "Serving at %s", addresses.ptr).ptr);
@@ -106,6 +107,8 @@ static void broker_serve_clients(struct server *server)
     server->ready = true;
     net_start(server->net);
     admin_http_serve(server->http, &server->admin_options);
+    console_serve(server->console, server->admin, &server->admin_options,
+                  &server->counts[0]);
     broker_count_topics(server);
     broker_tell_ready(server);
     if (server->has_handed_over) { /* a stop began while it started */
@@ -289,6 +292,7 @@ static void broker_open_admin(struct server *server)
         .replicas = server->replicas,
         .repair = server->repair,
         .txn = server->txn,
+        .console = server->console,
         .replica_manager = server->replica_manager,
         .coordinator = server->coordinator,
         .plugins = server->plugins,
@@ -601,6 +605,7 @@ int broker_serve(const struct settings *settings,
     folder_close(server.folder);
     settings_free(server.initial);
     arena_reset(&server.shown);
+    console_free(server.console);
     broker_tls_close(&server);
     mem_free(server.api_listeners);
     mem_free(server.registered);

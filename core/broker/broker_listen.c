@@ -30,7 +30,7 @@ static void broker_answered(void *arg, struct request *request)
     report_answered(((struct server *)arg)->api, request);
 }
 
-/* Binds the port of a listener for monitoring. */
+/* Binds the port of a listener for monitoring or for the console. */
 static void broker_listen_http(struct server *server, size_t index)
 {
     const struct settings_listener *listener =
@@ -39,11 +39,15 @@ static void broker_listen_http(struct server *server, size_t index)
                                .port = listener->bind_port,
                                .number = (unsigned)index + 1};
     struct why why = {""};
+    struct tls_server *tls = broker_tls_open(server, index);
+    enum err err = listener->console != CONSOLE_OFF
+                       ? console_listen(server->console, listener, &port, tls,
+                                        &server->ports[index], &why)
+                       : admin_http_listen(server->http, &port, listener->name,
+                                           listener->advertise_host, tls,
+                                           &server->ports[index], &why);
 
-    if (admin_http_listen(server->http, &port, listener->name,
-                          listener->advertise_host,
-                          broker_tls_open(server, index), &server->ports[index],
-                          &why) != ERR_NONE) {
+    if (err != ERR_NONE) {
         broker_failed(server, &why);
     }
 }
@@ -93,6 +97,7 @@ static void broker_listen(struct server *server)
     const struct settings *settings = server->settings;
 
     server->http = admin_http_open(loops_at(server->loops, 0));
+    broker_console_open(server);
     server->api_listeners = mem_zalloc((settings->listener_count + 1) *
                                        sizeof(*server->api_listeners));
     server->api_listeners[settings->listener_count] =

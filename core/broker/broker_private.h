@@ -13,6 +13,7 @@
 #include "broker/reserve.h"
 #include "broker/signals.h"
 #include "cluster/controller_task.h"
+#include "console/console.h"
 #include "coord/coordinator.h"
 #include "net/net.h"
 #include "repair/repair.h"
@@ -55,6 +56,7 @@ struct server {
     struct admin *admin; /* NULL: there is no socket */
     struct admin_options admin_options;
     struct admin_http *http;
+    struct console *console;
     struct api *api;
     struct request_counts *counts; /* one for each loop */
     struct api_listener *api_listeners;
@@ -102,6 +104,11 @@ void broker_listen_adopt(void *arg, int fd, const struct principal *principal);
  * others. */
 struct str broker_listen_addresses(const struct server *server, bool is_http,
                                    struct arena *arena);
+
+/* Makes the console, which does not listen yet. */
+void broker_console_open(struct server *server);
+/* Says how to open the console. */
+void broker_console_tell(const struct server *server);
 
 /* Reads the TLS files of a listener. NULL: it has no TLS. */
 struct tls_server *broker_tls_open(struct server *server, size_t index);

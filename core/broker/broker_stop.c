@@ -145,17 +145,23 @@ static void broker_http_closed(void *arg)
     admin_close(server->admin, broker_admin_closed, server);
 }
 
+static void broker_console_closed(void *arg)
+{
+    admin_http_close(((struct server *)arg)->http, broker_http_closed, arg);
+}
+
 static void broker_net_closed(void *arg)
 {
     struct server *server = arg;
 
     server->admin_options.net = NULL;
-    admin_http_close(server->http, broker_http_closed, server);
+    console_close(server->console, broker_console_closed, server);
 }
 
 void broker_stop_clients(struct server *server)
 {
     admin_http_stop(server->http);
+    console_stop(server->console);
     txn_stop(server->txn);
     coordinator_stop(server->coordinator);
     net_close(server->net, STOP_GRACE_MS, broker_net_closed, server);

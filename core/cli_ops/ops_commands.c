@@ -10,6 +10,12 @@
             "stop waiting after so long without progress\n(default: 2m)"       \
     }
 
+static const struct args_option console_options[] = {
+    {"no-browser", NULL, "only print the link"},
+    CLI_JSON,
+    CLI_DATA,
+};
+
 static const struct args_option doctor_options[] = {
     CLI_JSON,
     CLI_SERVER,
@@ -120,6 +126,15 @@ static const struct args_option cluster_loss_options[] = {
 };
 
 static const struct args_command ops_table[] = {
+    {.name = "console",
+     .about = "Opens the web console of a broker on this machine. Prints a "
+              "link that\nlogs in as a superuser, once, within five minutes. "
+              "On a desktop it opens the\nlink in a browser. If no listener "
+              "has a console, the broker opens one on a\nfree loopback port "
+              "until it stops.",
+     .example = "tidemark console",
+     OPTIONS(console_options),
+     .run = console_verb},
     {.name = "doctor",
      .about = "Finds out why clients do not get through to a broker, or get no "
               "records.\nConnects as they do, also to the addresses that the "

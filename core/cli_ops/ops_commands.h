@@ -9,6 +9,7 @@ extern const struct args_group ops_commands;
 /* Each verb returns its exit code. cluster_job.h has the verbs of `cluster`. */
 int backup_verb(const struct args *args);
 int restore_verb(const struct args *args);
+int console_verb(const struct args *args);
 int doctor_verb(const struct args *args);
 int log_verb_dump(const struct args *args);
 int log_verb_check(const struct args *args);

@@ -91,19 +91,25 @@ static const struct admin_http_page admin_http_pages[] = {
     {"/health", admin_http_health},
 };
 
-/* http_server_options.handle */
-static void admin_http_handle(void *arg, struct http_conn *conn,
-                              const struct http_request *request)
+void admin_http_answer(struct admin_http *http, struct http_conn *conn,
+                       struct str path)
 {
     for (size_t i = 0; i < ARRAY_COUNT(admin_http_pages); i++) {
-        if (str_eq(request->path, str_of(admin_http_pages[i].path))) {
-            admin_http_pages[i].answer(arg, conn);
+        if (str_eq(path, str_of(admin_http_pages[i].path))) {
+            admin_http_pages[i].answer(http, conn);
             return;
         }
     }
     http_conn_answer(conn, 404, "text/plain; charset=utf-8",
                      STR_LIT("There is no such page. There are /metrics and "
                              "/health.\n"));
+}
+
+/* http_server_options.handle */
+static void admin_http_handle(void *arg, struct http_conn *conn,
+                              const struct http_request *request)
+{
+    admin_http_answer(arg, conn, request->path);
 }
 
 struct admin_http *admin_http_open(struct loop *loop)
@@ -121,7 +127,7 @@ enum err admin_http_listen(struct admin_http *http,
 {
     struct http_server_options options = {.loop = http->loop,
                                           .name = name,
-                                          .own_host = own_host,
+                                          .rules = {.own_host = own_host},
                                           .tls = tls,
                                           .handle = admin_http_handle,
                                           .arg = http};

@@ -5,7 +5,7 @@
 #define MONITOR_METRICS_H
 
 #include "admin/admin.h"
-#include "net/http_server.h"
+#include "http/http_server.h"
 
 enum { METRICS_PAGES_MAX = 4 }; /* at a time: each holds some megabytes */
 

@@ -10,6 +10,7 @@
 
 struct byte_stream {
     uv_pipe_t pipe;
+    uv_shutdown_t shutdown;
     struct env *env;
     struct byte_stream_handler handler;
     /* libuv refuses to read or write after an error; these two report that in
@@ -127,6 +128,12 @@ void byte_stream_write(struct byte_stream *stream, struct str bytes)
         mem_free(write);
         env_timer_set(stream->env, &stream->write_failed, 0);
     }
+}
+
+void byte_stream_end(struct byte_stream *stream)
+{
+    /* It fails only if the other end has closed. */
+    (void)uv_shutdown(&stream->shutdown, (uv_stream_t *)&stream->pipe, NULL);
 }
 
 static void byte_stream_closed(uv_handle_t *handle)

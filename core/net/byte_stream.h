@@ -32,6 +32,8 @@ byte_stream_open_pair(struct loop *loop,
 void byte_stream_read(struct byte_stream *stream);
 /* Sends a copy of the bytes. */
 void byte_stream_write(struct byte_stream *stream, struct str bytes);
+/* After the bytes so far, the other end reads the end of the stream. Once. */
+void byte_stream_end(struct byte_stream *stream);
 /* Drops unsent bytes; no callback follows. stream: NULL is accepted. */
 void byte_stream_close(struct byte_stream *stream);
 

@@ -384,6 +384,16 @@ char *tls_take_output(struct tls *tls, size_t *count)
     return bytes;
 }
 
+bool tls_is_established(const struct tls *tls)
+{
+    return tls->is_established;
+}
+
+int tls_first_byte(const struct tls *tls)
+{
+    return tls->first_byte;
+}
+
 void tls_shutdown(struct tls *tls)
 {
     if (tls->is_established && tls->end != TLS_FAILED &&

@@ -51,6 +51,18 @@ MUST_USE enum tls_status tls_write(struct tls *tls, const void *bytes,
 /* Sends the records that the socket has not taken yet. */
 MUST_USE enum tls_status tls_flush(struct tls *tls);
 
+/* Queues the alert that ends the output. */
+void tls_shutdown(struct tls *tls);
+
+/* Without a socket, the caller moves the records. Writes never wait. */
+void tls_feed(struct tls *tls, const void *bytes, size_t count);
+/* Gives the records to send, from mem_; NULL: there are none. */
+char *tls_take_output(struct tls *tls, size_t *count);
+/* Whether the handshake is complete. */
+bool tls_is_established(const struct tls *tls);
+/* The first byte that the peer sent; -1: none yet. */
+int tls_first_byte(const struct tls *tls);
+
 /* After TLS_FAILED or TLS_CLOSED: the reason and its remedy, for a person on
  * this side. It does not name the peer: "its certificate has expired". */
 void tls_explain(const struct tls *tls, struct why *why);

@@ -43,13 +43,6 @@ struct tls *tls_new(SSL_CTX *context, int fd);
 bool tls_may_have_input(const struct tls *tls);
 /* Whether another write follows the next one at once (MSG_MORE). */
 void tls_set_more(struct tls *tls, bool has_more);
-/* Queues the alert that ends the output. */
-void tls_shutdown(struct tls *tls);
-
-/* Without a socket, the caller moves the records. Writes never wait. */
-void tls_feed(struct tls *tls, const void *bytes, size_t count);
-/* Gives the records to send, from mem_; NULL: there are none. */
-char *tls_take_output(struct tls *tls, size_t *count);
 
 /* A verifying client as a filter for OpenSSL's own sockets. NULL: no
  * certificate can have the host's name. */

@@ -29,6 +29,8 @@ enum settings_auto_create {
 
 enum settings_log_level { LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
 
+enum settings_console { CONSOLE_OFF, CONSOLE_ON, CONSOLE_READ_ONLY };
+
 struct settings_listener {
     const char *name;      /* "PLAINTEXT" unless named */
     const char *bind_host; /* an IPv4 or IPv6 address, without brackets */
@@ -37,11 +39,12 @@ struct settings_listener {
      * client has connected to. */
     const char *advertise_host;
     uint16_t advertise_port; /* 0: the one that was bound */
-    bool is_http;  /* for monitoring: not told to clients of Kafka, who would
-                      call it by advertise_host */
-    bool loopback; /* bind_host is 127.0.0.0/8 or ::1 */
-    bool optional; /* the default [::1]: skipped where there is no IPv6 */
-    bool allow_insecure;          /* written in the listener, or for all */
+    bool is_http; /* for monitoring: not told to clients of Kafka, who would
+                     call it by advertise_host */
+    enum settings_console console; /* only with is_http */
+    bool loopback;                 /* bind_host is 127.0.0.0/8 or ::1 */
+    bool optional;       /* the default [::1]: skipped where there is no IPv6 */
+    bool allow_insecure; /* written in the listener, or for all */
     const struct tls_config *tls; /* NULL: connections are not encrypted */
     uint32_t mechanisms; /* MECHANISM_BIT() of those offered; 0: no SASL */
 };

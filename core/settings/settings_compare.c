@@ -49,6 +49,7 @@ static bool compare_listeners(const struct settings *a,
         is_same = compare_texts(x->name, y->name) &&
                   compare_texts(x->bind_host, y->bind_host) &&
                   x->bind_port == y->bind_port && x->is_http == y->is_http &&
+                  x->console == y->console &&
                   compare_texts(x->advertise_host, y->advertise_host) &&
                   x->advertise_port == y->advertise_port &&
                   x->mechanisms == y->mechanisms && compare_tls(x->tls, y->tls);

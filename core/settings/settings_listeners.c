@@ -43,7 +43,7 @@ static void listener_check_safety(struct settings_work *work,
 {
     const struct setting_given *bind = &given->fields[LISTENER_BIND];
 
-    if (!settings_listener_has_login(out)) {
+    if (!settings_listener_has_login(out) && out->console == CONSOLE_OFF) {
         complaint_add(
             &work->complaints, bind->value->place, bind->path,
             "listener %s has no authentication: anybody who can connect to it "
@@ -147,13 +147,27 @@ static void listener_check_name(struct settings_work *work, size_t index)
     }
 }
 
+static void listener_check_console(struct settings_work *work,
+                                   const struct listener_given *given,
+                                   struct settings_listener *out)
+{
+    const struct setting_given *field = &given->fields[LISTENER_CONSOLE];
+
+    out->console = (enum settings_console)given->console;
+    if (out->console != CONSOLE_OFF && !out->is_http) {
+        complaint_add(
+            &work->complaints, field->value->place, field->path,
+            "the console needs a listener of its own, with http = true");
+    }
+}
+
 static void listener_check(struct settings_work *work, size_t index,
                            struct settings_listener *out)
 {
     struct listener_given *given = &work->listeners[index];
     bool good = true;
 
-    for (size_t i = 0; i <= LISTENER_HTTP; i++) {
+    for (size_t i = 0; i <= LISTENER_CONSOLE; i++) {
         if (i != LISTENER_BIND) {
             good = settings_store(work, &settings_of_listener[i],
                                   &given->fields[i], given) &&
@@ -172,6 +186,7 @@ static void listener_check(struct settings_work *work, size_t index,
         return;
     }
     out->is_http = given->is_http;
+    listener_check_console(work, given, out);
     out->allow_insecure = given->allow_insecure || work->out->allow_insecure;
     settings_check_tls(work, given, out);
     if (given->fields[LISTENER_NAME].source != SETTING_NOT_GIVEN) {

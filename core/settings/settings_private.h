@@ -85,6 +85,7 @@ enum {
     LISTENER_ADVERTISE,
     LISTENER_ALLOW_INSECURE,
     LISTENER_HTTP,
+    LISTENER_CONSOLE,
     LISTENER_SASL,
     LISTENER_TLS,
     LISTENER_TLS_CERT,
@@ -156,6 +157,7 @@ struct listener_given {
     const char *advertise;
     bool allow_insecure;
     bool is_http;
+    int32_t console;
     bool is_auto;
     int32_t principal;
 };

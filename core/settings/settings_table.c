@@ -46,6 +46,8 @@ static const char *const settings_auto_create_words[] = {"loopback", "true",
 static const char *const settings_log_level_words[] = {"info", "debug", NULL};
 static const char *const settings_security_mode_words[] = {"off", "audit",
                                                            "enforce", NULL};
+static const char *const settings_console_words[] = {"false", "true",
+                                                     "read-only", NULL};
 static const char *const settings_tls_words[] = {"false", "auto", NULL};
 static const char *const settings_principal_words[] = {"cn", "dn", "uri", NULL};
 static const char *const settings_state_words[] = {"present", "absent", NULL};
@@ -382,6 +384,12 @@ const struct setting settings_of_listener[LISTENER_FIELDS] = {
         "Makes this a listener for monitoring: it answers GET /metrics and GET "
         "/health by HTTP, and no Kafka clients. With advertise, it answers to "
         "that name besides localhost and IP addresses."),
+    [LISTENER_CONSOLE] =
+        WORD("console", struct listener_given, console, "false",
+             settings_console_words, NULL, "true",
+             "With http = true, also serves the [web console](console.md), "
+             "where users log in with their passwords. \"read-only\" refuses "
+             "all changes."),
     [LISTENER_SASL] = {.path = "sasl",
                        .type = SETTING_MECHANISMS,
                        .initial = "false",

@@ -2,7 +2,7 @@
  * ends, whatever pieces it comes in, and what it asks for.
  *
  * The first byte is the size of the pieces. */
-#include "net/http_request.h"
+#include "http/http_request.h"
 
 #include "base/must.h"
 
@@ -30,8 +30,9 @@ static size_t read_one(struct str text, size_t piece)
         return 0;
     }
     must(end <= come);
-    status = http_request_read(str_sub(text.ptr, end), "broker1.example",
-                               &request, &why);
+    status = http_request_read(
+        str_sub(text.ptr, end),
+        &(struct http_rules){.own_host = "broker1.example"}, &request, &why);
     if (status == 200) {
         must(request.path.len > 0 && request.path.ptr[0] == '/');
         must(request.path.ptr > text.ptr &&

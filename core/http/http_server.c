@@ -1,7 +1,8 @@
 /* http_server.c - connections: requests in, and how each of them ends.
  *
  * 1. http_conn_read(): bytes are gathered until there is a whole header.
- * 2. http_conn_ask(): the handler gets the request; nothing is read meanwhile.
+ * 2. http_conn_ask(): the handler gets the request. Nothing is read meanwhile,
+ *    but for the content of a POST, if the handler asks for it.
  * 3. http_answer.c sends the answer.
  * 4. http_conn_answered(): the next request, or the end: the client is told
  *    that nothing more comes, and what it still sends is thrown away. A socket
@@ -12,7 +13,7 @@
  *    and the body has ended.
  * 2. Its timer always runs: nobody can hold a place for ever.
  * 3. It is in one of the two lists until it closes. */
-#include "net/http_private.h"
+#include "http/http_private.h"
 
 #include "base/mem.h"
 #include "base/must.h"
@@ -59,6 +60,7 @@ static void http_conn_closed(uv_handle_t *handle)
 {
     struct http_conn *conn = handle->data;
 
+    http_content_end(conn); /* its reader answers, which must not free conn */
     conn->is_closed = true;
     http_conn_end_body(conn);
     http_conn_free_maybe(conn);
@@ -119,11 +121,12 @@ static void http_conn_ask(struct http_conn *conn, size_t header_bytes)
     struct http_request request = {.path = STR_NULL};
     struct why why = {""};
     int status = http_request_read(str_sub(conn->bytes, header_bytes),
-                                   server->options.own_host, &request, &why);
+                                   &server->options.rules, &request, &why);
 
     conn->is_head = request.is_head;
     conn->is_1_0 = request.is_1_0;
     conn->keeps_alive = request.keeps_alive && status == 200;
+    conn->content.left_bytes = request.content_bytes;
     http_conn_take(conn);
     if (status == 200) {
         server->options.handle(server->options.arg, conn, &request);
@@ -150,7 +153,28 @@ static void http_conn_alloc(uv_handle_t *handle, size_t hint, uv_buf_t *out)
                        (unsigned)(HTTP_SERVER_HEADER_BYTES_MAX - conn->count));
 }
 
-void http_conn_next(struct http_conn *conn)
+/* Gathers the content of a POST; reads on until it is whole. */
+static void http_conn_next_content(struct http_conn *conn)
+{
+    bool has_ended = false;
+
+    while (!http_content_gather(conn)) {
+        has_ended = conn->tls != NULL && !http_tls_decrypt(conn);
+        if (conn->count == 0) {
+            break;
+        }
+    }
+    if (conn->content.left_bytes == 0) {
+        http_content_end(conn);
+    } else if (has_ended) {
+        http_conn_close(conn);
+    } else {
+        must(uv_read_start((uv_stream_t *)&conn->tcp, http_conn_alloc,
+                           http_conn_read) == 0);
+    }
+}
+
+static void http_conn_next_header(struct http_conn *conn)
 {
     size_t header_bytes;
     bool has_ended = conn->tls != NULL && !http_tls_decrypt(conn);
@@ -177,6 +201,16 @@ void http_conn_next(struct http_conn *conn)
     }
 }
 
+void http_conn_next(struct http_conn *conn)
+{
+    if (conn->content.done == NULL) {
+        http_conn_next_header(conn);
+    }
+    if (conn->content.done != NULL) {
+        http_conn_next_content(conn);
+    }
+}
+
 static void http_conn_read(uv_stream_t *stream, ssize_t count,
                            const uv_buf_t *buffer)
 {
@@ -190,6 +224,10 @@ static void http_conn_read(uv_stream_t *stream, ssize_t count,
     if (count == 0 || conn->is_last) {
         return;
     }
+    if (conn->body != NULL) { /* a request that did not wait is dropped */
+        conn->keeps_alive = false;
+        return;
+    }
     if (!conn->has_begun) {
         conn->has_begun = true;
         env_timer_set(conn->server->env, &conn->timer, HTTP_SERVER_HEADER_MS);
@@ -201,6 +239,12 @@ static void http_conn_read(uv_stream_t *stream, ssize_t count,
     }
     conn->count += (size_t)count;
     http_conn_next(conn);
+}
+
+void http_conn_watch(struct http_conn *conn)
+{
+    must(uv_read_start((uv_stream_t *)&conn->tcp, http_conn_alloc,
+                       http_conn_read) == 0);
 }
 
 static void http_conn_shut(uv_shutdown_t *request, int status)
@@ -220,6 +264,7 @@ static void http_conn_wait(struct http_conn *conn, int64_t wait_ms)
 void http_conn_answered(struct http_conn *conn)
 {
     conn->has_begun = conn->count > 0;
+    conn->content.left_bytes = 0;
     if (conn->keeps_alive) {
         http_conn_wait(conn, conn->count == 0 ? HTTP_SERVER_IDLE_MS
                                               : HTTP_SERVER_HEADER_MS);

@@ -1,10 +1,9 @@
 /* http_private.h - what the files of the HTTP server share. */
-#ifndef NET_HTTP_PRIVATE_H
-#define NET_HTTP_PRIVATE_H
+#ifndef HTTP_HTTP_PRIVATE_H
+#define HTTP_HTTP_PRIVATE_H
 
 #include "base/trace.h"
-#include "net/http_server.h"
-#include "net/peers.h"
+#include "http/http_server.h"
 #include "net/tls_queue.h"
 #include "run/loop.h"
 #include <uv.h>
@@ -21,11 +20,22 @@ struct http_server {
     struct env_timer turn; /* makes one */
     uint32_t open_count;   /* connections in waiting and answering */
     uint32_t conns_count;  /* with those that close */
+    size_t contents_bytes; /* of the POSTs that are being read */
     struct tls_queue handshakes;
     struct trace_gate gate;
     bool is_closed; /* the listener is */
     void (*done)(void *arg);
     void *done_arg;
+};
+
+/* The content of a POST. */
+struct http_content {
+    uint64_t left_bytes; /* that the client has yet to send */
+    char *bytes;         /* from mem_ */
+    size_t count;
+    void (*done)(void *arg,
+                 struct str content); /* NULL: it is not being read */
+    void *arg;
 };
 
 struct http_conn {
@@ -38,7 +48,8 @@ struct http_conn {
     size_t count;           /* of them */
     size_t searched;        /* for the end of a header */
     int64_t asked_ms;       /* when the request was handed on */
-    uv_write_t write;       /* one at a time */
+    struct http_content content;
+    uv_write_t write; /* one at a time */
     uv_shutdown_t shutdown;
     char *text;             /* being written; open_memstream()'s */
     char chunk[24];         /* the line before it, with its size */
@@ -59,13 +70,20 @@ struct http_conn {
 
 /* Looks for a request in the bytes that came; reads on if there is none. */
 void http_conn_next(struct http_conn *conn);
-void http_conn_print_peer(const struct http_conn *conn,
-                          char text[PEERS_TEXT_BYTES]);
+/* Reads during an answer, only to notice that the client leaves. */
+void http_conn_watch(struct http_conn *conn);
 /* The answer has left: waits for the next request, or for the client's end. */
 void http_conn_answered(struct http_conn *conn);
 void http_conn_close(struct http_conn *conn);
 /* Frees a closed connection unless its handler has yet to answer. */
 void http_conn_free_maybe(struct http_conn *conn);
+
+/* http_content.c */
+
+/* Moves bytes that came to the content. True: it is whole. */
+bool http_content_gather(struct http_conn *conn);
+/* Hands the content to its reader, if it has one. */
+void http_content_end(struct http_conn *conn);
 
 /* http_answer.c */
 

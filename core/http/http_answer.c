@@ -4,7 +4,7 @@
  * turn: so an answer of any length holds one part in memory, and the loop
  * serves others in between. Each part is a chunk (RFC 9112, 7.1); a client of
  * HTTP/1.0 gets the bare bytes, and the end of the connection is theirs. */
-#include "net/http_private.h"
+#include "http/http_private.h"
 
 #include "base/mem.h"
 #include "base/must.h"
@@ -48,22 +48,30 @@ static void http_text_send(struct http_text *text, struct http_conn *conn)
 }
 
 /* The header, up to the fields that say how long the body is. */
-static void http_write_header(const struct http_conn *conn, FILE *out,
-                              int status, const char *type)
+static void http_write_header(struct http_conn *conn, FILE *out,
+                              const struct http_answer *answer)
 {
     time_t now = (time_t)(env_wall_ms(conn->server->env) / 1000);
+    const char *common = conn->server->options.fields;
     struct tm tm;
     char date[64] = "";
 
+    /* Unread content must not be taken for the next request. */
+    conn->keeps_alive = conn->keeps_alive && conn->content.left_bytes == 0;
     gmtime_r(&now, &tm);
     strftime(date, sizeof(date), "%a, %d %b %Y %H:%M:%S GMT", &tm);
     fprintf(out,
             "HTTP/1.1 %d %s\r\nDate: %s\r\nContent-Type: %s\r\n"
-            "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n"
-            "Connection: %s\r\n%s",
-            status, http_status_str((enum http_status)status), date, type,
+            "Cache-Control: %s\r\nX-Content-Type-Options: nosniff\r\n"
+            "Connection: %s\r\n%s%s",
+            answer->status, http_status_str((enum http_status)answer->status),
+            date, answer->type, answer->etag == NULL ? "no-store" : "no-cache",
             conn->keeps_alive ? "keep-alive" : "close",
-            status == 405 ? "Allow: GET, HEAD\r\n" : "");
+            common == NULL ? "" : common,
+            answer->fields == NULL ? "" : answer->fields);
+    if (answer->etag != NULL) {
+        fprintf(out, "ETag: %s\r\n", answer->etag);
+    }
 }
 
 void http_conn_take(struct http_conn *conn)
@@ -90,8 +98,7 @@ static bool http_conn_is_there(struct http_conn *conn)
     return true;
 }
 
-void http_conn_answer(struct http_conn *conn, int status, const char *type,
-                      struct str body)
+void http_conn_send(struct http_conn *conn, const struct http_answer *answer)
 {
     struct http_text text;
 
@@ -99,22 +106,36 @@ void http_conn_answer(struct http_conn *conn, int status, const char *type,
         return;
     }
     http_text_open(&text);
-    http_write_header(conn, text.out, status, type);
-    fprintf(text.out, "Content-Length: %zu\r\n\r\n", body.len);
-    if (!conn->is_head) {
-        fwrite(body.ptr, 1, body.len, text.out);
+    http_write_header(conn, text.out, answer);
+    fprintf(text.out, "Content-Length: %zu\r\n\r\n", answer->body.len);
+    if (!conn->is_head && answer->status != 304) {
+        fwrite(answer->body.ptr, 1, answer->body.len, text.out);
     }
     http_text_send(&text, conn);
+}
+
+void http_conn_answer(struct http_conn *conn, int status, const char *type,
+                      struct str body)
+{
+    http_conn_send(conn, &(struct http_answer){
+                             .status = status, .type = type, .body = body});
 }
 
 void http_conn_refuse(struct http_conn *conn, int status, const char *text)
 {
     char line[sizeof(struct why) + 1];
     int bytes = snprintf(line, sizeof(line), "%s\n", text);
+    struct http_answer answer = {.status = status,
+                                 .type = "text/plain; charset=utf-8",
+                                 .body = str_sub(line, (size_t)bytes)};
 
+    if (status == 405) {
+        answer.fields = conn->server->options.rules.takes_post
+                            ? "Allow: GET, HEAD, POST\r\n"
+                            : "Allow: GET, HEAD\r\n";
+    }
     conn->keeps_alive = false;
-    http_conn_answer(conn, status, "text/plain; charset=utf-8",
-                     str_sub(line, (size_t)bytes));
+    http_conn_send(conn, &answer);
 }
 
 void http_conn_stream(struct http_conn *conn, const char *type,
@@ -129,11 +150,14 @@ void http_conn_stream(struct http_conn *conn, const char *type,
     conn->body = body;
     conn->keeps_alive = conn->keeps_alive && !conn->is_1_0;
     http_text_open(&text);
-    http_write_header(conn, text.out, 200, type);
+    http_write_header(conn, text.out,
+                      &(struct http_answer){.status = 200, .type = type});
     fputs(conn->is_1_0 ? "\r\n" : "Transfer-Encoding: chunked\r\n\r\n",
           text.out);
     if (conn->is_head) {
         http_conn_end_body(conn);
+    } else if (body->ask != NULL) {
+        http_conn_watch(conn);
     }
     http_text_send(&text, conn);
 }
@@ -159,11 +183,46 @@ static void http_part_to_chunk(struct http_conn *conn, struct http_text *part,
 /* The next part of the body is due. */
 static void http_conn_continue(struct http_conn *conn)
 {
+    if (conn->body->ask != NULL) {
+        env_timer_set(conn->server->env, &conn->timer, HTTP_SERVER_PART_MS);
+        conn->body->ask(conn->body);
+        return;
+    }
     list_push(&conn->server->due, &conn->due_node);
     env_timer_set(conn->server->env, &conn->server->turn, 0);
 }
 
-static void http_conn_send_part(struct http_conn *conn)
+static void http_conn_send_part(struct http_conn *conn, struct http_text *part,
+                                bool is_last)
+{
+    if (!conn->is_1_0) {
+        http_part_to_chunk(conn, part, is_last);
+    }
+    if (is_last) {
+        http_conn_end_body(conn);
+    }
+    http_text_send(part, conn);
+}
+
+void http_conn_give(struct http_conn *conn, struct str part, bool is_last)
+{
+    struct http_text text;
+
+    must(conn->body != NULL && (part.len > 0 || is_last));
+    if (conn->is_closing) {
+        return; /* the body ends with the connection */
+    }
+    if (is_last) { /* the next request may come before this write has ended */
+        uv_read_stop((uv_stream_t *)&conn->tcp);
+    }
+    env_timer_set(conn->server->env, &conn->timer, HTTP_SERVER_PART_MS);
+    http_text_open(&text);
+    fwrite(part.ptr, 1, part.len, text.out);
+    must(fflush(text.out) == 0);
+    http_conn_send_part(conn, &text, is_last);
+}
+
+static void http_conn_make_part(struct http_conn *conn)
 {
     struct http_text part;
     bool is_last;
@@ -177,13 +236,7 @@ static void http_conn_send_part(struct http_conn *conn)
         http_conn_continue(conn);
         return;
     }
-    if (!conn->is_1_0) {
-        http_part_to_chunk(conn, &part, is_last);
-    }
-    if (is_last) {
-        http_conn_end_body(conn);
-    }
-    http_text_send(&part, conn);
+    http_conn_send_part(conn, &part, is_last);
 }
 
 void http_server_turn(struct env_timer *timer)
@@ -198,7 +251,7 @@ void http_server_turn(struct env_timer *timer)
     if (!list_is_empty(&server->due)) {
         env_timer_set(server->env, timer, 0);
     }
-    http_conn_send_part(conn);
+    http_conn_make_part(conn);
 }
 
 static void http_conn_wrote(uv_write_t *write, int status)

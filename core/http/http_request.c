@@ -3,7 +3,7 @@
  * The parser is given a whole header at once, so each of its callbacks comes
  * with a whole text. It must end where the header ends: a server that sees the
  * end of a request elsewhere than a proxy in front of it can be tricked. */
-#include "net/http_request.h"
+#include "http/http_request.h"
 
 #include <arpa/inet.h>
 #include <http_parser.h>
@@ -16,12 +16,57 @@
 struct http_header {
     struct str url;
     struct str name; /* of the field whose value comes next */
-    struct str host;
-    unsigned hosts;
-    bool has_body;
+    struct str fields[HTTP_FIELDS];
+    unsigned counts[HTTP_FIELDS];
+    uint64_t content_bytes; /* UINT64_MAX: there is no Content-Length */
+    bool has_transfer_encoding;
     bool keeps_alive;
     bool is_whole;
 };
+
+static const char *const http_field_names[HTTP_FIELDS] = {
+    [HTTP_FIELD_HOST] = "Host",
+    [HTTP_FIELD_ORIGIN] = "Origin",
+    [HTTP_FIELD_SEC_FETCH_SITE] = "Sec-Fetch-Site",
+    [HTTP_FIELD_COOKIE] = "Cookie",
+    [HTTP_FIELD_X_CSRF_TOKEN] = "X-CSRF-Token",
+    [HTTP_FIELD_AUTHORIZATION] = "Authorization",
+    [HTTP_FIELD_CONTENT_TYPE] = "Content-Type",
+    [HTTP_FIELD_ACCEPT_ENCODING] = "Accept-Encoding",
+    [HTTP_FIELD_IF_NONE_MATCH] = "If-None-Match",
+};
+
+bool http_text_is(struct str text, const char *other)
+{
+    return text.len > 0 && text.len == strlen(other) &&
+           strncasecmp(text.ptr, other, text.len) == 0;
+}
+
+static struct str http_trim(struct str text)
+{
+    while (text.len > 0 && (text.ptr[0] == ' ' || text.ptr[0] == '\t')) {
+        text = str_sub(text.ptr + 1, text.len - 1);
+    }
+    while (text.len > 0 &&
+           (text.ptr[text.len - 1] == ' ' || text.ptr[text.len - 1] == '\t')) {
+        text.len--;
+    }
+    return text;
+}
+
+struct str http_list_next(struct str *list, char separator)
+{
+    struct str item = *list;
+    const char *end =
+        item.len == 0 ? NULL : memchr(item.ptr, separator, item.len);
+
+    *list = STR_LIT("");
+    if (end != NULL) {
+        *list = str_sub(end + 1, item.len - (size_t)(end - item.ptr) - 1);
+        item.len = (size_t)(end - item.ptr);
+    }
+    return http_trim(item);
+}
 
 size_t http_request_end(struct str bytes, size_t searched)
 {
@@ -66,13 +111,11 @@ static int http_header_value(http_parser *parser, const char *at, size_t bytes)
 {
     struct http_header *header = parser->data;
 
-    if (header->name.len == 4 &&
-        strncasecmp(header->name.ptr, "host", 4) == 0) {
-        while (bytes > 0 && (at[bytes - 1] == ' ' || at[bytes - 1] == '\t')) {
-            bytes--;
+    for (int i = 0; i < HTTP_FIELDS; i++) {
+        if (http_text_is(header->name, http_field_names[i])) {
+            header->fields[i] = http_trim(str_sub(at, bytes));
+            header->counts[i]++;
         }
-        header->host = str_sub(at, bytes);
-        header->hosts++;
     }
     return 0;
 }
@@ -81,9 +124,8 @@ static int http_header_fields_end(http_parser *parser)
 {
     struct http_header *header = parser->data;
 
-    header->has_body =
-        parser->uses_transfer_encoding ||
-        (parser->content_length > 0 && parser->content_length != UINT64_MAX);
+    header->has_transfer_encoding = parser->uses_transfer_encoding;
+    header->content_bytes = parser->content_length;
     header->keeps_alive = http_should_keep_alive(parser) != 0;
     return 1; /* whatever follows is not read as a body */
 }
@@ -140,36 +182,67 @@ static bool http_host_is_own(struct str host, const char *own_host)
                1;
 }
 
-static int http_check(const http_parser *parser,
-                      const struct http_header *header, const char *own_host,
-                      struct why *why)
+/* The library has refused a second Content-Length already. It has no
+ * maintainer, so its reader of chunks is never used. */
+static int http_check_method(const http_parser *parser,
+                             const struct http_header *header, bool takes_post,
+                             struct why *why)
 {
+    bool has_length = header->content_bytes != UINT64_MAX;
+
+    if (parser->method == HTTP_POST && takes_post) {
+        return has_length && !header->has_transfer_encoding
+                   ? 200
+                   : http_refuse(why, 411,
+                                 "A POST needs Content-Length, and must not "
+                                 "have Transfer-Encoding.");
+    }
+    if (parser->method != HTTP_GET && parser->method != HTTP_HEAD) {
+        return http_refuse(why, 405, "This server answers %s, not %s.",
+                           takes_post ? "GET, HEAD and POST" : "GET and HEAD",
+                           http_method_str((enum http_method)parser->method));
+    }
+    if (header->has_transfer_encoding ||
+        (has_length && header->content_bytes > 0)) {
+        return http_refuse(why, 400, "A request for a page has no body.");
+    }
+    return 200;
+}
+
+static int http_check(const http_parser *parser,
+                      const struct http_header *header,
+                      const struct http_rules *rules, struct why *why)
+{
+    struct str host = header->fields[HTTP_FIELD_HOST];
+    unsigned hosts = header->counts[HTTP_FIELD_HOST];
+    int status;
     bool is_1_0 = parser->http_major == 1 && parser->http_minor == 0;
 
     if (!is_1_0 && (parser->http_major != 1 || parser->http_minor != 1)) {
         return http_refuse(why, 400, "This server speaks HTTP/1.1.");
     }
-    if (parser->method != HTTP_GET && parser->method != HTTP_HEAD) {
-        return http_refuse(why, 405,
-                           "This server answers GET and HEAD, not %s.",
-                           http_method_str((enum http_method)parser->method));
-    }
-    if (header->has_body) {
-        return http_refuse(why, 400, "A request for a page has no body.");
+    status = http_check_method(parser, header, rules->takes_post, why);
+    if (status != 200) {
+        return status;
     }
     /* Browsers always send the field; some health checks, by HTTP/1.0, do not.
      */
-    if (header->hosts > 1 || (header->hosts == 0 && !is_1_0)) {
+    if (hosts > 1 || (hosts == 0 && !is_1_0)) {
         return http_refuse(why, 400, "A request has one Host field, not %u.",
-                           header->hosts);
+                           hosts);
     }
-    if (header->hosts == 1 && !http_host_is_own(header->host, own_host)) {
+    if (hosts == 1 && !http_host_is_own(host, rules->own_host)) {
         return http_refuse(why, 403,
                            "This server is not called \"%.*s\". Ask it by its "
                            "IP address or as localhost, or set advertise in "
                            "its listener to the name that clients use.",
-                           (int)MIN(header->host.len, (size_t)100),
-                           header->host.ptr);
+                           (int)MIN(host.len, (size_t)100), host.ptr);
+    }
+    for (int i = 0; i < HTTP_FIELDS && rules->takes_post; i++) {
+        if (header->counts[i] > 1) {
+            return http_refuse(why, 400, "A request has at most one %s field.",
+                               http_field_names[i]);
+        }
     }
     if (header->url.len == 0 || header->url.ptr[0] != '/') {
         return http_refuse(why, 400, "The path of a page begins with \"/\".");
@@ -177,7 +250,7 @@ static int http_check(const http_parser *parser,
     return 200;
 }
 
-int http_request_read(struct str header, const char *own_host,
+int http_request_read(struct str header, const struct http_rules *rules,
                       struct http_request *out, struct why *why)
 {
     static const http_parser_settings settings = {
@@ -187,7 +260,7 @@ int http_request_read(struct str header, const char *own_host,
         .on_headers_complete = http_header_fields_end,
         .on_message_complete = http_header_end,
     };
-    struct http_header found = {.host = STR_NULL};
+    struct http_header found = {.url = STR_NULL};
     http_parser parser;
     size_t bytes;
     const char *query;
@@ -204,14 +277,18 @@ int http_request_read(struct str header, const char *own_host,
     if (!found.is_whole || bytes != header.len) {
         return http_refuse(why, 400, "The header of the request is broken.");
     }
-    status = http_check(&parser, &found, own_host, why);
+    status = http_check(&parser, &found, rules, why);
     query = memchr(found.url.ptr, '?', found.url.len);
     *out = (struct http_request){
         .path = query == NULL
                     ? found.url
                     : str_sub(found.url.ptr, (size_t)(query - found.url.ptr)),
+        .content_bytes =
+            found.content_bytes == UINT64_MAX ? 0 : found.content_bytes,
+        .is_post = parser.method == HTTP_POST,
         .is_head = parser.method == HTTP_HEAD,
         .keeps_alive = found.keeps_alive,
         .is_1_0 = parser.http_minor == 0};
+    memcpy(out->fields, found.fields, sizeof(out->fields));
     return status;
 }

@@ -1,7 +1,7 @@
 /* Pages over HTTP: a server on a real loop, clients on the test's own thread.
  * The path tells what becomes of a request: "/hello" is answered at once,
  * "/held" at the end, "/long" in many parts. */
-#include "net/http_server.h"
+#include "http/http_server.h"
 
 #include "base/mem.h"
 #include "base/must.h"
@@ -73,7 +73,8 @@ static void world_handle(void *arg, struct http_conn *conn,
     } else if (str_eq(request->path, STR_LIT("/long"))) {
         struct long_body *l = MEM_NEW(struct long_body);
 
-        *l = (struct long_body){.body = {long_part, long_end}, .world = w};
+        *l = (struct long_body){.body = {.part = long_part, .end = long_end},
+                                .world = w};
         atomic_fetch_add(&w->bodies, 1);
         http_conn_stream(conn, "text/plain", &l->body);
     } else {

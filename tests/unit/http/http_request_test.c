@@ -1,5 +1,5 @@
 /* What a server makes of the header of a request, good or bad. */
-#include "net/http_request.h"
+#include "http/http_request.h"
 
 #include "lib/fixture.h"
 
@@ -19,8 +19,9 @@ static void read_all(const struct one *all, size_t count, const char *own_host)
         struct why why = {""};
 
         assert_int_equal(http_request_end(header, 0), header.len);
-        if (http_request_read(header, own_host, &request, &why) !=
-            all[i].status) {
+        if (http_request_read(header,
+                              &(struct http_rules){.own_host = own_host},
+                              &request, &why) != all[i].status) {
             fail_msg("%s: not %d: %s", all[i].header, all[i].status, why.text);
         }
         if (all[i].status == 200) {
@@ -68,9 +69,10 @@ static void the_connection_stays_unless_the_client_ends_it(void **state)
         struct http_request request;
         struct why why;
 
-        assert_int_equal(
-            http_request_read(str_of(all[i].header), NULL, &request, &why),
-            200);
+        assert_int_equal(http_request_read(str_of(all[i].header),
+                                           &(struct http_rules){0}, &request,
+                                           &why),
+                         200);
         assert_int_equal(request.keeps_alive, all[i].keeps_alive);
         assert_int_equal(request.is_1_0, i >= 2);
     }

@@ -2,11 +2,11 @@
  *
  * libuv owns the socket, so records pass through memory. The socket is not read
  * while a step of the handshake waits in the server's queue. */
-#include "net/http_private.h"
+#include "http/http_private.h"
 
 #include "base/mem.h"
 #include "net/peers.h"
-#include "net/tls_private.h"
+#include "net/tls.h"
 #include "net/tls_server.h"
 
 /* Records of the handshake, or an alert. */
@@ -77,7 +77,7 @@ void http_tls_receive(struct http_conn *conn, size_t count)
         return;
     }
     tls_feed(conn->tls, conn->bytes + conn->count, count);
-    if (conn->tls->is_established) {
+    if (tls_is_established(conn->tls)) {
         http_conn_next(conn);
     } else {
         tls_queue_add(&conn->server->handshakes, &conn->due_node);
@@ -88,7 +88,7 @@ void http_tls_step(struct list *node)
 {
     struct http_conn *conn = container_of(node, struct http_conn, due_node);
     enum tls_status status = tls_handshake(conn->tls);
-    int first_byte = conn->tls->first_byte;
+    int first_byte = tls_first_byte(conn->tls);
     struct why why;
 
     http_tls_send(conn);
@@ -108,7 +108,7 @@ bool http_tls_decrypt(struct http_conn *conn)
     size_t count;
     enum tls_status status;
 
-    if (!conn->tls->is_established || room == 0) {
+    if (!tls_is_established(conn->tls) || room == 0) {
         return true;
     }
     status = tls_read(conn->tls, conn->bytes + conn->count, room, &count);
