@@ -2,6 +2,7 @@
 #include "broker/broker_private.h"
 
 #include "base/shell_word.h"
+#include "history/history.h"
 
 static void broker_console_monitor(void *arg, struct http_conn *conn,
                                    struct str path)
@@ -9,11 +10,17 @@ static void broker_console_monitor(void *arg, struct http_conn *conn,
     admin_http_answer(((struct server *)arg)->http, conn, path);
 }
 
+static void broker_console_started(void *arg)
+{
+    history_start(((struct server *)arg)->history);
+}
+
 void broker_console_open(struct server *server)
 {
     server->console = console_open(
         &(struct console_options){.loop = loops_at(server->loops, 0),
                                   .monitor = broker_console_monitor,
+                                  .started = broker_console_started,
                                   .arg = server});
 }
 

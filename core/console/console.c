@@ -197,11 +197,15 @@ enum err console_listen_locally(struct console *console, struct why *why)
                                                    .is_http = true,
                                                    .console = CONSOLE_ON,
                                                    .loopback = true};
-
-    return console_add_site(
+    enum err err = console_add_site(
         (struct site){.console = console, .listener = &local},
         &(struct port_listen){.host = local.bind_host, .setting = "console"},
         NULL, why);
+
+    if (!err) {
+        console->options.started(console->options.arg);
+    }
+    return err;
 }
 
 void console_serve(struct console *console, struct admin *admin,
@@ -211,6 +215,9 @@ void console_serve(struct console *console, struct admin *admin,
     console->admin = admin;
     console->verbs = verbs;
     console->counts = counts;
+    if (!list_is_empty(&console->sites) && console_is_built()) {
+        console->options.started(console->options.arg);
+    }
 }
 
 void console_stop(struct console *console)

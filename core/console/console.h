@@ -15,6 +15,8 @@ struct console_options {
     struct loop *loop;
     /* Answers /metrics or /health on a declared listener. */
     void (*monitor)(void *arg, struct http_conn *conn, struct str path);
+    /* Once: the broker serves its clients, and a console listens. */
+    void (*started)(void *arg);
     void *arg;
 };
 
