@@ -315,7 +315,8 @@ enum err ask_dial(const char *folder, int32_t node, int *fd, struct why *why)
     char *request =
         node < 0 ? mem_dupz("{\"verb\":\"connect\"}")
                  : mem_printf("{\"verb\":\"connect\",\"broker\":%d}", node);
-    enum err err = ask_run(&asked, folder, str_of(request), why);
+    struct why reason = {""};
+    enum err err = ask_run(&asked, folder, str_of(request), &reason);
 
     mem_free(request);
     if (!err) {
@@ -326,11 +327,11 @@ enum err ask_dial(const char *folder, int32_t node, int *fd, struct why *why)
     if (asked.fd >= 0) {
         close(asked.fd);
     }
-    if (err != ERR_INVALID) {
+    if (why_set(why, err, "%s", reason.text) != ERR_INVALID) {
         return err;
     }
-    if (strstr(why->text, "no such verb") == NULL &&
-        strstr(why->text, "needs feature level") == NULL) {
+    if (strstr(reason.text, "no such verb") == NULL &&
+        strstr(reason.text, "needs feature level") == NULL) {
         return ERR_CLOSED;
     }
     /* A listener would not know the principal of a job's caller. */

@@ -50,7 +50,7 @@ MUST_USE enum err ask(const char *place, struct str request,
                       void *arg, struct why *why);
 
 /* The dial of a struct connection_route: gives a Kafka connection to a node
- * through admin.sock of the folder. why: not NULL.
+ * through admin.sock of the folder.
  * Errors: ERR_CLOSED, ERR_DENIED, ERR_TIMEOUT; ERR_UNSUPPORTED (a broker's
  *         version is too old; in a job that is ERR_INVALID). */
 MUST_USE enum err ask_dial(const char *folder, int32_t node, int *fd,

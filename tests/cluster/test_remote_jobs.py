@@ -107,13 +107,13 @@ def test_records_come_from_all_leaders_also_while_one_is_dead(secure):
         dead = secure[3]
         dead.kill()
         lost = leaders.pop(dead.id)
-        assert next(r for r in tail if "unavailable" in r) == {
-            "unavailable": [lost]}
-        until("the partition has no leader", lambda: first.sql(
-            "select state from brokers where id = ?", dead.id) != [("live",)])
+        gone = {"unavailable": [lost]}
+        assert next(r for r in tail if r == gone or "error" in r) == gone
+        until("the broker is fenced", lambda: first.sql(
+            "select count(*) from brokers where state = 'live'") == [(2,)])
         write(*leaders.values())
         assert take(tail, 2) == sorted((p, 1) for p in leaders.values())
         page = verb(eve, "records", topic="post")
-        assert {"unavailable": [lost]} in page
+        assert gone in page
         assert take(page, 4) == sorted(
             (p, offset) for p in leaders.values() for offset in (0, 1))
