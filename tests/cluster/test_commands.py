@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 
+import calls
 from cluster import Cluster, until
 from node import PROGRAM
 
@@ -122,6 +123,26 @@ def test_groups_on_every_broker(shared):
         assert sql(other, lag) == [(None, 0)]
         node.cli("group", "undo", "g", "--yes")
         assert sql(other, lag) == [(0, 3)]
+
+
+def test_every_broker_previews_a_reset_and_lists_all_connections(shared):
+    place(shared, "spread", [1], [2], [3])
+    for index in range(3):
+        shared.produce("spread", [b"x"] * (index + 1), index)
+    with contextlib.ExitStack() as stack:
+        for node in shared:
+            connection = stack.enter_context(node.connect())
+            connection.client_id = f"at {node.id}"
+            connection.call("ApiVersions", 0)
+        for node in shared:
+            assert sql(node, "select broker, client_id from cluster_connections"
+                       " where client_id glob 'at *' order by 1") == [
+                           (n, f"at {n}") for n in (1, 2, 3)]
+            lines = calls.ask(node.data / "admin.sock", {
+                "verb": "group.preview", "change": "reset", "group": "new",
+                "topic": "spread", "to": "end"})
+            assert [line.get("offset") for line in lines] == [1, 2, 3, None]
+            assert lines[-1] == {"done": True}
 
 
 def test_apply_changes_copies_and_plugins_count_on_all_brokers(shared):

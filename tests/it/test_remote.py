@@ -191,6 +191,59 @@ def test_group_commands_need_the_rights_of_kafkas_requests(secure, topic):
         assert calls.committed(boss, "g") == {}
 
 
+def test_a_preview_shows_only_permitted_topics_and_changes_nothing(
+        secure, topic):
+    group = f"--yes {topic}"  # is never read as an option
+    secure.add_user("viewer")
+    secure.run("acl", "allow", "User:viewer", "describe", "--topic", topic,
+               f"--group={group}")
+    with secure.connect(BOSS) as boss, secure.connect("viewer") as viewer:
+        calls.create(boss, topic, 2)
+        calls.append(boss, topic, batch([b"a", b"b", b"c"]))
+        calls.commit(boss, group, topic, 2)
+        calls.commit(boss, group, "hidden", 2)
+
+        def preview(change="reset", **members):
+            return verb(viewer, "group.preview", change=change, group=group,
+                        **members)
+
+        def row(offset, skipped, read_again):
+            return [{"group": group, "topic": topic, "partition": 0,
+                     "committed": 2, "offset": offset, "skipped": skipped,
+                     "read_again": read_again}, {"done": True}]
+
+        assert preview(to="first") == row(0, 0, 2)
+        assert preview(shift=-1) == row(1, 0, 1)
+        assert preview(to=2**62, topic=[topic], partition=0) == row(3, 1, 0)
+        assert preview("delete") == row(None, 0, 0)
+        for lines, words in (
+                (preview(to="first", topic="hidden"), "describe on topic"),
+                (preview(to="soon"), "expected first, end"),
+                (preview(to="end", shift=1), "exclude each other"),
+                (preview(from_file="config.lua"), "from_file"),
+                (preview(to="first", yes=True), "yes"),
+                (preview("undo", to="first"), "request.to"),
+                (preview("undo"), "could be undone"),
+                (preview("rename"), "reset, undo or delete"),
+                (verb(boss, "group.preview", change="delete"), "GROUP")):
+            assert len(lines) == 1 and words in lines[0]["error"], lines
+        assert calls.committed(boss, group) == {(topic, 0): 2, ("hidden", 0): 2}
+
+
+def test_acl_why_as_a_verb_gives_the_latest_denials_with_remedies(secure):
+    secure.add_user("lost")
+    with secure.connect("lost") as lost, secure.connect("admin") as admin:
+        for group in "a", "b c":
+            assert is_denied(verb(lost, "group.offsets", group=group))
+        *rows, end = verb(admin, "acl.why", principal="lost", since="1h")
+        assert [(row["remedy"], row["hint"]) for row in rows] == [
+            (f"tidemark acl allow User:lost describe --group {group}",
+             "or read, for a consumer") for group in ("a", "'b c'")]
+        assert verb(admin, "acl.why", principal="lost", last=1) == [
+            rows[-1], end]
+        assert "--last" in verb(admin, "acl.why", last=0)[0]["error"]
+
+
 def test_the_principal_is_the_author_whatever_the_caller_claims(secure, topic):
     with secure.connect(BOSS) as boss:
         calls.create(boss, topic)

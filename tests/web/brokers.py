@@ -72,9 +72,12 @@ class Brokers:
 
     def run(self, *args, node=1, data=None, code=0):
         """The output of a command on the broker's machine."""
+        words = [*map(str, args)]
+        end = words.index("--") if "--" in words else len(words)
         done = subprocess.run(
-            [PROGRAM, *map(str, args), "--data", self.data(node)], input=data,
-            text=True, capture_output=True, timeout=100, cwd=self.handle)
+            [PROGRAM, *words[:end], "--data", self.data(node), *words[end:]],
+            input=data, text=True, capture_output=True, timeout=100,
+            cwd=self.handle)
         assert done.returncode == code, done.stdout + done.stderr
         return done.stdout
 
