@@ -51,7 +51,7 @@ def test_an_open_transaction_comes_first_and_is_aborted(broker, raw, console):
         press(dialog, "Abort")
         expect(ids.filter(has_text="stuck")).to_contain_text("Aborted")
         expect(held).to_have_count(0)
-        assert txn.read(raw, topic, until=8) == [b"c"] * 6
+        assert txn.read(raw, topic, until=6) == [b"c"] * 6
 
 
 @pytest.mark.slow
