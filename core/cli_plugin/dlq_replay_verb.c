@@ -81,7 +81,7 @@ static bool dlq_job_preview(struct dlq_replay *replay,
     }
     if (job->is_json) {
         dlq_verb_begin_json(item->partition, item->offset, &fixed->record,
-                            job->request == NULL ? SHOWN_WHOLE
+                            job->request == NULL ? RECORD_JSON_WHOLE
                                                  : SHOWN_FOR_PAGES_BYTES);
         printf(",\"action\":\"%s\",\"reason\":", dlq_fate_name(fixed->fate));
         print_json_text(stdout, fixed->reason);

@@ -53,7 +53,7 @@ static void dlq_show_print(struct dlq_show *show,
         dlq_letter_strip(in->record, in->timestamp_ms, &arena);
     int64_t at_ms = dlq_letter_time(in->record, in->timestamp_ms);
     size_t bytes_max =
-        show->request == NULL ? SHOWN_WHOLE : SHOWN_FOR_PAGES_BYTES;
+        show->request == NULL ? RECORD_JSON_WHOLE : SHOWN_FOR_PAGES_BYTES;
     char time[PRINT_TIME_BYTES];
 
     if (show->is_json) {

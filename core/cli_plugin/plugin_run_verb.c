@@ -72,7 +72,7 @@ static void run_take(void *arg, const struct decision *decision)
 
     if (job->json) {
         fputc('{', stdout);
-        shown_placement(decision, SHOWN_WHOLE);
+        shown_placement(decision, RECORD_JSON_WHOLE);
         fputs("}\n", stdout);
         return;
     }
@@ -162,7 +162,7 @@ static void run_take_verdict(void *arg, const struct decision *decision)
 
     if (job->json) {
         fputc('{', stdout);
-        shown_result(&job->decide, decision, SHOWN_WHOLE);
+        shown_result(&job->decide, decision, RECORD_JSON_WHOLE);
         fputs("}\n", stdout);
         return;
     }

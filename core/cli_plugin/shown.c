@@ -1,63 +1,29 @@
 /* shown.c - prints records, and the decisions about them, as JSON. */
 #include "cli_plugin/shown.h"
 
-#include "base/text.h"
+#include "base/must.h"
 #include "cli/print.h"
 #include "cli_plugin/verdicts.h"
+#include "plugin/trial.h"
 #include <inttypes.h>
-
-enum { SHOWN_HEADER_BYTES = 32 }; /* that each header counts beyond its own */
-
-static void shown_bytes(const char *name, struct str bytes, size_t bytes_max)
-{
-    struct str begin = str_sub(bytes.ptr, MIN(bytes.len, bytes_max));
-
-    if (begin.len == bytes.len) {
-        print_json_bytes(stdout, name, bytes);
-        return;
-    }
-    if (text_is_utf8(bytes)) {
-        begin.len = text_utf8(begin);
-    }
-    print_json_bytes(stdout, name, begin);
-    printf(",\"%s_bytes\":%zu", name, bytes.len);
-}
-
-static void shown_headers(const struct batch_record *record, size_t bytes_max)
-{
-    struct record_header header;
-    struct reader r;
-    size_t bytes = 0;
-    int32_t count = 0;
-
-    fputs("\"headers\":[", stdout);
-    reader_init(&r, record->headers_encoded.ptr, record->headers_encoded.len);
-    for (; count < record->headers_count && bytes < bytes_max; count++) {
-        if (record->headers != NULL) {
-            header = record->headers[count];
-        } else if (!record_header_next(&r, &header)) {
-            break;
-        }
-        fputs(count == 0 ? "{" : ",{", stdout);
-        shown_bytes("name", header.key, bytes_max);
-        fputc(',', stdout);
-        shown_bytes("value", header.value, bytes_max);
-        fputc('}', stdout);
-        bytes += header.key.len + header.value.len + SHOWN_HEADER_BYTES;
-    }
-    fputc(']', stdout);
-    if (count < record->headers_count) {
-        printf(",\"headers_count\":%" PRId32, record->headers_count);
-    }
-}
 
 void shown_record(const struct batch_record *record, size_t bytes_max)
 {
-    shown_bytes("key", record->key, bytes_max);
-    fputc(',', stdout);
-    shown_bytes("value", record->value, bytes_max);
-    fputc(',', stdout);
-    shown_headers(record, bytes_max);
+    struct record encoded = {.key = record->key,
+                             .value = record->value,
+                             .headers_count = record->headers_count,
+                             .headers = record->headers_encoded};
+    struct plugin_batch batch = {0};
+    struct arena arena = {0};
+    struct record_iter iter;
+
+    if (record->headers != NULL) { /* a batch encodes the list of headers */
+        must(trial_batch(&arena, record, 1, &batch) == ERR_NONE);
+        record_iter_init(&iter, batch.header, batch.payload);
+        must(record_iter_next(&iter, &encoded));
+    }
+    record_json_write_fields(stdout, &encoded, bytes_max);
+    arena_reset(&arena);
 }
 
 const char *shown_verdict(const struct decide *decide,
@@ -77,7 +43,9 @@ bool shown_needs_key_change(const struct decide *decide,
 void shown_placement(const struct decision *decision, size_t bytes_max)
 {
     printf("\"line\":%" PRId64 ",", decision->line);
-    shown_bytes("key", decision->key, bytes_max);
+    print_json_bytes(
+        stdout, "key",
+        str_sub(decision->key.ptr, MIN(decision->key.len, bytes_max)));
     printf(",\"from\":%" PRId32 ",\"to\":%" PRId32 ",\"error\":",
            decision->from, decision->to);
     print_json_text(stdout, str_of(decision->why));

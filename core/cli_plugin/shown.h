@@ -3,15 +3,13 @@
 #ifndef CLI_PLUGIN_SHOWN_H
 #define CLI_PLUGIN_SHOWN_H
 
+#include "cli/record_json.h"
 #include "cli_plugin/decide.h"
 
-/* For bytes_max. */
-#define SHOWN_WHOLE SIZE_MAX
 enum { SHOWN_FOR_PAGES_BYTES = 4096 };
 
-/* Prints "key", "value" and "headers". bytes_max: of the key, of the value, and
- * of all headers together. A part that was cut is followed by its full size:
- * "key_bytes", "value_bytes" or "headers_count". */
+/* Prints "key", "value" and "headers". Each bytes_max is that of
+ * record_json_write_fields(). */
 void shown_record(const struct batch_record *record, size_t bytes_max);
 
 /* Without the config, on_error is unknown, so a failure is "error". */
