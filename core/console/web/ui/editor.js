@@ -10,6 +10,7 @@ import { h, loadScript, loadStyle } from "../dom.js";
  * @property {string} [placeholder]
  * @property {number} [height] the least height in pixels
  * @property {boolean} [readOnly]
+ * @property {number} [line] the line that is in view at first
  * @property {(text: string) => void} [onChange] is called for the user's changes, not for setValue()
  * @property {() => void} [onRun] is called for Ctrl-Enter
  * @property {(text: string, before: string) => Completion[]} [complete] the words that fit after `before`
@@ -60,7 +61,7 @@ function markError(mirror, { line, column, message }) {
 }
 
 /** @param {EditorOptions} options */
-export async function editor({ mode, label, value = "", placeholder, height = 160, readOnly, onChange, onRun, complete }) {
+export async function editor({ mode, label, value = "", placeholder, height = 160, readOnly, line, onChange, onRun, complete }) {
   await Promise.all([loadScript("lib/codemirror.js"), loadStyle("lib/codemirror.css")]);
   const node = h("div.editor", { "data-own": true, tabindex: -1, onfocus: () => mirror.focus() });
   const run = () => {
@@ -83,7 +84,13 @@ export async function editor({ mode, label, value = "", placeholder, height = 16
   });
   node.style.setProperty("--editor-height", `${height}px`);
   // CodeMirror can measure its text only once it is on the page.
-  new ResizeObserver(() => mirror.refresh()).observe(node);
+  new ResizeObserver(() => {
+    mirror.refresh();
+    if (line && node.isConnected) {
+      mirror.scrollTo(0, mirror.heightAtLine(line - 1, "local") - height / 2);
+      line = undefined;
+    }
+  }).observe(node);
   if (complete) addCompletion(mirror, complete);
   mirror.on("change", (/** @type {any} */ _, /** @type {any} */ change) => change.origin !== "setValue" && onChange?.(mirror.getValue()));
   let unmark = () => {};

@@ -1,0 +1,85 @@
+// One record before and after a plugin.
+import { format, fromBase64, h, href, link, toHex } from "../ui.js";
+import { faultOf } from "./lua-bench.js";
+import { difference } from "./lua-diff.js";
+
+/** @typedef {import("../ui.js").Row} Row */
+/** @typedef {import("../ui.js").Child} Child */
+
+const HEX_BYTES = 48;
+
+/**
+ * A key, a value or the name of a header as text. Bytes that are not UTF-8 are shown in hex.
+ * @param {Row} row @param {string} name @returns {string}
+ */
+function textOf(row, name) {
+  const size = row[`${name}_bytes`];
+  if (row[`${name}_base64`] === undefined) {
+    return (row[name] ?? "null") + (size === undefined ? "" : `… (${format.bytes(size)})`);
+  }
+  const bytes = fromBase64(row[`${name}_base64`]);
+  return `0x${toHex(bytes.subarray(0, HEX_BYTES))}${bytes.length > HEX_BYTES ? "…" : ""} (${format.bytes(size ?? bytes.length)})`;
+}
+
+/** @type {Record<string, (record: Row) => string>} */
+const PARTS = {
+  key: (record) => textOf(record, "key"),
+  value: (record) => textOf(record, "value"),
+  headers: (record) =>
+    record.headers.map((/** @type {Row} */ header) => `${textOf(header, "name")}=${textOf(header, "value")}`).join(", ") || "none",
+  timestamp: (record) => `${format.time(record.timestamp)} (${record.timestamp})`,
+};
+
+/**
+ * The parts in which two records visibly differ.
+ * @param {Row} before @param {Row} after
+ */
+export const changedParts = (before, after) => Object.keys(PARTS).filter((part) => PARTS[part](before) !== PARTS[part](after));
+
+/** @param {string} part @param {Row} before @param {Row} after */
+function partChange(part, before, after) {
+  const label = part !== "value" && h("span.muted", `${part}: `);
+  const [left, right] = difference(PARTS[part](before), PARTS[part](after));
+  return [
+    h("div.change-line.before", { "aria-label": `${part} before` }, label, left.map(({ text, differs }) => (differs ? h("del", text) : text))),
+    h("div.change-line.after", { "aria-label": `${part} after` }, label, right.map(({ text, differs }) => (differs ? h("ins", text) : text))),
+  ];
+}
+
+/**
+ * "line 12: text" for a message about the main file of a plugin.
+ * @param {string} message @param {string} tone @param {string} [label]
+ */
+export function reasonLine(message, tone, label) {
+  const { file, line, message: text } = faultOf(message);
+  const place = [file?.replace(/^.*\//, ""), line || null].filter(Boolean).join(":");
+  return h("div.change-reason", h("span.toned", { class: tone }, label && `${label}: `, text), place && h("span.faint", ` ${place}`));
+}
+
+/**
+ * The lines that a plugin has printed.
+ * @param {Row} row
+ */
+export function logLines({ log, log_left_out: leftOut }) {
+  return log && h("div.change-log",
+    log.map((/** @type {Row} */ { level, text }) => h("div", h("span.faint", `${level} `), text)),
+    leftOut > 0 && h("div.faint", `and ${format.plural(leftOut, "more line")}`));
+}
+
+/**
+ * @param {{topic: string, before: Row, after: Row, changed: string[], verdict: Child, aside?: Child}} change
+ *   `before` has the partition and the offset in `topic`
+ * @param {Child[]} notes
+ */
+export function recordChange({ topic, before, after, changed, verdict, aside }, ...notes) {
+  const { partition, offset } = before;
+  const hasKey = before.key != null || before.key_base64 !== undefined;
+  return h("li.change", { "data-key": `${partition}:${offset}` },
+    h("div.change-head", verdict, h("span.change-key.mono", hasKey && PARTS.key(before)),
+      h("span.hint.nowrap", link(`partition ${partition}, offset ${offset}`, href(["topics", topic, "records"], { partition, offset })),
+        aside && [" · ", aside])),
+    h("div.change-lines.mono",
+      !changed.includes("value") && h("div.change-line", PARTS.value(before)),
+      changed.map((part) => partChange(part, before, after))),
+    notes);
+}
