@@ -72,12 +72,12 @@ build/gen/plugin/shipped.c: scripts/embed.lua $(filter-out %_test.lua,$(wildcard
 # The console's files, each as URL=FILE: ours, Debian's libraries, and their licences.
 WEB := core/console/web
 WEB_PACKAGES := libjs-chart.js libjs-codemirror
-WEB_LIBRARIES := $(shell awk '/^[a-z]/ { print $$1 "=" $$2 }' $(WEB)/libraries.txt)
+WEB_LIBRARIES := $(shell awk '/^[a-z]/ { print $$1 "=" $$2 }' $(WEB)/libraries.txt 2> /dev/null)
 WEB_LICENCES := $(wildcard $(WEB_PACKAGES:%=/usr/share/doc/%/copyright))
 web_sources = $(foreach f,$(1),$(lastword $(subst =, ,$(f))))
 WEB_MISSING := $(foreach f,$(call web_sources,$(WEB_LIBRARIES)),$(if $(wildcard $(f)),,$(f)))
 WEB_FILES := $(if $(strip $(WEB_MISSING)),,$(WEB_LIBRARIES) $(WEB_LICENCES:%=licences.txt=%) \
-    $(sort $(shell find $(WEB) -regex '.*\.\(html\|css\|js\|svg\)' -printf '%P=%p\n')))
+    $(sort $(shell find $(WEB) -regex '.*\.\(html\|css\|js\|svg\)' -printf '%P=%p\n' 2> /dev/null)))
 # The list changes when a file is removed, and when dpkg updates a library.
 WEB_LIST := $(strip $(WEB_FILES) $(if $(WEB_FILES),$(shell cat $(call web_sources,$(WEB_LIBRARIES)) < /dev/null | cksum)))
 ifneq ($(WEB_LIST),$(shell cat build/gen/console/list 2> /dev/null))
@@ -189,7 +189,7 @@ uninstall: $(BIN) ## remove that again, but for config and data
 deb: ## the Debian package, build/tidemark_VERSION_ARCH.deb
 	+@scripts/deps build package && scripts/build all && $(MAKE) -s debhelper
 debhelper: $(BIN)
-	@scripts/package/deb $(BIN) $(filter %.a,$(LIBS))
+	@WEB_PACKAGES='$(if $(WEB_FILES),$(WEB_PACKAGES))' scripts/package/deb $(BIN) $(filter %.a,$(LIBS))
 test: ## every behaviour once, with every client; closes with N passed, N failed
 test-all: ## the same with whole matrices, every kill point and all sanitizer runs
 test test-all:

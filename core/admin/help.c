@@ -3,6 +3,15 @@
 
 #include "base/jsonwrite.h"
 
+/* As JSON. */
+static const char *help_console(enum admin_right right)
+{
+    if ((right & ADMIN_CONSOLE_CHANGES) != 0) {
+        return "\"changes\"";
+    }
+    return (right & ADMIN_CONSOLE_READS) != 0 ? "\"reads\"" : "null";
+}
+
 static void admin_help(struct admin_call *call)
 {
     const struct admin_verb *const *tables = call->options->verbs;
@@ -14,7 +23,7 @@ static void admin_help(struct admin_call *call)
             jsonwrite_text(call->out, str_of(verb->about));
             fputs(",\"right\":", call->out);
             jsonwrite_text(call->out, str_of(rights_name(verb->right)));
-            fputc('}', call->out);
+            fprintf(call->out, ",\"console\":%s}", help_console(verb->right));
             admin_end_row(call);
         }
     }

@@ -62,11 +62,11 @@ const char *console_trouble(const struct console *console)
     return console->verbs == NULL ? "the broker is starting" : NULL;
 }
 
-struct request_site console_address(const struct site *site)
+struct browser_site console_address(const struct site *site)
 {
     const struct settings_listener *listener = site->listener;
 
-    return (struct request_site){.has_tls = listener->tls != NULL,
+    return (struct browser_site){.has_tls = listener->tls != NULL,
                                  .host = listener->advertise_host,
                                  .port = listener->advertise_port != 0
                                              ? listener->advertise_port
@@ -78,10 +78,10 @@ static void console_call(struct site *site, struct str name,
                          struct http_conn *conn,
                          const struct http_request *request)
 {
-    struct request_site address = console_address(site);
+    struct browser_site address = console_address(site);
     const char *reason = console_trouble(site->console);
     int status =
-        reason != NULL ? 503 : request_check_call(&address, request, &reason);
+        reason != NULL ? 503 : browser_check_call(&address, request, &reason);
     struct login *login;
 
     if (status != 200) {
@@ -93,7 +93,7 @@ static void console_call(struct site *site, struct str name,
         return;
     }
     login = login_find(site, request->fields[HTTP_FIELD_X_CSRF_TOKEN]);
-    if (login == NULL || !request_has_cookie(request, str_of(login->cookie))) {
+    if (login == NULL || !browser_has_cookie(request, str_of(login->cookie))) {
         console_refuse(conn, 401,
                        "log in first: a call needs the cookie and the "
                        "X-CSRF-Token of a login that has not ended");
@@ -111,7 +111,7 @@ static void console_handle(void *arg, struct http_conn *conn,
                            const struct http_request *request)
 {
     struct site *site = arg;
-    struct str name = request_call_name(request->path);
+    struct str name = browser_call_name(request->path);
 
     if (!str_is_null(name)) {
         console_call(site, name, conn, request);

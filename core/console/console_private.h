@@ -5,7 +5,7 @@
 #include "base/trace.h"
 #include "console/console.h"
 #include "console/logins_core.h"
-#include "console/request_core.h"
+#include "console/browser_core.h"
 #include "sasl/checks.h"
 #include "sasl/delays_core.h"
 #include "settings/settings.h"
@@ -51,7 +51,7 @@ MUST_USE enum err console_listen_locally(struct console *console,
 /* Why no call can be served now; NULL: calls are served. */
 const char *console_trouble(const struct console *console);
 /* How browsers reach the site. */
-struct request_site console_address(const struct site *site);
+struct browser_site console_address(const struct site *site);
 /* Answers {"error":reason}. */
 void console_refuse(struct http_conn *conn, int status, const char *reason);
 /* As http_conn_read_content(). False: the request was refused. */
@@ -75,7 +75,7 @@ void verb_call_answer(struct site *site, const struct login *login,
                       struct str name, struct http_conn *conn,
                       const struct http_request *request);
 
-/* login.c */
+/* login_calls.c */
 
 /* Fills in new secrets, and adds a copy of the model to the list. */
 struct login *login_add(const struct console *console, struct logins *logins,
@@ -104,11 +104,11 @@ void password_check(struct console *console, const struct http_conn *conn,
 /* Makes all checks end soon. */
 void password_hurry(struct console *console);
 
-/* report.c */
+/* login_audit.c */
 
 /* Tells the audit log, the metrics and the broker's log of a login.
  * reason: NULL for a success. */
-void report_login(struct console *console, const char *peer, struct str name,
-                  bool is_link, const char *reason);
+void login_audit(struct console *console, const char *peer, struct str name,
+                 bool is_link, const char *reason);
 
 #endif

@@ -51,12 +51,12 @@ static void files_send(const struct packed_file *file, struct http_conn *conn,
         .etag = arena_printf(&arena, "W/\"%016" PRIx64 "\"", version).ptr,
         .body = file->gzip};
 
-    if (!request_accepts_gzip(request)) {
+    if (!browser_accepts_gzip(request)) {
         answer.fields = "Vary: Accept-Encoding\r\n";
         must(compress_decode(CODEC_GZIP, file->gzip, FILE_BYTES_MAX, &arena,
                              &answer.body) == ERR_NONE);
     }
-    if (request_has_version(request, answer.etag)) {
+    if (browser_has_version(request, answer.etag)) {
         answer.status = 304;
     }
     http_conn_send(conn, &answer);

@@ -7,7 +7,6 @@
 void logins_remove(struct login *login)
 {
     list_remove(&login->node);
-    explicit_bzero(login, sizeof(*login));
     mem_free(login);
 }
 

@@ -55,6 +55,7 @@ struct login *logins_find(struct logins *logins, const void *site,
 void logins_remove(struct login *login);
 void logins_clear(struct logins *logins);
 
+/* request: the whole line, with its verb. */
 struct login_query login_query_of(struct str request);
 /* Whether the audit log has got this query of this login in the last hour. */
 bool login_has_audited(const struct login *login, struct login_query query,

@@ -4,6 +4,7 @@
  * Basic and describe on the cluster, unless the listener has allow_insecure. */
 #include "console/console_private.h"
 
+#include "audit/audit.h"
 #include "base/mem.h"
 
 struct monitoring_request {
@@ -33,20 +34,32 @@ static void monitoring_authorize(const struct monitoring_request *r,
                                  struct str name)
 {
     const struct console *console = r->console;
+    struct controller *controller = console->verbs->controller;
     struct principal principal =
         login_principal(&(struct login){.name = name}, r->peer);
     struct access access = access_to_cluster(ACL_DESCRIBE);
+    struct verdict verdict = authorizer_decide(
+        controller_state(controller)->auth, &principal, &access);
     struct arena arena = {0};
 
-    if (authorizer_decide(controller_state(console->verbs->controller)->auth,
-                          &principal, &access)
-            .is_allowed) {
+    if (verdict.is_allowed) {
         console->options.monitor(console->options.arg, r->conn,
                                  STR_LIT("/metrics"));
-    } else {
-        monitoring_refuse(r->conn, 403,
-                          access_denied_text(&principal, &access, &arena).ptr);
+        return;
     }
+    audit_record(
+        controller_audit(controller),
+        &(struct audit_event){
+            .kind = AUDIT_DENIED,
+            .principal = name,
+            .address = str_of(r->peer),
+            .request = STR_LIT("/metrics"),
+            .operation = str_of(acl_operation_name(access.operation)),
+            .resource_type = str_of(acl_resource_name(access.resource)),
+            .resource = access.name,
+            .reason = verdict_text(&verdict, &access, &arena)});
+    monitoring_refuse(r->conn, 403,
+                      access_denied_text(&principal, &access, &arena).ptr);
     arena_reset(&arena);
 }
 
@@ -73,7 +86,7 @@ void monitoring_answer(struct site *site, struct http_conn *conn,
     if (site->listener->loopback || site->listener->allow_insecure ||
         str_eq(request->path, STR_LIT("/health"))) {
         console->options.monitor(console->options.arg, conn, request->path);
-    } else if (!request_read_basic(request, &arena, &user, &password)) {
+    } else if (!browser_read_basic(request, &arena, &user, &password)) {
         monitoring_refuse(conn, 401,
                           "/metrics needs HTTP Basic with a user that may "
                           "describe the cluster");

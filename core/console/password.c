@@ -60,8 +60,8 @@ static void password_judged(struct attempt *attempt)
     } else {
         result->status = 401;
         result->refusal = attempt->told;
-        report_login(console, check->peer, result->name, false,
-                     attempt->reason.text);
+        login_audit(console, check->peer, result->name, false,
+                    attempt->reason.text);
         check->delay.fire = password_delayed;
         env_timer_set(console->env, &check->delay,
                       delays_fail(&console->delays, attempt->user,

@@ -118,7 +118,7 @@ static void verb_call_start(void *arg, struct str content)
     const char *trouble = console_trouble(call->site->console);
     const struct login *login = login_find(call->site, str_of(call->csrf));
     struct arena arena = {0};
-    struct str line = request_verb_line(call->verb->name, content, &arena);
+    struct str line = browser_verb_line(call->verb->name, content, &arena);
 
     if (str_is_null(line)) {
         verb_call_refuse(call, 400, "a call needs a JSON object, such as {}");

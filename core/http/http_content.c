@@ -15,8 +15,9 @@ bool http_conn_read_content(struct http_conn *conn,
     struct http_content *content = &conn->content;
 
     must(conn->is_asked && content->done == NULL);
-    if (content->left_bytes >
-        HTTP_SERVER_CONTENTS_BYTES_MAX - server->contents_bytes) {
+    if (content->left_bytes > HTTP_SERVER_SMALL_CONTENT_BYTES &&
+        server->contents_bytes + content->left_bytes >
+            HTTP_SERVER_CONTENTS_BYTES_MAX) {
         return false;
     }
     server->contents_bytes += content->left_bytes;

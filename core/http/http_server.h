@@ -19,8 +19,10 @@ enum {
     HTTP_SERVER_HEADER_MS = 10000, /* from its first byte to its end */
     HTTP_SERVER_ANSWER_MS = 30000, /* until all of it is read */
     HTTP_SERVER_PART_MS = 60000, /* for each part of a body that is asked for */
-    HTTP_SERVER_CONTENTS_BYTES_MAX = 32 << 20, /* of all POSTs being read */
-    HTTP_SERVER_IDLE_MS = 300000,              /* between two requests */
+    HTTP_SERVER_IDLE_MS = 300000, /* between two requests */
+    /* Of all POSTs that are being read. A small one is never refused. */
+    HTTP_SERVER_CONTENTS_BYTES_MAX = 32 << 20,
+    HTTP_SERVER_SMALL_CONTENT_BYTES = 64 << 10,
 };
 
 struct loop;
@@ -76,6 +78,7 @@ struct http_answer {
     struct str body;
 };
 
+/* With status 304 the body gives only the length. */
 void http_conn_send(struct http_conn *conn, const struct http_answer *answer);
 /* The same for an answer without further fields. */
 void http_conn_answer(struct http_conn *conn, int status, const char *type,

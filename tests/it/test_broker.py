@@ -278,6 +278,8 @@ def test_it_stops_with_status_0_and_says_where_the_data_is(number, tmp_path):
     process = serve(folder, f"127.0.0.1:{clients.free_port()}")
     try:
         assert "serves at" in process.stdout.readline()
+        assert process.stdout.readline() == (
+            f"  to open the web console: tidemark console --data {folder}\n")
         process.send_signal(number)
         said = process.communicate(timeout=10)[0]
     finally:

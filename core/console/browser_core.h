@@ -1,14 +1,14 @@
-/* request_core.h - what the console makes of a browser's request. Pure. */
-#ifndef CONSOLE_REQUEST_CORE_H
-#define CONSOLE_REQUEST_CORE_H
+/* browser_core.h - what the console makes of a browser's request. Pure. */
+#ifndef CONSOLE_BROWSER_CORE_H
+#define CONSOLE_BROWSER_CORE_H
 
 #include "base/arena.h"
 #include "http/http_request.h"
 
-enum { REQUEST_COOKIE_NAME_BYTES = 16 };
+enum { BROWSER_COOKIE_NAME_BYTES = 16 };
 
 /* How browsers reach a listener. */
-struct request_site {
+struct browser_site {
     bool has_tls;
     /* Its advertised address, perhaps that of a proxy; NULL: it has none. */
     const char *host;
@@ -16,32 +16,32 @@ struct request_site {
 };
 
 /* The NAME of "/api/NAME"; null for any other path. */
-struct str request_call_name(struct str path);
+struct str browser_call_name(struct str path);
 /* The guards of each call, before its login is looked at. Gives 200, or the
  * status of the refusal and its *reason. */
-int request_check_call(const struct request_site *site,
+int browser_check_call(const struct browser_site *site,
                        const struct http_request *request, const char **reason);
 /* Whether the browser uses HTTPS, perhaps to a proxy. */
-bool request_is_https(const struct request_site *site,
+bool browser_is_https(const struct browser_site *site,
                       const struct http_request *request);
 
 /* "tidemark_9644". The port is the one that the browser sees, so that the
  * logins at several brokers of one host do not replace each other. */
-void request_cookie_name(const struct http_request *request,
-                         char name[REQUEST_COOKIE_NAME_BYTES]);
+void browser_cookie_name(const struct http_request *request,
+                         char name[BROWSER_COOKIE_NAME_BYTES]);
 /* Whether the cookie of that name has this value. */
-bool request_has_cookie(const struct http_request *request, struct str secret);
+bool browser_has_cookie(const struct http_request *request, struct str secret);
 /* Reads HTTP Basic into the arena. False: the request has none. */
-MUST_USE bool request_read_basic(const struct http_request *request,
+MUST_USE bool browser_read_basic(const struct http_request *request,
                                  struct arena *arena, struct str *user,
                                  struct str *password);
-bool request_accepts_gzip(const struct http_request *request);
+bool browser_accepts_gzip(const struct http_request *request);
 /* Whether the client has the version with this ETag already. */
-bool request_has_version(const struct http_request *request, const char *etag);
+bool browser_has_version(const struct http_request *request, const char *etag);
 
 /* Makes one line for admin.sock of a verb and the content of its call, in the
  * arena. Null: the content does not begin as a JSON object. */
-struct str request_verb_line(const char *verb, struct str content,
+struct str browser_verb_line(const char *verb, struct str content,
                              struct arena *arena);
 
 #endif

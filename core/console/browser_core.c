@@ -1,5 +1,5 @@
-/* request_core.c - see request_core.h. */
-#include "console/request_core.h"
+/* browser_core.c - see browser_core.h. */
+#include "console/browser_core.h"
 
 #include "base/base64.h"
 #include "base/digest.h"
@@ -9,7 +9,7 @@
 enum { PORT_HTTP = 80, PORT_HTTPS = 443, PORT_DIGITS_MAX = 5 };
 
 /* What follows the prefix; null: the text does not begin with it. */
-static struct str request_after(struct str text, const char *prefix)
+static struct str browser_after(struct str text, const char *prefix)
 {
     size_t bytes = strlen(prefix);
 
@@ -18,13 +18,13 @@ static struct str request_after(struct str text, const char *prefix)
                : STR_NULL;
 }
 
-struct str request_call_name(struct str path)
+struct str browser_call_name(struct str path)
 {
-    return request_after(path, "/api/");
+    return browser_after(path, "/api/");
 }
 
 /* Browsers leave out the usual port of the scheme. */
-static bool request_is_advertised(const struct request_site *site,
+static bool browser_is_advertised(const struct browser_site *site,
                                   struct str address, uint16_t usual_port)
 {
     bool is_v6 = strchr(site->host, ':') != NULL;
@@ -41,15 +41,15 @@ static bool request_is_advertised(const struct request_site *site,
 
 /* Another port of the same host is another origin. A proxy may add TLS, and may
  * replace the Host field. */
-static bool request_is_own_origin(const struct request_site *site,
+static bool browser_is_own_origin(const struct browser_site *site,
                                   const struct http_request *request)
 {
     struct str origin = request->fields[HTTP_FIELD_ORIGIN];
-    struct str address = request_after(origin, "https://");
+    struct str address = browser_after(origin, "https://");
     bool is_https = !str_is_null(address);
 
     if (!is_https) {
-        address = request_after(origin, "http://");
+        address = browser_after(origin, "http://");
     }
     if (address.len == 0 ||
         (is_https != site->has_tls && (site->has_tls || site->host == NULL))) {
@@ -57,22 +57,22 @@ static bool request_is_own_origin(const struct request_site *site,
     }
     return str_eq(address, request->fields[HTTP_FIELD_HOST]) ||
            (site->host != NULL &&
-            request_is_advertised(site, address,
+            browser_is_advertised(site, address,
                                   is_https ? PORT_HTTPS : PORT_HTTP));
 }
 
 /* Programs send neither field. A browser sends Origin with each POST. */
-static bool request_is_foreign(const struct request_site *site,
+static bool browser_is_foreign(const struct browser_site *site,
                                const struct http_request *request)
 {
     struct str relation = request->fields[HTTP_FIELD_SEC_FETCH_SITE];
 
     return (!str_is_null(relation) && !http_text_is(relation, "same-origin")) ||
            (!str_is_null(request->fields[HTTP_FIELD_ORIGIN]) &&
-            !request_is_own_origin(site, request));
+            !browser_is_own_origin(site, request));
 }
 
-int request_check_call(const struct request_site *site,
+int browser_check_call(const struct browser_site *site,
                        const struct http_request *request, const char **reason)
 {
     struct str type = request->fields[HTTP_FIELD_CONTENT_TYPE];
@@ -81,7 +81,7 @@ int request_check_call(const struct request_site *site,
         *reason = "a call must be a POST";
         return 405;
     }
-    if (request_is_foreign(site, request)) {
+    if (browser_is_foreign(site, request)) {
         *reason =
             "the request comes from a page of another site or port; behind a "
             "proxy, set advertise in the listener to the proxy's name and port";
@@ -95,16 +95,16 @@ int request_check_call(const struct request_site *site,
     return 200;
 }
 
-bool request_is_https(const struct request_site *site,
+bool browser_is_https(const struct browser_site *site,
                       const struct http_request *request)
 {
     return site->has_tls ||
            !str_is_null(
-               request_after(request->fields[HTTP_FIELD_ORIGIN], "https://"));
+               browser_after(request->fields[HTTP_FIELD_ORIGIN], "https://"));
 }
 
-void request_cookie_name(const struct http_request *request,
-                         char name[REQUEST_COOKIE_NAME_BYTES])
+void browser_cookie_name(const struct http_request *request,
+                         char name[BROWSER_COOKIE_NAME_BYTES])
 {
     struct str host = request->fields[HTTP_FIELD_HOST];
     size_t at = host.len;
@@ -114,23 +114,23 @@ void request_cookie_name(const struct http_request *request,
         at--;
     }
     if (at > 0 && host.ptr[at - 1] == ':') {
-        snprintf(name, REQUEST_COOKIE_NAME_BYTES, "tidemark_%.*s",
+        snprintf(name, BROWSER_COOKIE_NAME_BYTES, "tidemark_%.*s",
                  (int)(host.len - at), host.ptr + at);
     } else {
-        snprintf(name, REQUEST_COOKIE_NAME_BYTES, "tidemark");
+        snprintf(name, BROWSER_COOKIE_NAME_BYTES, "tidemark");
     }
 }
 
 /* Another port may have set a cookie of the same name, so all are tried. */
-bool request_has_cookie(const struct http_request *request, struct str secret)
+bool browser_has_cookie(const struct http_request *request, struct str secret)
 {
     struct str cookies = request->fields[HTTP_FIELD_COOKIE];
-    char name[REQUEST_COOKIE_NAME_BYTES];
+    char name[BROWSER_COOKIE_NAME_BYTES];
 
-    request_cookie_name(request, name);
+    browser_cookie_name(request, name);
     while (cookies.len > 0) {
-        struct str value = request_after(
-            request_after(http_list_next(&cookies, ';'), name), "=");
+        struct str value = browser_after(
+            browser_after(http_list_next(&cookies, ';'), name), "=");
 
         if (value.len > 0 && value.len == secret.len &&
             digest_eq_bytes(value.ptr, secret.ptr, secret.len)) {
@@ -140,7 +140,7 @@ bool request_has_cookie(const struct http_request *request, struct str secret)
     return false;
 }
 
-bool request_read_basic(const struct http_request *request, struct arena *arena,
+bool browser_read_basic(const struct http_request *request, struct arena *arena,
                         struct str *user, struct str *password)
 {
     struct str rest = request->fields[HTTP_FIELD_AUTHORIZATION];
@@ -161,7 +161,7 @@ bool request_read_basic(const struct http_request *request, struct arena *arena,
 }
 
 /* A client that adds a weight, as in "gzip;q=0", gets the plain file. */
-bool request_accepts_gzip(const struct http_request *request)
+bool browser_accepts_gzip(const struct http_request *request)
 {
     struct str codings = request->fields[HTTP_FIELD_ACCEPT_ENCODING];
 
@@ -173,7 +173,7 @@ bool request_accepts_gzip(const struct http_request *request)
     return false;
 }
 
-bool request_has_version(const struct http_request *request, const char *etag)
+bool browser_has_version(const struct http_request *request, const char *etag)
 {
     struct str etags = request->fields[HTTP_FIELD_IF_NONE_MATCH];
 
@@ -185,7 +185,7 @@ bool request_has_version(const struct http_request *request, const char *etag)
     return false;
 }
 
-static struct str request_skip_blanks(struct str text)
+static struct str browser_skip_blanks(struct str text)
 {
     while (text.len > 0 && text.ptr[0] != '\0' &&
            strchr(" \t\r\n", text.ptr[0]) != NULL) {
@@ -197,11 +197,11 @@ static struct str request_skip_blanks(struct str text)
 /* The content is not parsed here. It cannot name another verb, because admin/
  * refuses an object that has a member twice. It cannot begin a second line,
  * because each LF becomes a CR, which JSON treats alike. */
-struct str request_verb_line(const char *verb, struct str content,
+struct str browser_verb_line(const char *verb, struct str content,
                              struct arena *arena)
 {
     struct str members =
-        request_skip_blanks(request_after(request_skip_blanks(content), "{"));
+        browser_skip_blanks(browser_after(browser_skip_blanks(content), "{"));
     struct str head;
     char *line;
 

@@ -1,4 +1,5 @@
-/* login.c - /api/login, /api/session and /api/logout, and when a login ends. */
+/* login_calls.c - /api/login, /api/session and /api/logout, and when a login
+ * ends. */
 #include "console/console_private.h"
 
 #include "base/jsonwrite.h"
@@ -18,7 +19,7 @@ struct login_request {
     struct site *site;
     struct http_conn *conn;
     char peer[PEERS_TEXT_BYTES];
-    char cookie_name[REQUEST_COOKIE_NAME_BYTES];
+    char cookie_name[BROWSER_COOKIE_NAME_BYTES];
     bool is_https;
 };
 
@@ -109,7 +110,7 @@ static void login_grant(struct login_request *r, struct login model)
     model.site = r->site;
     model.ends_ms = env_now_ms(console->env) + LOGIN_MS;
     login = login_add(console, &console->logins, model);
-    report_login(console, r->peer, login->name, login->is_link, NULL);
+    login_audit(console, r->peer, login->name, login->is_link, NULL);
     snprintf(cookie, sizeof(cookie), LOGIN_COOKIE, r->cookie_name,
              login->cookie, LOGIN_MS / 1000, r->is_https ? "; Secure" : "");
     login_send(r->site, login, r->conn, cookie);
@@ -130,8 +131,8 @@ static void login_by_token(struct login_request *r, struct str token)
         logins_find(&console->links, r->site, token, env_now_ms(console->env));
 
     if (link == NULL) {
-        report_login(console, r->peer, STR_NULL, true,
-                     "the link is unknown, used or expired");
+        login_audit(console, r->peer, STR_NULL, true,
+                    "the link is unknown, used or expired");
         login_refuse(r, 401,
                      "this link was used already or has expired: run `tidemark "
                      "console` again");
@@ -185,13 +186,13 @@ void login_answer(struct site *site, struct http_conn *conn,
                   const struct http_request *request)
 {
     struct login_request *r = MEM_NEW(struct login_request);
-    struct request_site address = console_address(site);
+    struct browser_site address = console_address(site);
 
     r->site = site;
     r->conn = conn;
-    r->is_https = request_is_https(&address, request);
+    r->is_https = browser_is_https(&address, request);
     http_conn_print_peer(conn, r->peer);
-    request_cookie_name(request, r->cookie_name);
+    browser_cookie_name(request, r->cookie_name);
     if (!console_read_content(conn, request, LOGIN_CONTENT_BYTES_MAX,
                               login_read, r)) {
         mem_free(r);
@@ -207,11 +208,11 @@ void login_answer_session(const struct site *site, const struct login *login,
 void login_answer_logout(struct login *login, struct http_conn *conn,
                          const struct http_request *request)
 {
-    char name[REQUEST_COOKIE_NAME_BYTES];
+    char name[BROWSER_COOKIE_NAME_BYTES];
     char cookie[LOGIN_COOKIE_BYTES];
 
     logins_remove(login);
-    request_cookie_name(request, name);
+    browser_cookie_name(request, name);
     snprintf(cookie, sizeof(cookie), LOGIN_COOKIE, name, "", 0, "");
     http_conn_send(conn,
                    &(struct http_answer){.status = 200,

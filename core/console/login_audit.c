@@ -1,4 +1,5 @@
-/* report.c - the one place where a login at the console is counted and logged.
+/* login_audit.c - the one place where a login at the console is counted and
+ * logged.
  */
 #include "console/console_private.h"
 
@@ -7,8 +8,8 @@
 
 enum { FAILURE_LINES_A_SECOND = 10, NAME_BYTES_SHOWN = 105 };
 
-void report_login(struct console *console, const char *peer, struct str name,
-                  bool is_link, const char *reason)
+void login_audit(struct console *console, const char *peer, struct str name,
+                 bool is_link, const char *reason)
 {
     const char *means =
         is_link ? "link" : mechanism_login_name(MECHANISM_PLAIN);

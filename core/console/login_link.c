@@ -1,4 +1,4 @@
-/* link.c - the verb console.link, which `tidemark console` sends. */
+/* login_link.c - the verb console.link, which `tidemark console` sends. */
 #include "console/console_private.h"
 
 #include "base/jsonwrite.h"
@@ -23,7 +23,7 @@ static struct site *link_site(const struct console *console)
 static struct str link_url(const struct site *site, const char *token,
                            struct arena *arena)
 {
-    struct request_site address = console_address(site);
+    struct browser_site address = console_address(site);
     const char *host =
         address.host != NULL ? address.host : site->listener->bind_host;
     bool is_https =
@@ -51,8 +51,8 @@ static void link_make(struct admin_call *call)
     struct why why = {""};
 
     /* A link has the rights of admin.sock, which exceed those of any user. */
-    if (!str_eq(call->peer, STR_LIT(ADMIN_SOCKET)) || call->is_job ||
-        call->is_relayed) {
+    if (!call->principal->is_admin_socket ||
+        !str_eq(call->peer, STR_LIT(ADMIN_SOCKET))) {
         admin_fail(call, "a link is given only on a broker's machine; "
                          "elsewhere, open a listener with console = true in a "
                          "browser, and log in with a password");
