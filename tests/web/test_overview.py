@@ -1,0 +1,120 @@
+"""The overview: first steps, numbers, charts, and problems in a cluster."""
+import re
+import socket
+
+import pytest
+from playwright.sync_api import expect
+
+import calls
+import records
+from brokers import HOSTILE, HTML, unique
+from browser import NARROW, card, overflow, row, tile
+from secure import wait_for
+
+SOME = re.compile(r"^[1-9]")
+
+
+def lag_of(cluster, node):
+    """The lag of all groups, in each sample."""
+    found = cluster.ask("history.chart", node, span_ms=3_600_000)
+    return next(r["values"] for r in found if r["metric"] == "lag")
+
+
+def test_three_brokers_of_which_the_controller_is_killed(start_brokers, console):
+    cluster = start_brokers(3)
+    wait_for(lambda: cluster.rows(
+        "select count(*) as n from brokers where state = 'live'") == [{"n": 3}])
+    victim = cluster.ask("cluster.quorum")[0]["controller"]
+    node = victim % 3 + 1
+    page = console(cluster, node=node)
+    expect(page.get_by_text("No topics yet")).to_be_visible()
+    expect(page.locator(".command").first).to_contain_text(
+        f"tidemark topic create hello --server {cluster.address(node)}")
+    expect(page.get_by_text("No problems found")).to_be_visible()
+
+    cluster.run("topic", "create", "orders", "--partitions", 3)
+    for partition in range(3):
+        cluster.run("produce", "orders", "--partition", partition,
+                    data="x\n" * 400)
+    for behind, group in enumerate(HOSTILE, 1):
+        cluster.run("group", "reset", group, "--topic", "orders", "--to",
+                    400 - 100 * behind, "--yes")
+    groups = card(page, "Groups furthest behind")
+    expect(groups.locator("tbody a")).to_have_text(list(HOSTILE[::-1]))
+    expect(row(groups, HTML)).to_contain_text("300")
+    expect(tile(page, "Brokers")).to_have_text("3")
+    expect(tile(page, "Topics")).to_have_text("1")
+    expect(tile(page, "Groups")).to_have_text("3")
+    wait_for(lambda: lag_of(cluster, node)[-1:] == [1800], 120)
+    for chart in range(3):
+        expect(page.locator(".chart").nth(chart)).to_have_attribute(
+            "data-points", SOME)
+
+    before = lag_of(cluster, node)
+    cluster.kill(victim)
+    problem = page.get_by_role("alert").filter(
+        has_text=f"Broker {victim} is down")
+    expect(problem).to_contain_text(f"tidemark cluster leave {victim}")
+    expect(page.get_by_text("3 partitions are under-replicated")).to_be_visible()
+    expect(tile(page, "Brokers")).to_have_text("2 of 3")
+    expect(row(card(page, "Brokers"), cluster.address(victim))).to_contain_text(
+        "down")
+    expect(row(groups, HTML)).to_contain_text("300")
+    wait_for(lambda: lag_of(cluster, node)[len(before):][-1:] == [1800], 120)
+    after = lag_of(cluster, node)
+    assert after[:len(before)] == before
+    assert set(after[len(before):]) <= {1800, None}
+
+    page.get_by_role("button", name="1 day").click()
+    expect(page).to_have_url(re.compile(r"#/\?range=1d$"))
+    page.set_viewport_size(NARROW)
+    page.reload()
+    expect(page.get_by_role("button", name="1 day")).to_have_attribute(
+        "aria-pressed", "true")
+    expect(problem).to_be_visible()
+    expect(row(groups, HTML)).to_be_visible()
+    assert overflow(page) == 0
+
+
+@pytest.mark.slow
+def test_a_broker_without_a_majority_says_so(start_brokers, console):
+    cluster = start_brokers(3)
+    cluster.run("topic", "create", "orders", "--partitions", 3)
+    page = console(cluster)
+    expect(tile(page, "Topics")).to_have_text("1")
+    cluster.kill(2)
+    cluster.kill(3)
+    expect(page.get_by_role("alert").filter(
+        has_text="There is no controller")).to_contain_text("cluster recover")
+    expect(tile(page, "Brokers")).to_have_text("1 of 3")
+    expect(row(card(page, "Brokers"), "unreachable")).to_have_count(2)
+
+
+@pytest.mark.slow
+def test_a_user_sees_its_share_and_the_rights_that_it_lacks(secure, console):
+    own, hidden = unique("own"), unique("hidden")
+    user = secure.add_user(unique("ann"), "--read", own, "--group", own)
+    with secure.connect("boss") as raw:
+        for name in (own, hidden):
+            calls.create(raw, name)
+            calls.append(raw, name, records.batch([b"a", b"b"]))
+            assert calls.commit(raw, name, name, 0) == 0
+    page = console(secure, user=user)
+    expect(card(page, "Groups furthest behind").locator("tbody a")).to_have_text(
+        [own])
+    expect(tile(page, "Topics")).to_have_text("1")
+    expect(page.locator(".notice").first).to_contain_text(
+        re.compile("Problems were not checked.*alter.*cluster"))
+    expect(card(page, "Brokers")).to_contain_text("describe on the cluster")
+    expect(page.locator("main")).not_to_contain_text(hidden)
+
+
+@pytest.mark.slow
+def test_a_wrong_advertised_address_is_found_on_request(start_brokers, console):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{closed.getsockname()[1]}"
+        page = console(start_brokers(**{"listeners.1.advertise": address}))
+        page.get_by_role("button", name="Check listeners").click()
+        expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text(
+            address)
