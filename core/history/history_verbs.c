@@ -266,13 +266,13 @@ static void verbs_chart(struct admin_call *call)
 
     chart->call = call;
     chart->wanted = verbs_read_key(call);
+    if (!verbs_require(call, ACL_TOPIC, chart->wanted.topic) ||
+        !verbs_require(call, ACL_GROUP, chart->wanted.group_id)) {
+        return;
+    }
     if (span_ms < HISTORY_STEP_MS || span_ms > VERBS_DAY_MS) {
         admin_fail(call, "\"span_ms\" must be a number from %d to %d",
                    HISTORY_STEP_MS, VERBS_DAY_MS);
-        return;
-    }
-    if (!verbs_require(call, ACL_TOPIC, chart->wanted.topic) ||
-        !verbs_require(call, ACL_GROUP, chart->wanted.group_id)) {
         return;
     }
     chart->store = history_read(call->options->history);
@@ -295,10 +295,10 @@ const struct admin_verb history_verbs[] = {
      "metric: of a \"topic\", a \"group\", both, or the whole cluster.",
      verbs_chart, ADMIN_HERE, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
     {"history.latest", "Lists the newest point of each series of the history.",
-     verbs_latest, ADMIN_HERE, ADMIN_PER_ITEM},
+     verbs_latest, ADMIN_HERE, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},
     {"history.points",
      "Gives all points of a \"metric\" of a \"topic\", or of a \"group\" in "
      "it.",
-     verbs_points, ADMIN_HERE, ADMIN_PER_ITEM},
+     verbs_points, ADMIN_HERE, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB},
     {0},
 };

@@ -105,22 +105,18 @@ def test_a_user_sees_only_what_it_may_describe(shop):
                         "order by 2") == [{"topic": "orders", "group_id": None},
                                           {"topic": "orders", "group_id": ODD}]
     assert ann.rows("select live_history('lag', 'orders', 'payroll') as a, "
-                    "live_history('bytes_in_per_second', 'wages', null) as b"
-                    ) == [{"a": None, "b": None}]
+                    "live_history('bytes_in_per_second', 'wages', null) as b, "
+                    "live_history('lag', 'orders/payroll', null) as c"
+                    ) == [{"a": None, "b": None, "c": None}]
     with shop.connect("ann") as raw:
         own = chart(raw, topic="orders")["bytes_in_per_second"]
         assert chart(raw)["bytes_in_per_second"][:len(own)] == own
         for members in ({}, {"topic": "orders"}, {"group": ODD}):
             assert chart(raw, **members)["lag"][-1] == 7
-        assert "wages" not in str(verb(raw, "history.latest"))
         for members in ({"topic": "wages"}, {"topic": "missing"},
                         {"group": "payroll"}):
             answer, = verb(raw, "history.chart", span_ms=HOUR_MS, **members)
             assert answer["denied"]
-        for topic, group in (("wages", ODD), ("orders", "payroll"),
-                             ("orders/payroll", None)):
-            assert verb(raw, "history.points", metric="lag", topic=topic,
-                        group=group) == [{"done": True}]
         assert verb(raw, "doctor")[0]["denied"]
 
 

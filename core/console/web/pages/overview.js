@@ -2,6 +2,7 @@
 import {
   badge, button, call, card, columns, command, empty, format, h, href, link, live, page, patch, plainTable, queries, session, sql, tile, tiles,
 } from "../ui.js";
+import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, TREND_COLUMN } from "./group-lag.js";
 import { historyCharts } from "./history.js";
 import { listenersButton, problems } from "./overview-problems.js";
 
@@ -17,8 +18,7 @@ const TOTALS = sql`select
   count(*) as partitions, sum(bytes) as bytes from partitions where topic not glob '__*'`;
 
 // Only the groups that are shown pay for the timestamps and the rates.
-const BEHIND = sql`select group_id, sum(lag) as lag, max(behind_ms) as behind_ms,
-    iif(count(growth_per_second) = count(*), sum(growth_per_second), null) as growth, sum(consumed_per_second) as consumed
+const BEHIND = sql`select group_id, ${LAG_SUMS}
   from lag where group_id in (
     select group_id from lag group by group_id having sum(lag) > 0 order by sum(lag) desc, group_id limit ${GROUPS_SHOWN})
   group by group_id order by lag desc, group_id`;
@@ -28,9 +28,7 @@ const BROKERS = sql`select broker_id, state, leaving,
     (select count(*) from partitions where leader = broker_id and topic not glob '__*') as leads
   from brokers b order by state = 'live', broker_id`;
 
-/**
- * Returns the function that loads the page. Only users with describe on the cluster get its brokers.
- */
+/** Returns the function that loads the page. Only users with describe on the cluster get its brokers. */
 function loader() {
   let mayDescribe = true;
   /** @param {AbortSignal} signal */
@@ -74,15 +72,6 @@ function tilesOf(totals, brokers, latest) {
     tile({ label: "Records fetched", value: format.rate(latest.records_out_per_second), hint: format.byteRate(latest.bytes_out_per_second) }));
 }
 
-/** @param {Row} group */
-function trendOf({ lag, growth, consumed, behind_ms }) {
-  if (growth === null) return "–";
-  if (consumed === 0) return badge("not reading", growth > 0 ? "warn" : null);
-  // A consumer that keeps up still lags by the records since its last commit.
-  if (behind_ms !== null && behind_ms < 10_000) return badge("keeps up", "ok");
-  return growth < 0 ? badge(`done in ${format.duration(1000 * Math.ceil(lag / -growth))}`, "info") : badge("falls behind", "warn");
-}
-
 /** @param {Row[]} behind @param {number} groups */
 function groupsCard(behind, groups) {
   const none = groups === 0
@@ -91,9 +80,9 @@ function groupsCard(behind, groups) {
   return card({ title: "Groups furthest behind", actions: groups > 0 && link("All groups", href(["groups"])), flush: true },
     behind.length === 0 ? none : plainTable([
       { key: "group_id", label: "Group", format: (id) => link(h("span.clip", { title: id }, id), href(["groups", id])) },
-      { key: "lag", label: "Records", numeric: true, format: format.count },
-      { key: "behind_ms", label: "Behind", numeric: true, format: format.duration },
-      { key: "growth", label: "Trend", cell: trendOf },
+      LAG_COLUMN,
+      BEHIND_COLUMN,
+      TREND_COLUMN,
     ], behind, { rowKey: (row) => row.group_id }));
 }
 
@@ -108,7 +97,7 @@ function brokersCard(brokers) {
       { key: "broker_id", label: "Broker", cell: (row) => h("span.nowrap", h("strong", row.broker_id), " ", row.isController && badge("controller", "info")) },
       { key: "health", label: "State", cell: (row) => badge(row.health, row.health === "live" ? "ok" : row.isUp ? "warn" : "bad") },
       { key: "leads", label: "Leads", numeric: true, format: (count) => format.plural(count, "partition") },
-      { key: "address", label: "Address", format: (address) => h("span.mono.nowrap", address ?? "–") },
+      { key: "address", label: "Address", wide: true, format: (address) => h("span.mono.nowrap", address ?? "–") },
     ], brokers.slice(0, BROKERS_SHOWN), { rowKey: (row) => row.broker_id }));
 }
 
