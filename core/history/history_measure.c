@@ -99,6 +99,7 @@ static float measure_behind_ms(struct history_measure *m,
     uint8_t bytes[BATCH_HEADER_BYTES];
     struct batch_header batch;
     struct log_range range;
+    size_t range_bytes;
     int64_t at_ms = -1;
 
     if (offset >= replica_high_watermark(p->replica)) {
@@ -112,9 +113,10 @@ static float measure_behind_ms(struct history_measure *m,
     /* The log may have checked the CRC of the whole batch. */
     m->read_bytes_left -= range.bytes;
     *work += MEASURE_READ_WORK + range.bytes / MEASURE_READ_BYTES_A_WORK;
-    range.bytes = sizeof(bytes);
+    range_bytes = range.bytes;
+    range.bytes = sizeof(bytes); /* the parser reads only the header */
     if (!log_range_read(&range, bytes, NULL) &&
-        !batch_header_parse(bytes, sizeof(bytes), &batch)) {
+        !batch_header_parse(bytes, range_bytes, &batch)) {
         at_ms = measure_estimate_ms(&batch, offset);
     }
     log_range_unpin(&range);

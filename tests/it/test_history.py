@@ -36,7 +36,7 @@ def chart(connection, **members):
 @pytest.fixture(scope="module")
 def shop():
     """Ann may describe "orders" and ODD. `before` has answers from the time
-    without a console. Both topics have had traffic in the same sample."""
+    without a console. The history has traffic of both topics."""
     with running() as secure, secure.connect(BOSS) as raw:
         secure.add_user("ann", "--read", "orders", "--group", "billing*")
         hour_ago = int(time.time() * 1000) - HOUR_MS
@@ -55,7 +55,8 @@ def shop():
                 append(raw, topic, batch([b"y" * 1000]), partition=1)
                 fetch(raw, topic)
             time.sleep(0.2)
-            return any(chart(raw)["records_in_per_second"])
+            return all(any(chart(raw, topic=topic)[f"records_{way}_per_second"])
+                       for topic in ("orders", "wages") for way in ("in", "out"))
 
         wait_for(has_traffic, 120)
         yield secure
@@ -141,13 +142,18 @@ def test_the_verb_doctor_has_the_findings_of_the_command(shop):
     assert "2 records were deleted" in found[-1]["text"]
 
 
+@pytest.fixture
+def secure():
+    with running() as started:
+        yield started
+
+
 def wakeups(pid):
     return int(pathlib.Path(f"/proc/{pid}/schedstat").read_text().split()[2])
 
 
 @pytest.mark.slow
-def test_an_idle_broker_sleeps_and_its_history_goes_on(start_secure):
-    secure = start_secure()
+def test_an_idle_broker_sleeps_and_its_history_goes_on(secure):
     pid = secure.broker.pid()
 
     def is_asleep():
