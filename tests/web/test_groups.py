@@ -65,7 +65,9 @@ def press(page, name):
 
 
 def tab(page, name):
-    page.get_by_label("Tabs").get_by_role("link", name=name).click()
+    link = page.get_by_label("Tabs").get_by_role("link", name=name)
+    link.click()
+    expect(link).to_have_attribute("aria-current", "page")
 
 
 def confirm(page, group, action):

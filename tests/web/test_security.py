@@ -65,7 +65,7 @@ def test_each_tab_names_the_right_that_a_user_lacks(secure, console):
 def test_a_failed_login_with_a_hostile_name_is_listed(secure, console):
     name = unique(HTML)
     with secure.connect() as raw, pytest.raises(LoginFailed):
-        log_in(raw, name, mechanism="PLAIN")
+        log_in(raw, name)
     page = console(secure, route("security", tab="denials", since="1h",
                                  search=name), read_only=True, viewport=NARROW)
     expect(row(page, name)).to_contain_text("Login failed")

@@ -195,7 +195,7 @@ export function resetDialog(group) {
     previewAgain();
   });
   const head = h("div.stack", { oninput: () => previewAgain() },
-    field("Where the group goes on", choice),
+    field("Reset to", choice),
     columns(Object.values(targets).map(({ row }) => row), field("Topic", topic), field("Partition", partition)), offered);
   const { previewAgain, signal } = changeDialog("reset", group, head, () => {
     const options = target.options();

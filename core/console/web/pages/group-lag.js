@@ -36,12 +36,13 @@ export function trendOf({ lag, lost, behind_ms: behindMs, produced, consumed }) 
   if (Math.abs(growth) < Math.max(GROWTH_MIN, GROWTH_MIN_SHARE * produced)) return { text: "Steady", hint: "lag does not shrink" };
   if (growth > 0) return { text: "Falls behind", hint: `lag grows by ${format.rate(growth)}`, tone: "warn" };
   const seconds = Math.ceil((Number(lag) - Number(lost)) / -growth);
-  return { text: `In ${format.duration(1000 * seconds)}`, hint: `lag shrinks by ${format.rate(-growth)}` };
+  const rounded = seconds < 60 ? seconds : 60 * Math.round(seconds / 60);
+  return { text: `Catches up in ${format.duration(1000 * rounded)}`, hint: `lag shrinks by ${format.rate(-growth)}` };
 }
 
 /** @type {import("../ui/table.js").Column} */
 export const TREND_COLUMN = {
-  label: "Catches up",
+  label: "Trend",
   hint: "An estimate from the rates of the last half minute",
   wide: true,
   cell: (row) => {

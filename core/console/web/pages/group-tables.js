@@ -14,9 +14,10 @@ export const CHANGE_NAMES = { reset: "Reset", undo: "Undo", delete: "Deletion" }
 const topicLink = (topic) => h("a.clip", { href: href(["topics", topic]), title: topic }, topic);
 
 /** @param {Row} row */
-function offsetCell({ topic, partition, offset }) {
+function offsetCell({ topic, partition, offset, lag, lost }) {
   if (offset === null) return h("span.faint", "none");
-  return h("a", { href: href(["topics", topic, "records"], { partition, from: offset }), title: "Show the records from here on" }, format.count(offset));
+  if (!lag || lost > 0) return format.count(offset);
+  return h("a", { href: href(["topics", topic, "records"], { partition, offset }), title: "Show the first unread record" }, format.count(offset));
 }
 
 /** @param {View} view */

@@ -95,9 +95,9 @@ export default function (view) {
     patch(deleted, gone.length > 0 && deletedCard(gone));
     return counts.groups > 0 && tiles(
       tile({ label: "Groups", value: format.count(counts.groups), hint: `with ${format.plural(counts.members, "member")}` }),
-      tile({ label: "Stable", value: format.count(counts.stable), hint: "have assigned their partitions" }),
-      tile({ label: "Rebalancing", value: format.count(counts.rebalancing), hint: "are moving partitions", tone: counts.rebalancing > 0 ? "warn" : "" }),
-      tile({ label: "Empty", value: format.count(counts.empty), hint: "have no members" }));
+      tile({ label: "Stable", value: format.count(counts.stable), hint: "with assigned partitions" }),
+      tile({ label: "Rebalancing", value: format.count(counts.rebalancing), hint: "with partitions on the move", tone: counts.rebalancing > 0 ? "warn" : "" }),
+      tile({ label: "Empty", value: format.count(counts.empty), hint: "without members" }));
   });
   return page({ title: "Consumer groups" }, summary, card({ flush: true }, groupTable(view)), deleted);
 }

@@ -35,14 +35,14 @@ function clientCell({ event, principal, address }) {
 /** @param {View} view */
 export function denialTable(view) {
   const period = () => (PERIODS.find(([since]) => since === view.query.get("since")) ?? PERIODS[1])[0];
-  const [notes, same] = [h("div.stack"), h("div")];
+  const [notes, same] = [h("div.stack"), h("div.field")];
   let answer = { since: "", at: 0, denials: /** @type {Row[]} */ ([]) };
   /** @param {AbortSignal} [signal] */
   const load = async (signal) => {
     const since = period();
     const rows = await call("acl.why", { since, last: DENIALS_MAX }, { signal });
     answer = { since, at: Date.now(), denials: rows.filter((row) => row.event) };
-    patch(same, command(["tidemark", "acl", "why", "--since", since]));
+    patch(same, h("div.hint", "The same on the command line"), command(["tidemark", "acl", "why", "--since", since]));
     patch(notes, rows.map(({ message }) => message && notice({ tone: "warn" }, sentence(message.replace(/^warning: /gm, "")))),
       answer.denials.length === DENIALS_MAX && notice({}, `These are the latest ${format.count(DENIALS_MAX)} entries. The command below has all with --json.`));
   };

@@ -153,7 +153,7 @@ export default function (view) {
     return row.ids > 0 && tiles(
       tile({ label: "Open", value: format.count(row.open), hint: `of ${format.plural(row.ids, "transactional id")}` }),
       tile({ label: "Oldest", value: format.duration(row.oldest_ms), hint: "open transaction", tone: row.oldest_ms > LONG_MS ? "warn" : "" }),
-      tile({ label: "Held back", value: format.count(row.waiting), hint: `records in ${format.plural(row.held, "partition")}` }));
+      tile({ label: "Held back", value: format.count(row.waiting), hint: `${row.waiting === 1 ? "record" : "records"} in ${format.plural(row.held, "partition")}` }));
   });
   return page({ title: "Transactions" }, summary, card({ flush: true }, transactionTable(view)), held);
 }
