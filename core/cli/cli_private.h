@@ -29,6 +29,7 @@ bool cli_confirm(const char *question);
 int topic_verb_create(const struct args *args);
 int topic_verb_list(const struct args *args);
 int topic_verb_describe(const struct args *args);
+int topic_verb_configs(const struct args *args);
 int topic_verb_alter(const struct args *args);
 int topic_verb_trim(const struct args *args);
 int topic_verb_delete(const struct args *args);

@@ -44,7 +44,7 @@ static const struct args_option cli_alter_options[] = {
 static const struct args_option cli_trim_options[] = {
     {"before", "POSITION", "keep this record and later ones; required"},
     {"partition", "N", "only this partition"},
-    {"yes", NULL, "do not ask; required where there is no terminal"},
+    CLI_CHANGE,
     CLI_JSON,
     CLI_SERVER,
 };
@@ -194,6 +194,16 @@ static const struct args_command cli_table[] = {
      .example = "tidemark topic describe orders",
      OPTIONS(cli_describe_options),
      .run = topic_verb_describe},
+    {.name = "topic configs",
+     .operands = "TOPIC",
+     .operands_min = 1,
+     .operands_max = 1,
+     .about = "Lists all configs of a topic, also those that it does not set. "
+              "SOURCE is\ntopic, broker or default. --json adds the meaning "
+              "of each config.",
+     .example = "tidemark topic configs orders",
+     OPTIONS(cli_describe_options),
+     .run = topic_verb_configs},
     {.name = "topic alter",
      .operands = "TOPIC...",
      .operands_min = 1,

@@ -1,9 +1,9 @@
-/* describe_verb.c - topic describe: everything that the brokers tell of topics.
+/* describe_verb.c - topic describe and topic configs.
  *
- * For each topic it asks for the metadata, for the first offsets and the ends
- * of the partitions, for the configs and for the sizes; the last two only where
- * the broker offers them. A topic that fails is reported, the others continue,
- * and the exit code is 1. */
+ * For each topic, describe asks for the metadata, for the first offsets and the
+ * ends of the partitions, for the configs and for the sizes; the last two only
+ * where the broker offers them. A topic that fails is reported, the others
+ * continue, and the exit code is 1. */
 #include "base/jsontree.h"
 #include "base/jsonwrite.h"
 #include "base/units.h"
@@ -283,5 +283,88 @@ int topic_verb_describe(const struct args *args)
         arena_reset(&arena);
     }
     client_close(client);
+    return code;
+}
+
+/* --- topic configs --- */
+
+static const char *
+describe_source_name(const struct describe_configs_response_resource *config)
+{
+    switch (describe_source(config)) {
+    case CONFIGS_SOURCE_TOPIC:
+        return "topic";
+    case CONFIGS_SOURCE_DEFAULT:
+        return "default";
+    default:
+        return "broker";
+    }
+}
+
+static void
+describe_config_json(const struct describe_configs_response_resource *config)
+{
+    fputs("{\"name\":", stdout);
+    print_json_text(stdout, config->name);
+    fputs(",\"value\":", stdout);
+    print_json_text(stdout, config->value);
+    printf(",\"source\":\"%s\",\"read_only\":%s,\"about\":",
+           describe_source_name(config), config->read_only ? "true" : "false");
+    print_json_text(stdout, config->documentation);
+    fputs("}\n", stdout);
+}
+
+static void
+describe_all_configs(const struct describe_configs_response_result *configs,
+                     bool is_json, struct arena *arena)
+{
+    struct print_table table = {
+        .arena = arena, .titles = {"CONFIG", "SOURCE", "VALUE"}, .columns = 3};
+
+    for (int32_t i = 0; i < configs->configs_count; i++) {
+        const struct describe_configs_response_resource *config =
+            &configs->configs[i];
+        struct str cells[] = {
+            config->name, str_of(describe_source_name(config)), config->value};
+
+        if (is_json) {
+            describe_config_json(config);
+        } else {
+            print_table_add(&table, cells);
+        }
+    }
+    if (!is_json) {
+        print_table_out(&table, stdout);
+    }
+}
+
+int topic_verb_configs(const struct args *args)
+{
+    struct str topic = str_of(args->operands[0]);
+    struct describe_configs_response_result configs;
+    struct arena arena = {0};
+    struct why why = {{0}};
+    struct client *client;
+    int code = ARGS_DONE;
+    enum err err;
+
+    if (!cli_connect(args, &client, &code)) {
+        return code;
+    }
+    err = configs_ask_documented(client, topic, &arena, &configs, &why);
+    if (!err && configs.error_code != 0) {
+        err = client_topic_error(client_error(configs.error_code), topic,
+                                 configs.error_message, &why);
+    }
+    if (err == ERR_UNKNOWN_TOPIC_OR_PARTITION) {
+        err = client_topic_unknown(client, topic, false, &why);
+    }
+    if (err) {
+        code = cli_failed(&why);
+    } else {
+        describe_all_configs(&configs, args_has(args, "json"), &arena);
+    }
+    client_close(client);
+    arena_reset(&arena);
     return code;
 }

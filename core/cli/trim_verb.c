@@ -105,7 +105,7 @@ static enum err trim_plan(struct trim *trim, struct why *why)
 }
 
 /* Records are counted by offsets, as `topic describe` does. */
-static void trim_show(struct trim *trim)
+static void trim_show(struct trim *trim, FILE *out)
 {
     struct arena *arena = &trim->arena;
     struct print_table table = {
@@ -123,7 +123,7 @@ static void trim_show(struct trim *trim)
 
         print_table_add(&table, cells);
     }
-    print_table_out(&table, stderr);
+    print_table_out(&table, out);
 }
 
 /* Whether the records may go; else *code says how the verb ends. */
@@ -134,7 +134,7 @@ static bool trim_agree(struct trim *trim)
     if (args_has(trim->args, "yes")) {
         return true;
     }
-    trim_show(trim);
+    trim_show(trim, stderr);
     if (!cli_can_ask()) {
         trim->code = args_misused(trim->args->command,
                                   "nothing was deleted, as there is no "
@@ -170,6 +170,23 @@ static void trim_tell(struct trim *trim, int32_t i, int64_t first)
            "%" PRId64 " now\n",
            partition, STR_ARG(print_number(&trim->arena, deleted)),
            deleted == 1 ? "" : "s", first);
+}
+
+/* --dry-run */
+static void trim_preview(struct trim *trim)
+{
+    if (!args_has(trim->args, "json")) {
+        trim_show(trim, stdout);
+        return;
+    }
+    for (int32_t i = 0; i < trim->topic->partitions_count; i++) {
+        fputs("{\"topic\":", stdout);
+        print_json_text(stdout, trim->topic->name);
+        printf(",\"partition\":%" PRId32 ",\"first_offset\":%" PRId64
+               ",\"end_offset\":%" PRId64 ",\"would_delete\":%" PRId64 "}\n",
+               trim->topic->partitions[i].partition_index, trim->keep[i],
+               trim->end[i], trim->keep[i] - trim->first[i]);
+    }
 }
 
 /* DeleteRecords has no message, and two reasons for POLICY_VIOLATION. */
@@ -251,6 +268,10 @@ static enum err trim_run(struct trim *trim, struct why *why)
 {
     enum err err = trim_plan(trim, why);
 
+    if (!err && args_has(trim->args, "dry-run")) {
+        trim_preview(trim);
+        return ERR_NONE;
+    }
     if (!err && trim->records == 0) {
         fputs("there is nothing to delete\n", stderr);
         return ERR_NONE;

@@ -25,9 +25,13 @@ bool configs_parse(const struct args *args, const char *text,
     return true;
 }
 
-/* only: the one config that is asked for; NULL: all. */
+struct configs_wanted {
+    struct str *only; /* the one config that is asked for; NULL: all */
+    bool documentation;
+};
+
 static enum err configs_request(struct client *client, const struct str *topics,
-                                size_t count, struct str *only,
+                                size_t count, struct configs_wanted wanted,
                                 struct arena *arena,
                                 struct describe_configs_response *out,
                                 struct why *why)
@@ -43,12 +47,14 @@ static enum err configs_request(struct client *client, const struct str *topics,
     describe_configs_request_init(&request);
     request.resources = arena_array(arena, count, sizeof(*request.resources));
     request.resources_count = (int32_t)count;
+    request.include_documentation = wanted.documentation;
     for (size_t i = 0; i < count; i++) {
         describe_configs_request_resource_init(&request.resources[i]);
         request.resources[i].resource_type = CONFIGS_RESOURCE_TOPIC;
         request.resources[i].resource_name = topics[i];
-        request.resources[i].configuration_keys = only;
-        request.resources[i].configuration_keys_count = only == NULL ? -1 : 1;
+        request.resources[i].configuration_keys = wanted.only;
+        request.resources[i].configuration_keys_count =
+            wanted.only == NULL ? -1 : 1;
     }
     return EXCHANGE_ASK(describe_configs, &x, &request, out, why);
 }
@@ -57,16 +63,35 @@ enum err configs_ask_all(struct client *client, const struct str *topics,
                          size_t count, struct arena *arena,
                          struct describe_configs_response *out, struct why *why)
 {
-    return configs_request(client, topics, count, NULL, arena, out, why);
+    return configs_request(client, topics, count, (struct configs_wanted){0},
+                           arena, out, why);
+}
+
+enum err configs_ask_documented(struct client *client, struct str topic,
+                                struct arena *arena,
+                                struct describe_configs_response_result *out,
+                                struct why *why)
+{
+    struct configs_wanted wanted = {.documentation = true};
+    struct describe_configs_response response;
+    enum err err =
+        configs_request(client, &topic, 1, wanted, arena, &response, why);
+
+    describe_configs_response_result_init(out);
+    if (!err && response.results_count == 1) {
+        *out = response.results[0];
+    }
+    return err;
 }
 
 struct str configs_ask_one(struct client *client, struct str topic,
                            struct str name, struct arena *arena)
 {
+    struct configs_wanted wanted = {.only = &name};
     struct describe_configs_response response;
     struct why why;
 
-    return configs_request(client, &topic, 1, &name, arena, &response, &why) ==
+    return configs_request(client, &topic, 1, wanted, arena, &response, &why) ==
                        ERR_NONE &&
                    response.results_count == 1
                ? configs_value(&response.results[0], name)
@@ -79,10 +104,12 @@ const bool *configs_ask_views(struct client *client, const struct str *topics,
     bool *is_view = arena_array(arena, count, sizeof(bool));
     struct describe_configs_response response;
     struct str name = CONFIGS_VIEW;
+    struct configs_wanted wanted = {.only = &name};
     struct why why;
 
     if (count == 0 ||
-        configs_request(client, topics, count, &name, arena, &response, &why) ||
+        configs_request(client, topics, count, wanted, arena, &response,
+                        &why) ||
         (size_t)response.results_count != count) {
         return is_view;
     }

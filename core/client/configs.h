@@ -9,6 +9,7 @@
 enum {
     CONFIGS_SOURCE_TOPIC = 1,  /* config_source: set for this topic */
     CONFIGS_SOURCE_BROKER = 4, /* by the settings of the broker */
+    CONFIGS_SOURCE_DEFAULT = 5,
 };
 
 /* Read-only configs of Tidemark: the definition of a view, or "" if its source
@@ -28,6 +29,12 @@ MUST_USE enum err configs_ask(struct client *client, struct str topic,
                               struct arena *arena,
                               struct describe_configs_response_result *out,
                               struct why *why);
+
+/* All configs of the topic with their documentation, in the arena. A refusal
+ * is in out->error_code. */
+MUST_USE enum err configs_ask_documented(
+    struct client *client, struct str topic, struct arena *arena,
+    struct describe_configs_response_result *out, struct why *why);
 
 /* One config of the topic, in the arena; null: the broker does not tell it. */
 struct str configs_ask_one(struct client *client, struct str topic,
