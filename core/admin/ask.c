@@ -223,7 +223,7 @@ static enum err ask_line(struct ask *ask, struct str line, struct str *rest,
 {
     struct arena arena = {0};
     struct jsontree *tree;
-    enum err err = jsontree_parse(line, &arena, &tree, why);
+    enum err err = jsontree_parse_row(line, &arena, &tree, why);
     const struct jsontree *first = err ? NULL : tree->first;
 
     if (err) {

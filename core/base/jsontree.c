@@ -1,11 +1,16 @@
 /* jsontree.c - reads a JSON text into a tree: jansson's, copied to an arena. */
 #include "base/jsontree.h"
 #include "base/base64.h"
+#include "base/jsonscan.h"
+#include "base/text.h"
 #include <jansson.h>
 #include <math.h>
 
 /* All whole numbers up to 2^53 have a double of their own. */
 #define JSONTREE_EXACT 9007199254740992.0
+
+/* Longer rows are rarely flat, and a failed attempt wastes their size. */
+enum { JSONTREE_FLAT_BYTES_MAX = 4096 };
 
 static struct jsontree *jsontree_copy(json_t *from, struct arena *arena);
 
@@ -86,6 +91,66 @@ enum err jsontree_parse(struct str text, struct arena *arena,
     *out = jsontree_copy(tree, arena);
     json_decref(tree);
     return ERR_NONE;
+}
+
+/* False: the value needs the full parser. */
+static bool jsontree_take_simple(const struct jsonscan_value *value,
+                                 struct arena *arena, struct jsontree *to)
+{
+    switch (value->kind) {
+    case JSONSCAN_NULL:
+        to->kind = JSONTREE_NULL;
+        return true;
+    case JSONSCAN_FALSE:
+    case JSONSCAN_TRUE:
+        to->kind = JSONTREE_BOOL;
+        to->whole = value->kind == JSONSCAN_TRUE;
+        return true;
+    case JSONSCAN_NUMBER:
+        to->kind = JSONTREE_WHOLE;
+        return value->is_integer && str_to_i64(value->text, &to->whole);
+    case JSONSCAN_TEXT:
+        to->kind = JSONTREE_TEXT;
+        to->text = arena_str(arena, value->text);
+        return !value->is_escaped;
+    default:
+        return false;
+    }
+}
+
+/* An object without escapes, fractions and nested values; NULL otherwise. */
+static struct jsontree *jsontree_read_flat(struct str text, struct arena *arena)
+{
+    struct jsonscan scan = {.at = text.ptr, .end = text.ptr + text.len};
+    struct jsontree *object = ARENA_NEW(arena, struct jsontree);
+    struct jsontree **last = &object->first;
+    struct jsonscan_level level;
+    struct jsonscan_value name;
+    struct jsonscan_value value;
+
+    if (!jsonscan_enter(&scan, &level) || !level.is_object ||
+        text_utf8(text) != text.len) {
+        return NULL;
+    }
+    object->kind = JSONTREE_OBJECT;
+    while (jsonscan_member(&scan, &level, &name)) {
+        *last = ARENA_NEW(arena, struct jsontree);
+        if (name.is_escaped || !jsonscan_read(&scan, &value) ||
+            !jsontree_take_simple(&value, arena, *last)) {
+            return NULL;
+        }
+        (*last)->name = arena_str(arena, name.text);
+        last = &(*last)->next;
+    }
+    return !scan.failed && jsonscan_ends(&scan) ? object : NULL;
+}
+
+enum err jsontree_parse_row(struct str text, struct arena *arena,
+                            struct jsontree **out, struct why *why)
+{
+    *out = text.len <= JSONTREE_FLAT_BYTES_MAX ? jsontree_read_flat(text, arena)
+                                               : NULL;
+    return *out != NULL ? ERR_NONE : jsontree_parse(text, arena, out, why);
 }
 
 const struct jsontree *jsontree_member(const struct jsontree *object,

@@ -28,6 +28,10 @@ struct jsontree {
  * Errors: ERR_INVALID; why says what is wrong with the text, and where. */
 MUST_USE enum err jsontree_parse(struct str text, struct arena *arena,
                                  struct jsontree **out, struct why *why);
+/* The same for a row that a broker wrote: several times faster for a flat
+ * object, but it may accept a name that occurs twice. */
+MUST_USE enum err jsontree_parse_row(struct str text, struct arena *arena,
+                                     struct jsontree **out, struct why *why);
 
 /* A member of an object; a missing member is a JSONTREE_NULL. */
 const struct jsontree *jsontree_member(const struct jsontree *object,

@@ -4,6 +4,18 @@
 #include "base/text.h"
 #include <inttypes.h>
 
+/* The number of leading ASCII characters that need no escape. */
+static size_t jsonwrite_plain(struct str text)
+{
+    size_t i = 0;
+
+    while (i < text.len && text.ptr[i] >= 0x20 && text.ptr[i] < 0x7f &&
+           text.ptr[i] != '"' && text.ptr[i] != '\\') {
+        i++;
+    }
+    return i;
+}
+
 void jsonwrite_text(FILE *out, struct str text)
 {
     if (str_is_null(text)) {
@@ -12,7 +24,9 @@ void jsonwrite_text(FILE *out, struct str text)
     }
     fputc('"', out);
     for (size_t i = 0; i < text.len;) {
-        size_t bytes = text_character(str_sub(text.ptr + i, text.len - i));
+        struct str rest = str_sub(text.ptr + i, text.len - i);
+        size_t plain = jsonwrite_plain(rest);
+        size_t bytes = plain > 0 ? plain : text_character(rest);
         unsigned char c = (unsigned char)text.ptr[i];
 
         if (bytes == 0) {

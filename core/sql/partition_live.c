@@ -26,9 +26,14 @@ enum {
     LIVE_PARTITIONS_MAX = 1 << 20 /* of a topic: a larger index is a mistake */
 };
 
-static const char *const live_names[LIVE_COLUMNS] = {
-    "log_start", "high_watermark", "last_stable_offset", "records_end", "bytes",
-    "newest_at", "last_read_at",   "opened_end",         "lowest_read"};
+#define NAME(text)                                                             \
+    {                                                                          \
+        text, sizeof(text) - 1                                                 \
+    }
+static const struct str live_names[LIVE_COLUMNS] = {
+    NAME("log_start"),    NAME("high_watermark"), NAME("last_stable_offset"),
+    NAME("records_end"),  NAME("bytes"),          NAME("newest_at"),
+    NAME("last_read_at"), NAME("opened_end"),     NAME("lowest_read")};
 
 /* What live_cells of an unknown value hold. */
 #define LIVE_UNKNOWN INT64_MIN
@@ -152,8 +157,7 @@ static void live_row(void *arg, const struct jsontree *row)
             index = at->whole;
         }
         for (size_t i = 0; i < LIVE_COLUMNS; i++) {
-            if (at->kind == JSONTREE_WHOLE &&
-                str_eq(at->name, str_of(live_names[i]))) {
+            if (at->kind == JSONTREE_WHOLE && str_eq(at->name, live_names[i])) {
                 cells[i] = at->whole;
             }
         }
@@ -306,7 +310,7 @@ struct partition_live *partition_live_open(struct sqlite3 *db,
         char name[64];
 
         live->functions[i] = (struct live_function){live, i};
-        snprintf(name, sizeof(name), "live_%s", live_names[i]);
+        snprintf(name, sizeof(name), "live_%s", live_names[i].ptr);
         must(sqlite3_create_function(
                  db, name, 2, SQLITE_UTF8 | SQLITE_INNOCUOUS,
                  &live->functions[i], live_call, NULL, NULL) == SQLITE_OK);

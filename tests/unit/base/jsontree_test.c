@@ -1,6 +1,8 @@
 /* JSON texts as trees. */
 #include "base/jsontree.h"
 
+#include "base/jsonwrite.h"
+#include "base/memtext.h"
 #include "lib/fixture.h"
 
 static void every_kind_is_kept_in_its_order(void **state)
@@ -56,11 +58,53 @@ static void what_is_not_json_has_a_reason(void **state)
     arena_reset(&arena);
 }
 
+static void a_row_has_the_same_tree_as_with_the_full_parser(void **state)
+{
+    static const char *const texts[] = {
+        "{}",
+        " { \"a\" : -9223372036854775808 , \"\":\"\",\"n\":null } ",
+        "{\"t\":true,\"f\":false,\"u\":\"\xc3\xa4\",\"z\":-0}",
+        "{\"a\":1,\"b\":\"\\n\\u0000\"}",
+        "{\"\\u0061\":1}",
+        "{\"a\":12.0,\"b\":1e2}",
+        "{\"a\":1,\"b\":[{\"c\":2}]}",
+        "[1]",
+        "1",
+        "",
+        "{\"a\":1",
+        "{\"a\":1,}",
+        "{\"a\":01}",
+        "{\"a\":1} x",
+        "{\"a\":\"\xff\"}",
+        "{\"a\":9223372036854775808}"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
+        struct arena arena = {0};
+        struct jsontree *trees[2];
+        struct memtext written[2];
+        enum err err =
+            jsontree_parse(str_of(texts[i]), &arena, &trees[0], NULL);
+
+        assert_int_equal(
+            jsontree_parse_row(str_of(texts[i]), &arena, &trees[1], NULL), err);
+        if (!err) {
+            jsonwrite_tree(memtext_open(&written[0]), trees[0]);
+            jsonwrite_tree(memtext_open(&written[1]), trees[1]);
+            assert_true(
+                str_eq(memtext_get(&written[0]), memtext_get(&written[1])));
+            memtext_free(&written[0]);
+            memtext_free(&written[1]);
+        }
+        arena_reset(&arena);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_kind_is_kept_in_its_order),
         cmocka_unit_test(what_is_not_json_has_a_reason),
+        cmocka_unit_test(a_row_has_the_same_tree_as_with_the_full_parser),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
