@@ -65,16 +65,17 @@ struct admin_options {
     uint64_t reserve_bytes; /* of the volume: less is free when it is full */
     const struct request_counts *counts; /* one for each loop */
     unsigned loops_count;
-    /* The secrets that the broker's config gives to plugins; for this turn. */
-    const struct settings_secret *(*plugin_secrets)(void *arg);
+    /* The settings of the last reload, or of the start; for this turn. */
+    const struct settings *(*applied_settings)(void *arg);
     /* Before an apply: makes the broker note the edits of its own config, so
      * that they count as older than the apply. done: perhaps at once. */
     void (*note_config)(void *arg, void (*done)(void *done_arg),
                         void *done_arg);
     void (*reload)(void *arg); /* starts to read the config again */
     /* Serves the socket as a Kafka connection of the principal, or closes it.
-     */
-    void (*serve_kafka)(void *arg, int fd, const struct principal *principal);
+     * peer: the address that the audit log and the histories name. */
+    void (*serve_kafka)(void *arg, int fd, const struct principal *principal,
+                        struct str peer);
     void *arg;
 };
 
@@ -194,6 +195,9 @@ bool admin_allows(const struct admin_call *call, struct access access);
 /* The same, but it fails the call with a denial if they do not. Check a right
  * before you look whether the resource exists. */
 MUST_USE bool admin_require(struct admin_call *call, struct access access);
+/* The same for the member "topic", which the request must have. */
+MUST_USE bool admin_require_topic(struct admin_call *call,
+                                  enum acl_operation operation);
 /* The author of the changes that the call makes. On admin.sock the members
  * "user" and "host" name it; others cannot claim a name. In the call's arena.
  */

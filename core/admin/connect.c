@@ -194,12 +194,13 @@ void connect_close_all(struct admin *admin)
 static void connect_here(struct admin_call *call)
 {
     const struct admin_options *options = call->options;
-    /* It belongs to the line server's connection, which outlives the turn. */
+    /* They belong to the line server's connection, which outlives the turn. */
     const struct principal *principal = call->principal;
+    struct str peer = call->peer;
     int fd = connect_take_socket(call);
 
     if (fd >= 0) {
-        options->serve_kafka(options->arg, fd, principal);
+        options->serve_kafka(options->arg, fd, principal, peer);
     }
 }
 

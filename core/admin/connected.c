@@ -86,7 +86,7 @@ static void served_open(struct admin *admin, struct mesh_request *request,
     list_push(&admin->served, &served->node);
     request->context = served;
     request->gone = served_gone;
-    options->serve_kafka(options->arg, fd, &caller->principal);
+    options->serve_kafka(options->arg, fd, &caller->principal, caller->peer);
     mesh_reply_early(request, STR_LIT(""));
 }
 

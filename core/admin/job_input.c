@@ -30,7 +30,7 @@ static void input_write_secrets(const struct admin_options *options, FILE *out)
 
     fputs(",\"secrets\":[", out);
     for (const struct settings_secret *at =
-             options->plugin_secrets(options->arg);
+             options->applied_settings(options->arg)->plugin_secrets;
          at != NULL; at = at->next) {
         const char *value = strncmp(at->where.ptr, "env:", strlen("env:")) == 0
                                 ? getenv(at->where.ptr + strlen("env:"))

@@ -134,8 +134,9 @@ static enum err steps_allow_plugins(const struct admin_call *call,
 
     for (int32_t i = 0; i < count && !err && !call->principal->is_admin_socket;
          i++) {
-        err = settings_allow_secrets(options->plugin_secrets(options->arg),
-                                     plugins[i].options, why);
+        err = settings_allow_secrets(
+            options->applied_settings(options->arg)->plugin_secrets,
+            plugins[i].options, why);
     }
     return err;
 }

@@ -256,13 +256,12 @@ static void broker_note_config(void *arg, void (*done)(void *done_arg),
     reload_note(((struct server *)arg)->reload, done, done_arg);
 }
 
-static const struct settings_secret *broker_plugin_secrets(void *arg)
+static const struct settings *broker_applied_settings(void *arg)
 {
     const struct server *server = arg;
 
-    return server->reload == NULL
-               ? NULL
-               : reload_applied(server->reload)->plugin_secrets;
+    return server->reload == NULL ? server->settings
+                                  : reload_applied(server->reload);
 }
 
 /* A broker without this socket serves its clients as well. */
@@ -303,7 +302,7 @@ static void broker_open_admin(struct server *server)
         .reserve_bytes = folder_reserve_bytes(server->folder),
         .counts = server->counts,
         .loops_count = loops_count(server->loops),
-        .plugin_secrets = broker_plugin_secrets,
+        .applied_settings = broker_applied_settings,
         .note_config = broker_note_config,
         .reload = broker_reload,
         .serve_kafka = broker_listen_adopt,

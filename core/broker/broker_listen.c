@@ -117,7 +117,8 @@ static void broker_listen(struct server *server)
     }
 }
 
-void broker_listen_adopt(void *arg, int fd, const struct principal *principal)
+void broker_listen_adopt(void *arg, int fd, const struct principal *principal,
+                         struct str peer)
 {
     struct server *server = arg;
     struct conn *conn;
@@ -127,7 +128,7 @@ void broker_listen_adopt(void *arg, int fd, const struct principal *principal)
         return;
     }
     conn = net_adopt(server->net, fd,
-                     (uint32_t)server->settings->listener_count, ADMIN_SOCKET);
+                     (uint32_t)server->settings->listener_count, peer);
     if (conn != NULL) {
         session_adopt(conn, principal);
     }

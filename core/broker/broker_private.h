@@ -99,7 +99,8 @@ void broker_listen_share_descriptors(struct server *server);
 /* Binds all listeners. Clients wait until net_start(). */
 void broker_listen_open(struct server *server);
 /* admin_options.serve_kafka; arg: the server. */
-void broker_listen_adopt(void *arg, int fd, const struct principal *principal);
+void broker_listen_adopt(void *arg, int fd, const struct principal *principal,
+                         struct str peer);
 /* "127.0.0.1:9092 and [::1]:9092"; of the listeners for monitoring, or of the
  * others. */
 struct str broker_listen_addresses(const struct server *server, bool is_http,

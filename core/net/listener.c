@@ -118,7 +118,7 @@ static void listener_deal_out(struct listener *listener, int fd,
 }
 
 struct conn *net_adopt(struct net *net, int fd, uint32_t listener,
-                       const char *peer)
+                       struct str peer)
 {
     struct net_loop *here = &net->loops[0];
     uint32_t before = here->count;
@@ -135,7 +135,7 @@ struct conn *net_adopt(struct net *net, int fd, uint32_t listener,
     }
     conn = container_of(here->conns.prev, struct conn, node);
     conn->is_local = true;
-    (void)str_copy(str_of(peer), conn->peer, sizeof(conn->peer));
+    (void)str_copy(peer, conn->peer, sizeof(conn->peer));
     return conn;
 }
 

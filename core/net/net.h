@@ -48,7 +48,7 @@ void net_start(struct net *net);
 /* Serves a Unix socket as a local connection on loop 0, whatever the limits
  * say. peer: its name in reports. NULL: it was closed at once. Loop 0. */
 struct conn *net_adopt(struct net *net, int fd, uint32_t listener,
-                       const char *peer);
+                       struct str peer);
 
 /* Stops listening, closes every connection once what runs on it has been
  * answered, at the latest after grace_ms, and frees all. Loop 0. */
