@@ -166,7 +166,9 @@ static enum err query_run(struct query *query, struct str text,
             authorizer_decide(query->auth, &query->job->principal, &alter)
                 .is_allowed,
         .is_superuser =
-            authorizer_is_superuser(query->auth, &query->job->principal)};
+            authorizer_is_superuser(query->auth, &query->job->principal),
+        .only_topic = jsontree_member(query->job->request, "only_topic")->text,
+        .only_group = jsontree_member(query->job->request, "only_group")->text};
     struct sql_options options = {.source = &query->broker,
                                   .memory_bytes = memory_bytes,
                                   .viewer = &viewer};

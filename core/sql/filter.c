@@ -94,6 +94,47 @@ const struct sql_source *filter_source(const struct filter *filter)
 
 /* --- stored rows --- */
 
+/* Found once for a table, because it can have a million rows. */
+struct filter_column {
+    struct str name;   /* as row_names_take() knows it */
+    bool is_resource;  /* row_names_take() needs it */
+    bool names_change; /* config_history.name */
+    int view_of;       /* the column with a view's source, if this column tells
+                          about that source; otherwise -1 */
+};
+
+/* A table that is being copied. */
+struct filter_table {
+    const struct table_rule *rule;
+    sqlite3_stmt *row;
+    sqlite3_stmt *insert;
+    struct filter_column *columns;
+    int count;
+};
+
+static void filter_find_columns(struct filter_table *table, struct arena *arena)
+{
+    table->count = sqlite3_column_count(table->row);
+    table->columns =
+        arena_array(arena, (size_t)table->count, sizeof(*table->columns));
+    for (int i = 0; i < table->count; i++) {
+        struct filter_column *column = &table->columns[i];
+        struct str name =
+            arena_str(arena, str_of(sqlite3_column_name(table->row, i)));
+        bool is_name = str_eq(name, STR_LIT("name"));
+
+        column->name =
+            is_name && table->rule->name_is_topic ? STR_LIT("topic") : name;
+        column->is_resource = row_names_need(column->name);
+        column->names_change =
+            is_name && strcmp(table->rule->table, "config_history") == 0;
+        column->view_of = str_eq(name, STR_LIT("view_of")) ? i : -1;
+        if (str_eq(name, STR_LIT("view_definition"))) {
+            column->view_of = i - 1; /* it follows view_of */
+        }
+    }
+}
+
 static struct str filter_bytes(sqlite3_stmt *row, int column)
 {
     const void *bytes = sqlite3_column_blob(row, column);
@@ -117,26 +158,24 @@ static bool filter_is_plugin_change(struct str name)
 }
 
 static bool filter_shows_row(const struct filter *filter,
-                             const struct table_rule *rule, sqlite3_stmt *row)
+                             const struct filter_table *table)
 {
     struct row_names names = {0};
 
-    for (int i = 0; i < sqlite3_column_count(row); i++) {
-        int type = sqlite3_column_type(row, i);
-        struct str column = str_of(sqlite3_column_name(row, i));
-        bool is_name = str_eq(column, STR_LIT("name"));
+    for (int i = 0; i < table->count; i++) {
+        const struct filter_column *column = &table->columns[i];
+        int type = column->is_resource || column->names_change
+                       ? sqlite3_column_type(table->row, i)
+                       : SQLITE_NULL;
 
         if (type != SQLITE_TEXT && type != SQLITE_BLOB) {
             continue;
         }
-        if (is_name && !filter->viewer->may_alter_cluster &&
-            strcmp(rule->table, "config_history") == 0 &&
-            filter_is_plugin_change(filter_bytes(row, i))) {
+        if (column->names_change && !filter->viewer->may_alter_cluster &&
+            filter_is_plugin_change(filter_bytes(table->row, i))) {
             return false;
         }
-        row_names_take(
-            &names, is_name && rule->name_is_topic ? STR_LIT("topic") : column,
-            filter_bytes(row, i));
+        row_names_take(&names, column->name, filter_bytes(table->row, i));
     }
     return row_names_are_shown(&names, filter->viewer);
 }
@@ -190,81 +229,142 @@ static struct str filter_shown_bytes(const struct filter *filter,
 }
 
 /* Whether the column tells about the source of a view, and the viewer may not
- * describe that source. view_definition follows view_of. */
-static bool filter_hides_source(const struct filter *filter, sqlite3_stmt *row,
-                                int column)
+ * describe that source. */
+static bool filter_hides_source(const struct filter *filter,
+                                const struct filter_table *table, int column)
 {
-    int of = column -
-             (strcmp(sqlite3_column_name(row, column), "view_definition") == 0);
+    int of = table->columns[column].view_of;
 
-    return strcmp(sqlite3_column_name(row, of), "view_of") == 0 &&
-           sqlite3_column_type(row, of) == SQLITE_TEXT &&
-           !row_topic_is_shown(filter_bytes(row, of), filter->viewer);
+    return of >= 0 && sqlite3_column_type(table->row, of) == SQLITE_TEXT &&
+           !row_topic_is_shown(filter_bytes(table->row, of), filter->viewer);
+}
+
+/* The bound bytes stay valid until the next row is read or the arena is reset.
+ */
+static int filter_bind(const struct filter *filter,
+                       const struct filter_table *table, int i,
+                       struct arena *arena)
+{
+    sqlite3_value *value = sqlite3_column_value(table->row, i);
+    int type = sqlite3_value_type(value);
+    struct str bytes;
+
+    if (type == SQLITE_BLOB) {
+        bytes = filter_shown_bytes(filter, table->rule, table->row, i, arena);
+        return sqlite3_bind_blob64(table->insert, i + 1, bytes.ptr, bytes.len,
+                                   SQLITE_STATIC);
+    }
+    if (filter_hides_source(filter, table, i)) {
+        return sqlite3_bind_text(table->insert, i + 1, "", 0, SQLITE_STATIC);
+    }
+    if (type == SQLITE_TEXT) {
+        bytes = filter_bytes(table->row, i);
+        return sqlite3_bind_text64(table->insert, i + 1, bytes.ptr, bytes.len,
+                                   SQLITE_STATIC, SQLITE_UTF8);
+    }
+    return sqlite3_bind_value(table->insert, i + 1, value);
 }
 
 static int filter_insert(const struct filter *filter,
-                         const struct table_rule *rule, sqlite3_stmt *row,
-                         sqlite3_stmt *insert)
+                         const struct filter_table *table)
 {
     struct arena arena = {0};
     int rc = SQLITE_OK;
 
-    for (int i = 0; i < sqlite3_column_count(row) && rc == SQLITE_OK; i++) {
-        if (sqlite3_column_type(row, i) == SQLITE_BLOB) {
-            struct str bytes = filter_shown_bytes(filter, rule, row, i, &arena);
-
-            rc = sqlite3_bind_blob64(insert, i + 1, bytes.ptr, bytes.len,
-                                     SQLITE_TRANSIENT);
-        } else if (filter_hides_source(filter, row, i)) {
-            rc = sqlite3_bind_text(insert, i + 1, "", 0, SQLITE_STATIC);
-        } else {
-            rc =
-                sqlite3_bind_value(insert, i + 1, sqlite3_column_value(row, i));
-        }
+    for (int i = 0; i < table->count && rc == SQLITE_OK; i++) {
+        rc = filter_bind(filter, table, i, &arena);
+    }
+    if (rc == SQLITE_OK) {
+        (void)sqlite3_step(table->insert);
+        rc = sqlite3_reset(table->insert);
     }
     arena_reset(&arena);
-    if (rc == SQLITE_OK) {
-        (void)sqlite3_step(insert);
-        rc = sqlite3_reset(insert);
+    return rc;
+}
+
+/* Makes SQLite read only the rows of the viewer's only_topic and only_group.
+ * Tables are sorted by these names, so the size of the cluster matters little.
+ */
+static int filter_narrow(const struct filter *filter,
+                         struct filter_table *table)
+{
+    struct str topic = filter->viewer->only_topic;
+    struct str group = filter->viewer->only_group;
+    sqlite3_str *text = sqlite3_str_new(filter->stored);
+    const char *or_view = "";
+    int rc;
+
+    sqlite3_str_appendf(text, "%s where 1", sqlite3_sql(table->row));
+    for (int i = 0; i < table->count; i++) {
+        struct str name = table->columns[i].name;
+
+        if (!str_is_null(group) && str_eq(name, STR_LIT("group_id"))) {
+            sqlite3_str_appendall(text, " and group_id = ?2");
+        } else if (!str_is_null(topic) && str_eq(name, STR_LIT("topic")) &&
+                   !table->rule->name_is_topic) {
+            sqlite3_str_appendall(text, " and topic = ?1");
+        } else if (table->columns[i].view_of == i &&
+                   row_topic_is_shown(topic, filter->viewer)) {
+            or_view = " or view_of = ?1";
+        }
+    }
+    if (!str_is_null(topic) && table->rule->name_is_topic) {
+        sqlite3_str_appendf(text, " and (name in (?1, ?1 || '.dlq')%s)",
+                            or_view);
+    }
+    sqlite3_finalize(table->row);
+    table->row = NULL;
+    rc = sqlite3_str_errcode(text);
+    rc = rc ? rc
+            : sqlite3_prepare_v2(filter->stored, sqlite3_str_value(text), -1,
+                                 &table->row, NULL);
+    sqlite3_free(sqlite3_str_finish(text));
+    for (int i = 1; !rc && i <= sqlite3_bind_parameter_count(table->row); i++) {
+        struct str name = i == 1 ? topic : group;
+
+        rc = sqlite3_bind_text64(table->row, i, name.ptr, name.len,
+                                 SQLITE_STATIC, SQLITE_UTF8);
     }
     return rc;
 }
 
-static int filter_prepare(const struct filter *filter, const char *table,
-                          sqlite3_stmt **select, sqlite3_stmt **insert)
+static int filter_prepare(const struct filter *filter,
+                          struct filter_table *table, struct arena *arena)
 {
-    char *query = mem_printf("select * from \"%s\"", table);
-    int rc = sqlite3_prepare_v2(filter->stored, query, -1, select, NULL);
+    const char *name = table->rule->table;
+    struct str query = arena_printf(arena, "select * from \"%s\"", name);
+    int rc =
+        sqlite3_prepare_v2(filter->stored, query.ptr, -1, &table->row, NULL);
     sqlite3_str *text = sqlite3_str_new(filter->copy);
 
-    sqlite3_str_appendf(text, "insert into main.\"%s\" values (?", table);
-    for (int i = 1; i < sqlite3_column_count(*select); i++) {
+    filter_find_columns(table, arena);
+    sqlite3_str_appendf(text, "insert into main.\"%s\" values (?", name);
+    for (int i = 1; i < table->count; i++) {
         sqlite3_str_appendall(text, ", ?");
     }
     sqlite3_str_appendall(text, ")");
     rc = rc ? rc : sqlite3_str_errcode(text);
     rc = rc ? rc
             : sqlite3_prepare_v2(filter->copy, sqlite3_str_value(text), -1,
-                                 insert, NULL);
+                                 &table->insert, NULL);
     sqlite3_free(sqlite3_str_finish(text));
-    mem_free(query);
-    return rc;
+    return rc ? rc : filter_narrow(filter, table);
 }
 
 static enum err filter_fill(const struct filter *filter,
                             const struct table_rule *rule, struct why *why)
 {
-    sqlite3_stmt *select = NULL;
-    sqlite3_stmt *insert = NULL;
-    int rc = filter_prepare(filter, rule->table, &select, &insert);
+    struct filter_table table = {.rule = rule};
+    struct arena arena = {0};
+    int rc = filter_prepare(filter, &table, &arena);
 
-    while (rc == SQLITE_OK && (rc = sqlite3_step(select)) == SQLITE_ROW) {
-        rc = filter_shows_row(filter, rule, select)
-                 ? filter_insert(filter, rule, select, insert)
-                 : SQLITE_OK;
+    while (rc == SQLITE_OK && (rc = sqlite3_step(table.row)) == SQLITE_ROW) {
+        rc = filter_shows_row(filter, &table) ? filter_insert(filter, &table)
+                                              : SQLITE_OK;
     }
-    sqlite3_finalize(insert);
-    sqlite3_finalize(select);
+    sqlite3_finalize(table.insert);
+    sqlite3_finalize(table.row);
+    arena_reset(&arena);
     return rc == SQLITE_DONE
                ? ERR_NONE
                : why_set(why, rc == SQLITE_NOMEM ? ERR_TOO_LARGE : ERR_DISK,

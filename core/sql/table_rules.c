@@ -66,19 +66,30 @@ const struct table_rule *table_rule_find(const char *table)
     return NULL;
 }
 
+/* NULL: the column is about none of them. */
+static struct str *row_names_find(struct row_names *names, struct str column)
+{
+    return str_eq(column, STR_LIT("topic"))      ? &names->topic
+           : str_eq(column, STR_LIT("group_id")) ? &names->group_id
+           : str_eq(column, STR_LIT("transactional_id"))
+               ? &names->transactional_id
+           : str_eq(column, STR_LIT("resource_type")) ? &names->resource_type
+           : str_eq(column, STR_LIT("resource"))      ? &names->resource
+                                                      : NULL;
+}
+
+bool row_names_need(struct str column)
+{
+    return row_names_find(&(struct row_names){0}, column) != NULL;
+}
+
 void row_names_take(struct row_names *names, struct str column,
                     struct str value)
 {
-    if (str_eq(column, STR_LIT("topic"))) {
-        names->topic = value;
-    } else if (str_eq(column, STR_LIT("group_id"))) {
-        names->group_id = value;
-    } else if (str_eq(column, STR_LIT("transactional_id"))) {
-        names->transactional_id = value;
-    } else if (str_eq(column, STR_LIT("resource_type"))) {
-        names->resource_type = value;
-    } else if (str_eq(column, STR_LIT("resource"))) {
-        names->resource = value;
+    struct str *name = row_names_find(names, column);
+
+    if (name != NULL) {
+        *name = value;
     }
 }
 

@@ -26,6 +26,8 @@ struct row_names {
     struct str resource;
 };
 
+/* Whether row_names_take() uses this column. */
+bool row_names_need(struct str column);
 /* Notes a column or a member of the row. value: borrowed; null for NULL. */
 void row_names_take(struct row_names *names, struct str column,
                     struct str value);

@@ -17,6 +17,10 @@ struct sql_viewer {
     void *arg;
     bool may_alter_cluster;
     bool is_superuser;
+    /* Null, or the only topic and group whose stored rows the query needs. The
+     * table of topics also keeps the topic's views and its dead letters. */
+    struct str only_topic;
+    struct str only_group;
 };
 
 #endif

@@ -5,6 +5,14 @@ import { fromBase64, toHex } from "./json.js";
 /** @typedef {import("./api.js").Row} Row */
 /** @typedef {{columns: string[], rows: any[][], times: Set<number>}} Result `times` has the columns with times. */
 
+/**
+ * @typedef {object} Options
+ * @property {AbortSignal} [signal]
+ * @property {string} [onlyTopic] Stored tables have only the rows of this topic, which is much faster in a large cluster.
+ *   `topics` also has its views and its dead letters.
+ * @property {string} [onlyGroup] the same for a group
+ */
+
 /** SQL in which all values are quoted. */
 class Sql {
   /** @param {string} text */
@@ -66,9 +74,9 @@ function decode(value) {
 /**
  * Runs the statements of a text. The error of a wrong statement has its byte position in `row.at`.
  * @param {string} text
- * @param {{signal?: AbortSignal, rows?: number}} options a result with more than `rows` rows was cut
+ * @param {Options & {rows?: number}} options a result with more than `rows` rows was cut
  */
-export async function runSql(text, { signal, rows } = {}) {
+export async function runSql(text, { signal, rows, onlyTopic, onlyGroup } = {}) {
   /** @type {Result[]} */
   const results = [];
   /** @type {string[]} */
@@ -87,14 +95,14 @@ export async function runSql(text, { signal, rows } = {}) {
       for (const column of line.times ?? []) result.times.add(column);
     }
   };
-  await call("sql", { query: text, rows }, { signal, onRow, bytesMax: ANSWER_BYTES_MAX });
+  await call("sql", { query: text, rows, only_topic: onlyTopic, only_group: onlyGroup }, { signal, onRow, bytesMax: ANSWER_BYTES_MAX });
   if (mistakes.length > 0) throw new ApiError(mistakes[0].mistake, mistakes[0]);
   return { results, warnings };
 }
 
 /**
  * Runs several queries in one job, and returns the rows of each as objects.
- * @param {Sql[]} list @param {{signal?: AbortSignal}} [options] @returns {Promise<Row[][]>}
+ * @param {Sql[]} list @param {Options} [options] @returns {Promise<Row[][]>}
  */
 export async function queries(list, options) {
   const { results } = await runSql(list.join("\n;\n"), options);
@@ -102,16 +110,16 @@ export async function queries(list, options) {
     rows.map((row) => Object.fromEntries(columns.map((name, index) => [name, row[index]]))));
 }
 
-/** @param {Sql} text @param {{signal?: AbortSignal}} [options] */
+/** @param {Sql} text @param {Options} [options] */
 export const query = async (text, options) => (await queries([text], options))[0];
 
 /**
  * Sorts and pages a query for table(). The first column of the query breaks ties.
- * @param {Sql} text @param {import("./ui/table.js").TableState} state
+ * @param {Sql} text @param {import("./ui/table.js").TableState} state @param {Options} [options]
  */
-export async function pagedQuery(text, { sort, descending, limit, offset, signal }) {
+export async function pagedQuery(text, { sort, descending, limit, offset, signal }, options) {
   const order = sql.raw(sort ? `order by ${sql.identifier(sort)} ${descending ? "desc" : "asc"} nulls last, 1` : "");
   const rows = await query(
-    sql`select *, count(*) over () as total_rows from (${text}) ${order} limit ${limit} offset ${offset}`, { signal });
+    sql`select *, count(*) over () as total_rows from (${text}) ${order} limit ${limit} offset ${offset}`, { ...options, signal });
   return { rows, total: rows[0]?.total_rows ?? 0 };
 }
