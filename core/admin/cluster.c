@@ -278,11 +278,11 @@ const struct admin_verb admin_cluster_verbs[] = {
     {"cluster.quorum",
      "Names this broker and the controller, then each member of the quorum.",
      cluster_quorum, ADMIN_HERE,
-     ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
+     ADMIN_DESCRIBE_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"cluster.levels",
      "Lists the feature level that each broker supports, and why it holds back "
      "the next level.",
-     cluster_levels, ADMIN_HERE, ADMIN_ALTER_CLUSTER | ADMIN_CONSOLE_READS},
+     cluster_levels, ADMIN_HERE, ADMIN_DESCRIBE_CLUSTER | ADMIN_CONSOLE_READS},
     {"cluster.reload", "Starts to read the config again, as SIGHUP does.",
      cluster_reload, ADMIN_HERE, ADMIN_ALTER_CLUSTER},
     {"cluster.leave",

@@ -210,6 +210,86 @@ static void job_start_acl_why(struct admin_call *call)
     job_start(call, &kind);
 }
 
+/* As in Kafka, create or delete on the cluster covers every topic. */
+static bool job_require_topic_or_cluster(struct admin_call *call,
+                                         enum acl_operation operation)
+{
+    return admin_allows(call, access_to_cluster(operation)) ||
+           admin_require_topic(call, operation);
+}
+
+static void job_start_topic_create(struct admin_call *call)
+{
+    static const struct job_member members[] = {
+        {"topic", JOB_OPERAND},
+        {"partitions", JOB_OPTION},
+        {"replication_factor", JOB_OPTION},
+        {"config", JOB_OPTIONS},
+        {0}};
+    static const struct job_kind kind = {.command = "topic create --json",
+                                         .members = members};
+
+    if (job_require_topic_or_cluster(call, ACL_CREATE)) {
+        job_start(call, &kind);
+    }
+}
+
+static void job_start_topic_configs(struct admin_call *call)
+{
+    static const struct job_member members[] = {{"topic", JOB_OPERAND}, {0}};
+    static const struct job_kind kind = {.command = "topic configs --json",
+                                         .members = members,
+                                         .on_topic = ACL_DESCRIBE_CONFIGS};
+
+    job_start(call, &kind);
+}
+
+/* It checks both rights first, so that a denial changes nothing. */
+static void job_start_topic_alter(struct admin_call *call)
+{
+    static const struct job_member members[] = {{"topic", JOB_OPERAND},
+                                                {"partitions", JOB_OPTION},
+                                                {"config", JOB_OPTIONS},
+                                                {"delete_config", JOB_OPTIONS},
+                                                {0}};
+    static const struct job_kind kind = {.command = "topic alter --json",
+                                         .members = members};
+    bool adds_partitions = admin_member(call, "partitions") != NULL;
+    bool alters_configs = !adds_partitions ||
+                          admin_member(call, "config") != NULL ||
+                          admin_member(call, "delete_config") != NULL;
+
+    if ((!adds_partitions || admin_require_topic(call, ACL_ALTER)) &&
+        (!alters_configs || admin_require_topic(call, ACL_ALTER_CONFIGS))) {
+        job_start(call, &kind);
+    }
+}
+
+static void job_start_topic_trim(struct admin_call *call)
+{
+    static const struct job_member members[] = {{"topic", JOB_OPERAND},
+                                                {"before", JOB_OPTION},
+                                                {"partition", JOB_OPTION},
+                                                {"dry_run", JOB_FLAG},
+                                                {0}};
+    static const struct job_kind kind = {.command = "topic trim --yes --json",
+                                         .members = members,
+                                         .on_topic = ACL_DELETE};
+
+    job_start(call, &kind);
+}
+
+static void job_start_topic_delete(struct admin_call *call)
+{
+    static const struct job_member members[] = {{"topic", JOB_OPERAND}, {0}};
+    static const struct job_kind kind = {.command = "topic delete --yes --json",
+                                         .members = members};
+
+    if (job_require_topic_or_cluster(call, ACL_DELETE)) {
+        job_start(call, &kind);
+    }
+}
+
 /* Whether the stored bytes show more than a consumer gets. No consumer can read
  * a journal. */
 static bool job_hides_stored_bytes(const struct admin_call *call,
@@ -248,12 +328,35 @@ static void job_require(struct admin_call *call)
 const struct admin_verb admin_job_verbs[] = {
     {"sql",
      "Runs a \"query\" with the caller's rights; \"timeout_ms\", "
-     "\"memory_bytes\" and \"rows\" may lower its limits.",
+     "\"memory_bytes\" and \"rows\" may lower its limits, and \"only_topic\" "
+     "and \"only_group\" leave out the stored rows of others.",
      job_start_sql, ADMIN_UNRELAYED, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
     {"sql.require",
      "Fails unless SQL may show the caller the records of a \"topic\", or the "
      "caller may do an \"operation\" on the cluster.",
      job_require, ADMIN_UNRELAYED, ADMIN_PER_ITEM},
+    {"topic.create",
+     "Creates a \"topic\" with \"partitions\", \"replication_factor\" and "
+     "\"config\", an object.",
+     job_start_topic_create, ADMIN_UNRELAYED,
+     ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
+    {"topic.configs",
+     "Lists all configs of a \"topic\", each with its source and meaning.",
+     job_start_topic_configs, ADMIN_UNRELAYED,
+     ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
+    {"topic.alter",
+     "Gives a \"topic\" more \"partitions\", sets the object \"config\", and "
+     "resets the names in \"delete_config\".",
+     job_start_topic_alter, ADMIN_UNRELAYED,
+     ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
+    {"topic.trim",
+     "Deletes the records of a \"topic\", or of one \"partition\", \"before\" "
+     "a position; \"dry_run\" only counts them.",
+     job_start_topic_trim, ADMIN_UNRELAYED,
+     ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
+    {"topic.delete", "Deletes a \"topic\" and its records.",
+     job_start_topic_delete, ADMIN_UNRELAYED,
+     ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
     {"plan",
      "Compares an evaluated \"config\", or a \"saved\" plan, with the cluster.",
      job_start_plan, ADMIN_UNRELAYED, ADMIN_ALTER_CLUSTER},

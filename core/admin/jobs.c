@@ -355,14 +355,9 @@ static bool job_check(struct job *job)
     struct admin_call *call = job->call;
     struct why why = {""};
 
-    if (job->kind->on_topic != ACL_OPERATION_UNKNOWN) {
-        if (admin_text(call, "topic").len == 0) {
-            admin_fail(call, "the request needs a text as \"topic\"");
-            return false;
-        }
-        if (!admin_require(call, job_access(job))) {
-            return false;
-        }
+    if (job->kind->on_topic != ACL_OPERATION_UNKNOWN &&
+        !admin_require_topic(call, job->kind->on_topic)) {
+        return false;
     }
     if (job_input_write(call, job->kind, &job->input, &why) != ERR_NONE) {
         admin_fail(call, "%s", why.text);

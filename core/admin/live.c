@@ -15,11 +15,20 @@ void live_text(struct admin_call *call, const char *before, struct str text)
 
 void live_number(struct admin_call *call, const char *before, int64_t number)
 {
+    char digits[24];
+    char *at = digits + sizeof(digits);
+
     fputs(before, call->out);
     if (number == -1) {
         fputs("null", call->out);
-    } else {
+    } else if (number < 0) {
         fprintf(call->out, "%" PRId64, number);
+    } else { /* an answer can have millions, and fprintf() is slow */
+        do {
+            *--at = (char)('0' + number % 10);
+            number /= 10;
+        } while (number > 0);
+        fwrite(at, 1, (size_t)(digits + sizeof(digits) - at), call->out);
     }
 }
 
@@ -93,6 +102,65 @@ static void live_settings(struct admin_call *call)
         fputc('}', call->out);
         admin_end_row(call);
     }
+    admin_done(call);
+}
+
+static void live_declared_configs(struct admin_call *call,
+                                  const struct settings_topic *topic)
+{
+    const struct settings_configs *lists[] = {&topic->configs, &topic->resets};
+    const char *before = "";
+
+    fputs(",\"configs\":[", call->out);
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
+        for (size_t j = 0; j < lists[i]->count; j++) {
+            live_text(call, before, str_of(lists[i]->items[j].name));
+            before = ",";
+        }
+    }
+    fputc(']', call->out);
+}
+
+static void live_declared(struct admin_call *call)
+{
+    const struct settings *settings =
+        call->options->applied_settings(call->options->arg);
+    struct str name = admin_text(call, "topic");
+    const struct settings_topic *topic;
+
+    if (!admin_require_topic(call, ACL_DESCRIBE)) {
+        return;
+    }
+    topic = settings_find_topic(settings, name);
+    topic = topic != NULL ? topic : settings_find_view(settings, name);
+    if (topic != NULL && !topic->absent) {
+        live_text(call, "{\"topic\":", name);
+        live_text(call, ",\"file\":", str_of(topic->file));
+        live_number(call, ",\"line\":", topic->line == 0 ? -1 : topic->line);
+        live_number(call, ",\"partitions\":", topic->partitions);
+        live_declared_configs(call, topic);
+        fputc('}', call->out);
+        admin_end_row(call);
+    }
+    admin_done(call);
+}
+
+static void live_disks(struct admin_call *call)
+{
+    const struct admin_options *options = call->options;
+    struct disk *disk = loop_env(controller_loop(options->controller))->disk;
+    uint64_t size = disk_total_bytes(disk, options->data_folder);
+    uint64_t usable = disk_free_bytes(disk, options->data_folder);
+
+    live_number(call,
+                "{\"broker_id\":", controller_node_id(options->controller));
+    live_number(call,
+                ",\"size_bytes\":", size > INT64_MAX ? -1 : (int64_t)size);
+    live_number(call,
+                ",\"free_bytes\":", usable > INT64_MAX ? -1 : (int64_t)usable);
+    fprintf(call->out, ",\"full\":%s}",
+            usable < options->reserve_bytes ? "true" : "false");
+    admin_end_row(call);
     admin_done(call);
 }
 
@@ -173,6 +241,12 @@ const struct admin_verb admin_live_verbs[] = {
      "Lists the settings of the broker, and where each was given.",
      live_settings, ADMIN_HERE,
      ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
+    {"live.declared",
+     "Has a row if this broker's config declares the \"topic\": its place, its "
+     "partitions and the names of its configs.",
+     live_declared, ADMIN_UNRELAYED, ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
+    {"live.disks", "Lists the size and the free space of each broker's volume.",
+     live_disks, ADMIN_REACHABLE, ADMIN_DESCRIBE_CLUSTER | ADMIN_CONSOLE_READS},
     {"live.connections", "Lists the connections of clients.", live_connections,
      ADMIN_HERE, ADMIN_ALTER_CLUSTER | ADMIN_OR_JOB | ADMIN_CONSOLE_READS},
     {"log.aborted",

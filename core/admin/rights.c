@@ -89,6 +89,17 @@ bool admin_require(struct admin_call *call, struct access access)
     return false;
 }
 
+bool admin_require_topic(struct admin_call *call, enum acl_operation operation)
+{
+    struct str topic = admin_text(call, "topic");
+
+    if (topic.len == 0) {
+        admin_fail(call, "the request needs a text as \"topic\"");
+        return false;
+    }
+    return admin_require(call, (struct access){operation, ACL_TOPIC, topic});
+}
+
 static enum admin_right rights_without_flags(enum admin_right right)
 {
     return (enum admin_right)(right & (ADMIN_OR_JOB - 1));

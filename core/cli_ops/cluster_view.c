@@ -95,7 +95,8 @@ enum err cluster_view_read(struct cluster_view *view, struct why *why)
     if (err) {
         view->controller = -1;
     }
-    next = view_load(view, err ? &unused : why);
+    /* meta.db needs the higher right, so its denial is the one to report. */
+    next = view_load(view, err && err != ERR_DENIED ? &unused : why);
     return err ? err : next;
 }
 
