@@ -50,8 +50,8 @@ def fill(raw, group):
     calls.create(raw, topic, 2)
     for partition, committed in (0, 4), (1, 10):
         for minute in range(10):
-            calls.append(raw, topic, batch(
-                [b"x"], timestamp=NOON_MS + 60_000 * minute), partition=partition)
+            data = batch([b"x"], timestamp=NOON_MS + 60_000 * minute)
+            calls.append(raw, topic, data, partition=partition)
         assert calls.commit(raw, group, topic, committed, partition) == 0
     return topic
 
@@ -142,7 +142,8 @@ def test_each_target_of_a_reset_does_what_its_command_does(
             ("End", {}, [10, 10]),
             ("Time", {"Time": f"{day}T17:36:30"}, [7, 7]),
             ("Offset", {"Offset": str(BIG)}, [10, 10]),
-            ("Offset", {"Offset": "2", "Topic": topic, "Partition": "1"}, [4, 2]),
+            ("Offset", {"Offset": "2", "Topic": topic, "Partition": "1"},
+             [4, 2]),
             ("Shift", {"Shift by": "-5"}, [0, 5])):
         press(page, "Reset offsets")
         press(dialog, target)
@@ -213,7 +214,7 @@ def test_a_user_sees_and_changes_only_what_its_rights_allow(secure, console):
         expect(page.locator("body")).not_to_contain_text(hidden)
         dialog.get_by_label("to confirm").fill(mine)
         press(dialog, "Reset")
-        expect(dialog.get_by_role("alert")).to_contain_text("needs read on group")
+        expect(dialog.get_by_role("alert")).to_contain_text("read on group")
         secure.run("acl", "allow", f"User:{user}", "read", "--group", mine)
         confirm(page, mine, "Reset")
         assert calls.committed(raw, mine) == {

@@ -31,8 +31,8 @@ def test_a_denial_is_explained_and_its_remedy_works(secure, console):
 
         go(page, route("security", tab="denials", search=user))
         remedy = row(page, "OffsetCommit").locator(".command").text_content()
-        assert shlex.split(remedy) == [
-            "tidemark", "acl", "allow", f"User:{user}", "read", "--group", group]
+        assert shlex.split(remedy) == ["tidemark", "acl", "allow",
+                                       f"User:{user}", "read", "--group", group]
         go(page, route("security", tab="check", principal=user, type="group",
                        name=group))
         page.get_by_role("button", name="Check").click()

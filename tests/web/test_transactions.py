@@ -42,7 +42,7 @@ def test_an_open_transaction_comes_first_and_is_aborted(broker, raw, console):
         dialog = page.get_by_role("dialog")
         stuck.abort().await_markers().send(topic, b"d", partition=4)
         press(dialog, "Abort")
-        expect(dialog.get_by_role("alert")).to_contain_text("nothing was changed")
+        expect(dialog.get_by_role("alert")).to_contain_text("is not open")
         assert stuck.describe()["TransactionState"] == "Ongoing"
         press(dialog, "Cancel")
 
