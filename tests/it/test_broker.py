@@ -407,6 +407,7 @@ def test_signals_without_a_use_do_not_end_it(tmp_path):
     with serving(tmp_path) as (process, address):
         for number in signal.SIGHUP, signal.SIGUSR2, signal.SIGXFSZ:
             process.send_signal(number)
+        assert "tidemark console" in process.stdout.readline()
         assert "restart tidemark" in process.stdout.readline()
         with Connection(address) as raw:
             create(raw, "t")

@@ -108,6 +108,27 @@ def test_an_updated_archive_is_linked_again(project):
     assert b"the update" in (project.root / "build/tidemark").read_bytes()
 
 
+def test_the_console_is_built_in_only_with_its_libraries(project):
+    library = project.root / "library.js"
+    write(project.root / "core/FLOORS", "0 console\n")
+    write(project.root / "core/console/web/libraries.txt", f"a.js {library}\n")
+    write(project.root / "core/console/web/pages/b.js", "ours")
+    packed = project.root / "build/gen/console/packed.c"
+
+    def make():
+        return project.run("make", packed.relative_to(project.root))
+
+    assert f"no web console: {library} is missing" in make()
+    assert "b.js" not in packed.read_text()
+    for text in "first", "update":  # with an old date, as dpkg leaves it
+        before = packed.read_text()
+        write(library, text)
+        os.utime(library, (1e9, 1e9))
+        assert make() == ""
+        assert packed.read_text() != before
+    assert '"a.js"' in before and '"pages/b.js"' in before
+
+
 def test_make_run_shows_progress_in_a_few_lines_and_errors_in_full(project):
     for i in range(10):
         write(project.root / f"core/run/{i}.c", f"int number_{i};\n")

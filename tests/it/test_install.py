@@ -244,13 +244,16 @@ def test_the_package_names_its_libraries_and_keeps_the_links(tmp_path):
     deb, = tmp_path.glob("*.deb")
     fields = dict(re.findall(r"^(\S+): (.*)", subprocess.check_output(
         ["dpkg-deb", "-f", deb], text=True), re.M))
-    assert re.fullmatch(r"lua5.4 \(= 5\S+\), \S*raft \(= 0.22\S+\)",
+    assert re.fullmatch(r"codemirror-js \(= 5\S+\), lua5.4 \(= 5\S+\), "
+                        r"node-chart.js \(= 3\S+\), \S*raft \(= 0.22\S+\)",
                         fields["Static-Built-Using"])
     needed = subprocess.check_output(["ldd", clients.PROGRAM], text=True)
     for library in "libc", "libssl", "libsqlite3", "libzstd":
         assert (library in fields["Depends"]) == (f"{library}.so" in needed)
     subprocess.run(["dpkg-deb", "-R", deb, tmp_path / "tree"], check=True)
     assert (tmp_path / "tree/DEBIAN/config").exists()
+    licences = (tmp_path / "tree/usr/share/doc/tidemark/copyright").read_text()
+    assert "==== node-chart.js" in licences and "==== codemirror-js" in licences
     assert_pages_are_complete(tmp_path / "tree/usr/share/doc/tidemark")
 
 

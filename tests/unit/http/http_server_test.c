@@ -1,6 +1,6 @@
 /* Pages over HTTP: a server on a real loop, clients on the test's own thread.
  * The path tells what becomes of a request: "/hello" is answered at once,
- * "/held" at the end, "/long" in many parts. */
+ * "/held" at the end, "/long" in many parts, "/echo" with its content. */
 #include "http/http_server.h"
 
 #include "base/mem.h"
@@ -31,6 +31,7 @@ struct world {
     struct mail mail;
     uint16_t port;
     _Atomic int bodies; /* that have not ended */
+    bool takes_post;
     bool is_closed;
 };
 
@@ -60,6 +61,12 @@ static void long_end(struct http_body *body)
     mem_free(l);
 }
 
+static void world_echo(void *conn, struct str content)
+{
+    http_conn_answer(conn, 200, "text/plain",
+                     str_is_null(content) ? STR_LIT("") : content);
+}
+
 static void world_handle(void *arg, struct http_conn *conn,
                          const struct http_request *request)
 {
@@ -69,6 +76,11 @@ static void world_handle(void *arg, struct http_conn *conn,
         http_conn_answer(conn, 200, "text/plain", STR_LIT("hello\n"));
     } else if (str_eq(request->path, STR_LIT("/held"))) {
         w->held = conn;
+        sem_post(&w->ready);
+    } else if (str_eq(request->path, STR_LIT("/echo"))) {
+        if (!http_conn_read_content(conn, world_echo, conn)) {
+            http_conn_answer(conn, 503, "text/plain", STR_LIT("full\n"));
+        }
         sem_post(&w->ready);
     } else if (str_eq(request->path, STR_LIT("/long"))) {
         struct long_body *l = MEM_NEW(struct long_body);
@@ -85,10 +97,12 @@ static void world_handle(void *arg, struct http_conn *conn,
 static void world_start(void *arg)
 {
     struct world *w = arg;
-    struct http_server_options options = {.loop = loops_at(w->loops, 0),
-                                          .name = "ADMIN",
-                                          .handle = world_handle,
-                                          .arg = w};
+    struct http_server_options options = {
+        .loop = loops_at(w->loops, 0),
+        .name = "ADMIN",
+        .rules = {.takes_post = w->takes_post},
+        .handle = world_handle,
+        .arg = w};
     struct port_listen port = {.host = "127.0.0.1", .number = 2};
 
     must(http_server_open(&options, &port, &w->server, &w->port, NULL) ==
@@ -360,6 +374,40 @@ static void a_crowd_that_says_nothing_is_no_harm(void **state)
     close(held);
 }
 
+#define POST(path, length)                                                     \
+    "POST " path " HTTP/1.1\r\n" HOST "Content-Length: " length "\r\n"
+#define LAST "Connection: close\r\n\r\n"
+
+static void content_is_read_only_on_request(void **state)
+{
+    struct world w = {.takes_post = true};
+
+    world_open(&w);
+    client_asks(&w,
+                POST("/echo", "3") "\r\none" POST("/echo", "0") "\r\n" POST(
+                    "/echo", "3") LAST "two",
+                "HTTP/1.1 200 OK\r\n", "\r\n\r\ntwo");
+    client_asks(&w, POST("/none", "23") "\r\nGET /hello HTTP/1.0\r\n\r\n",
+                "HTTP/1.1 404 Not Found\r\n", "no such page\n");
+    world_close(&w);
+}
+
+static void large_contents_share_a_limit_that_small_ones_pass(void **state)
+{
+    static const char large[] = POST("/echo", "33554432") "\r\n";
+    struct world w = {.takes_post = true};
+    int fd;
+
+    world_open(&w);
+    fd = fixture_dial(w.port);
+    assert_true(fixture_send(fd, large, sizeof(large) - 1));
+    sem_wait(&w.ready);
+    client_asks(&w, POST("/echo", "65537") LAST, "HTTP/1.1 503 ", "full\n");
+    client_asks(&w, POST("/echo", "3") LAST "one", "HTTP/1.1 200 ", "one");
+    world_close(&w); /* while the large one is being read */
+    close(fd);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -368,6 +416,8 @@ int main(void)
         cmocka_unit_test(what_is_refused_is_told_why),
         cmocka_unit_test(other_protocols_are_closed),
         cmocka_unit_test(a_crowd_that_says_nothing_is_no_harm),
+        cmocka_unit_test(content_is_read_only_on_request),
+        cmocka_unit_test(large_contents_share_a_limit_that_small_ones_pass),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
