@@ -1,0 +1,107 @@
+"""The records page: follow, filter, go to, view, download and produce."""
+import json
+import pathlib
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+import calls
+from brokers import BIG, BINARY, HTML, QUOTES, unique
+from browser import go, route, row
+from records import batch
+
+SET_HIDDEN = """hidden => {
+  Object.defineProperty(document, "hidden", {value: hidden, configurable: true});
+  document.dispatchEvent(new Event("visibilitychange"));
+}"""
+
+
+def press(within, name):
+    within.get_by_role("button", name=name, exact=True).click()
+
+
+def downloaded(page, name):
+    with page.expect_download() as download:
+        press(page, name)
+    return pathlib.Path(download.value.path()).read_bytes()
+
+
+def test_records_are_followed_filtered_shown_and_produced(broker, raw, console):
+    topic = unique("records")
+    calls.create(raw, topic, **{"max.message.bytes": "2000000"})
+    calls.append(
+        raw, topic, batch([BINARY]),
+        batch([b'{"n":%d}' % n for n in range(1, 60)]),
+        batch([json.dumps({"id": BIG, "note": HTML}).encode()],
+              key=HTML.encode(), headers=[[(HTML.encode(), QUOTES.encode())]]))
+    page = console(broker, route("topics", topic, "records"))
+    rows, dialog = page.locator("tr.record"), page.get_by_role("dialog")
+    expect(rows).to_have_count(50)
+    rows.first.click()
+    expect(dialog).to_contain_text(f'"id": {BIG},')
+    expect(row(dialog, HTML)).to_contain_text(QUOTES)
+    press(dialog, "Close")
+
+    press(page, "Produce")
+    dialog.get_by_label("Key", exact=True).fill("k")
+    dialog.get_by_label("Value", exact=True).fill("it's new")
+    expect(dialog).to_contain_text("--key=k")
+    press(dialog, "Produce")
+    expect(rows.first).to_contain_text("it's new")
+    expect(dialog).to_have_count(0)
+
+    press(page, "Load older records")
+    expect(rows).to_have_count(62)
+    expect(rows.last).to_contain_text("binary, 1 MiB")
+    lines = downloaded(page, "Download these records").splitlines()
+    assert [*map(json.loads, lines)] == [*map(json.loads, broker.run(
+        "consume", topic, "--to", "end", "--json").splitlines())]
+
+    page.get_by_label("Filter", exact=True).fill("value.n>=7 and value.n<=8")
+    page.keyboard.press("Enter")
+    expect(rows).to_have_text([re.compile(f'"n":{n}') for n in (8, 7)])
+
+    go(page, route("topics", topic, "records", partition=0, offset=0))
+    expect(dialog).to_contain_text("00000010  10 11 12")
+    assert downloaded(page, "Download the value") == BINARY
+
+
+@pytest.mark.slow
+def test_a_hidden_tab_pauses_and_the_gap_is_counted(broker, raw, console):
+    topic = unique("records")
+    calls.create(raw, topic)
+    page = console(broker, route("topics", topic, "records"))
+    expect(page.get_by_text("No records yet")).to_be_visible()
+    page.evaluate(SET_HIDDEN, True)
+    expect(page.get_by_text("Paused")).to_be_visible()
+    calls.append(raw, topic, batch([b"r%d" % n for n in range(1000)]))
+    page.evaluate(SET_HIDDEN, False)
+    expect(page.get_by_text("800 records left out")).to_be_visible()
+    press(page, "Load older records")
+    expect(page.locator("tr.record").last).to_contain_text("r750")
+
+    page.get_by_label("Start").select_option("offset")
+    page.get_by_label("Offset", exact=True).fill("990")
+    page.keyboard.press("Enter")
+    expect(page.locator("tr.record")).to_have_count(10)
+    page.get_by_label("Start").select_option("time")
+    expect(page.locator("tr.record").first).to_contain_text("r0")
+
+
+@pytest.mark.slow
+def test_a_user_sees_masks_and_the_missing_right(secure, console):
+    topic = unique("mails")
+    secure.apply(f"""topics = {{ ["{topic}"] = {{ serializers = {{
+      {{ "redact", mask = {{ "to" }}, on = "fetch" }} }} }} }}""")
+    secure.run("produce", topic, '{"n":1,"to":"a@b.c"}')
+    user = secure.add_user(unique("ann"), "--read", topic)
+    path = route("topics", topic, "records")
+    page = console(secure, path, user=user, read_only=True)
+    expect(row(page, '"n":1')).to_be_visible()
+    expect(page.locator("tr.record")).not_to_contain_text("a@b.c")
+    expect(page.get_by_role("button", name="Produce")).to_be_hidden()
+
+    writer = secure.add_user(unique("bob"), "--write", topic)
+    expect(console(secure, path, user=writer).get_by_role(
+        "alert")).to_contain_text("needs read on topic")
