@@ -3,6 +3,7 @@ import {
   badge, button, call, card, columns, command, empty, format, h, href, link, live, page, patch, plainTable, queries, session, sql, tile, tiles,
 } from "../ui.js";
 import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, TREND_COLUMN } from "./group-lag.js";
+import { brokerBadge, withHealth } from "./copies.js";
 import { historyCharts } from "./history.js";
 import { listenersButton, problems } from "./overview-problems.js";
 
@@ -41,17 +42,6 @@ function loader() {
     const [[totals], behind, brokers] = await queries(mayDescribe ? [TOTALS, BEHIND, BROKERS] : [TOTALS, BEHIND], { signal });
     return { totals, behind, brokers: brokers?.map((broker) => withHealth(broker, quorum)) };
   };
-}
-
-/**
- * Without a controller, nobody updates the stored state of a broker.
- * @param {Row} broker @param {Row[]} quorum the rows of cluster.quorum
- * @returns {Row}
- */
-function withHealth(broker, [{ controller }, ...members]) {
-  let health = broker.state === "fenced" ? "down" : broker.leaving ? "leaving" : broker.state;
-  if (controller === null) health = members.find(({ id }) => id === broker.broker_id)?.reachable ? "live" : "unreachable";
-  return { ...broker, health, isUp: !["down", "unreachable"].includes(health), isController: controller === broker.broker_id };
 }
 
 /** @param {Row} totals @param {Row[] | undefined} brokers @param {import("./history.js").Latest} latest */
@@ -95,7 +85,7 @@ function brokersCard(brokers) {
   return card({ title: "Brokers", actions: link(brokers.length > BROKERS_SHOWN ? `All ${brokers.length} brokers` : "Details", href(["brokers"])), flush: true },
     plainTable([
       { key: "broker_id", label: "Broker", cell: (row) => h("span.nowrap", h("strong", row.broker_id), " ", row.isController && badge("controller", "info")) },
-      { key: "health", label: "State", cell: (row) => badge(row.health, row.health === "live" ? "ok" : row.isUp ? "warn" : "bad") },
+      { key: "health", label: "State", cell: brokerBadge },
       { key: "leads", label: "Leads", numeric: true, format: (count) => format.plural(count, "partition") },
       { key: "address", label: "Address", wide: true, format: (address) => h("span.mono.nowrap", address ?? "–") },
     ], brokers.slice(0, BROKERS_SHOWN), { rowKey: (row) => row.broker_id }));

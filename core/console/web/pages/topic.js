@@ -94,7 +94,7 @@ function overviewTab(view, isView) {
   const numbers = h("div");
   /** @type {{sums?: Row, latest: import("./history.js").Latest}} */
   const shown = { latest: {} };
-  const drawTiles = () => patch(numbers, !isView && shown.sums && tilesOf(name, shown.sums, shown.latest));
+  const drawTiles = () => patch(numbers, shown.sums && shown.sums.partitions > 0 && tilesOf(name, shown.sums, shown.latest));
   /** @param {import("./history.js").Latest} latest */
   const onLatest = (latest) => {
     shown.latest = latest;
