@@ -10,6 +10,7 @@
 #include "cli_ops/doctor.h"
 
 #include "admin/ask.h"
+#include "base/shell_word.h"
 #include "cli/print.h"
 #include "cli/split_advice.h"
 #include "cli/sql_ask.h"
@@ -107,8 +108,8 @@ static bool groups_row(void *arg, const struct sql_value *values, size_t count)
         arena_printf(arena,
                      "set auto.offset.reset=earliest in its consumers for new "
                      "groups; to read these records now, stop them and run "
-                     "`tidemark group reset %.*s --topic %.*s --to first`",
-                     STR_ARG(group), STR_ARG(topic)));
+                     "`tidemark group reset %s --topic %.*s --to first`",
+                     shell_word(arena, group, "GROUP").ptr, STR_ARG(topic)));
     return true;
 }
 
@@ -134,9 +135,9 @@ static bool lost_row(void *arg, const struct sql_value *values, size_t count)
         arena_printf(arena,
                      "raise the topic's retention or speed up the consumers; "
                      "to continue, stop them and run `tidemark group reset "
-                     "%.*s --topic %.*s --shift 0`, or delete the group if "
+                     "%s --topic %.*s --shift 0`, or delete the group if "
                      "nobody needs it",
-                     STR_ARG(group), STR_ARG(topic)));
+                     shell_word(arena, group, "GROUP").ptr, STR_ARG(topic)));
     return true;
 }
 

@@ -131,7 +131,7 @@ def test_the_verb_doctor_has_the_findings_of_the_command(shop):
     with shop.connect(BOSS) as raw:
         create(raw, "trimmed")
         append(raw, "trimmed", batch([b"a", b"b"]))
-        assert commit(raw, "late", "trimmed", 0) == 0
+        assert commit(raw, "late; id", "trimmed", 0) == 0
         shop.run("topic", "trim", "trimmed", "--before", "end", "--yes")
         found = (verb(raw, "doctor", listeners=True)[:-1]
                  + verb(raw, "doctor")[:-1])
@@ -140,6 +140,7 @@ def test_the_verb_doctor_has_the_findings_of_the_command(shop):
     assert found == [json.loads(line) for line in printed]
     assert found[0]["check"] == "server"
     assert "2 records were deleted" in found[-1]["text"]
+    assert "group reset 'late; id' --topic" in found[-1]["remedy"]
 
 
 @pytest.fixture

@@ -25,9 +25,14 @@ async function runDoctor(members, signal) {
   return findings.sort((a, b) => order.indexOf(a.status) - order.indexOf(b.status));
 }
 
-/** @param {Row} finding */
-const findingOf = ({ status, text, remedy }) =>
-  notice({ tone: TONES[status], title: remedy && sentence(text) }, sentence(remedy ?? text));
+/**
+ * The text quotes names as they are, so backticks in it must not look like a command.
+ * @param {Row} finding
+ */
+function findingOf({ status, text, remedy }) {
+  const plain = `${text.replace(/^[a-z](?=[a-z]*[ ,])/, (/** @type {string} */ first) => first.toUpperCase())}.`;
+  return notice({ tone: TONES[status], title: remedy && plain }, remedy ? sentence(remedy) : plain);
+}
 
 /** These checks open connections to the advertised addresses, so they run only on request. */
 function checkListeners() {
