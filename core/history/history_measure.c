@@ -125,11 +125,6 @@ static float measure_behind_ms(struct history_measure *m,
                : (float)MAX(env_wall_ms(measure_env(m)) - at_ms, (int64_t)0);
 }
 
-static float measure_rate(double per_second)
-{
-    return per_second < 0 ? NAN : (float)per_second;
-}
-
 /* Adds a partition to m->group. Returns the work. */
 static int64_t measure_partition(struct history_measure *m,
                                  const struct lag_rates *p)
@@ -142,8 +137,9 @@ static int64_t measure_partition(struct history_measure *m,
         return work;
     }
     values.of[HISTORY_LAG] = (float)lag_records(p->replica, p->next);
-    values.of[HISTORY_PRODUCED] = measure_rate(p->produced);
-    values.of[HISTORY_CONSUMED] = measure_rate(p->consumed);
+    values.of[HISTORY_PRODUCED] = p->produced < 0 ? NAN : (float)p->produced;
+    /* A group may take minutes to commit twice in each of its partitions. */
+    values.of[HISTORY_CONSUMED] = (float)MAX(p->consumed, 0.0);
     if (values.of[HISTORY_LAG] > 0) {
         values.of[HISTORY_BEHIND_MS] = measure_behind_ms(m, p, &work);
     }

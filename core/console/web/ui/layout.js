@@ -104,10 +104,10 @@ export const code = (text) => h("code", text);
 export const codeBlock = (text) => h("pre.code-block", { tabindex: 0 }, text);
 
 /**
- * A message of the broker, with its `commands` as code.
+ * A message of the broker, with its `commands` as code. A backtick in a quoted name does not end a command.
  * @param {string} text
  */
-export const prose = (text) => text.split(/`([^`]*)`/).map((part, index) => (index % 2 ? code(part) : part));
+export const prose = (text) => text.split(/`((?:'[^']*'|\\.|[^`'\\])*)`/).map((part, index) => (index % 2 ? code(part) : part));
 
 /**
  * The same as a sentence, with a capital and a full stop.
