@@ -34,7 +34,7 @@ def test_records_are_followed_filtered_shown_and_produced(broker, raw, console):
         raw, topic, batch([BINARY]),
         batch([b'{"n":%d}' % n for n in range(1, 60)]),
         batch([json.dumps({"id": BIG, "note": HTML}).encode()],
-              key=HTML.encode(), headers=[[(HTML.encode(), QUOTES.encode())]]))
+              key=HTML.encode(), headers=[[(HTML, QUOTES.encode())]]))
     page = console(broker, route("topics", topic, "records"))
     rows, dialog = page.locator("tr.record"), page.get_by_role("dialog")
     expect(rows).to_have_count(50)
