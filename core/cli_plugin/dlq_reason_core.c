@@ -23,7 +23,8 @@ static size_t dlq_pattern_place_bytes(struct str reason)
     while (at < reason.len && reason.ptr[at] != ':') {
         at++;
     }
-    if (++at < mark.len || at > reason.len ||
+    at++;
+    if (at < mark.len || at > reason.len ||
         !str_eq(str_sub(reason.ptr + at - mark.len, mark.len), mark)) {
         return 0;
     }
