@@ -133,7 +133,8 @@ static int64_t measure_partition(struct history_measure *m,
     int64_t work = 0;
 
     m->group.partitions++;
-    if (p->replica == NULL) {
+    /* A new leader may not know the last high watermark yet. */
+    if (p->replica == NULL || !replica_is_settled(p->replica)) {
         return work;
     }
     values.of[HISTORY_LAG] = (float)lag_records(p->replica, p->next);

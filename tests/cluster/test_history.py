@@ -73,4 +73,5 @@ def test_below_feature_level_8_there_are_only_gaps(new_cluster):
     cluster.create("t", 3, 3)
     cluster.produce("t", [b"x"])
     ask(cluster[1], "console.link")
-    assert set(await_newest(cluster[1], "records_in_per_second", None)) == {None}
+    rates = await_newest(cluster[1], "records_in_per_second", None)
+    assert set(rates) == {None}

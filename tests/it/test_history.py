@@ -56,7 +56,8 @@ def shop():
                 fetch(raw, topic)
             time.sleep(0.2)
             return all(any(chart(raw, topic=topic)[f"records_{way}_per_second"])
-                       for topic in ("orders", "wages") for way in ("in", "out"))
+                       for topic in ("orders", "wages")
+                       for way in ("in", "out"))
 
         wait_for(has_traffic, 120)
         yield secure
