@@ -60,6 +60,8 @@ export class Feed {
       const rows = await call("records", { ...this.request, ...start }, { signal: this.signal });
       const records = rows.filter((row) => "offset" in row);
       const end = rows.find((row) => row.older) ?? {};
+      // An older page begins with the records that the tail has left out there.
+      if (this.items[this.items.length - 1]?.left_out) this.items.pop();
       this.items = [...this.items, ...(isBackward ? records.reverse() : records)].slice(-ITEMS_MAX);
       this.unavailable = rows.find((row) => row.unavailable)?.unavailable ?? [];
       this.position ??= end.newer;
