@@ -1,10 +1,13 @@
 """The list of topics, and the page of a topic with its actions."""
+import subprocess
+
 import pytest
 from playwright.sync_api import expect
 
 import calls
 from brokers import HTML, QUOTES, unique
 from browser import card, go, route, row, tile
+from clients import PROGRAM
 from records import batch
 
 
@@ -92,6 +95,25 @@ def test_a_topic_is_changed_trimmed_and_deleted(broker, raw, console):
 
 
 @pytest.mark.slow
+def test_the_readers_of_a_view_are_not_those_of_its_source(broker, console):
+    topic = unique("source")
+    view = f"{topic}.ids"
+    broker.apply(f"""topics = {{ ["{topic}"] = {{}} }}
+        views = {{ ["{view}"] = {{ from = "{topic}", select = {{ "id" }} }} }}""")
+    page = console(broker, route("topics", view))
+    expect(card(page, "Definition")).to_contain_text("tombstonesfalse")
+    with subprocess.Popen([PROGRAM, "consume", view, "--group", view,
+                           "--server", broker.address()]) as consumer:
+        try:
+            expect(row(card(page, "Readers"), view)).to_be_visible()
+            card(page, "Definition").get_by_role("link").click()
+            expect(row(card(page, "Views"), '{"select":["id"]}')).to_be_visible()
+            expect(card(page, "Readers")).to_contain_text("No group reads")
+        finally:
+            consumer.kill()
+
+
+@pytest.mark.slow
 def test_a_reader_sees_the_missing_rights(secure, console):
     topic, hidden = unique("shown"), unique("hidden")
     secure.run("topic", "create", topic, hidden)
@@ -109,7 +131,7 @@ def test_a_reader_sees_the_missing_rights(secure, console):
     dialog.locator("button[type=submit]").click()
     expect(dialog.get_by_role("alert")).to_contain_text("needs alter on topic")
     go(page, "brokers")
-    expect(page.get_by_role("alert")).to_contain_text("describe on the cluster")
+    expect(page.get_by_text("needs describe on the cluster")).to_be_visible()
 
     page = console(secure, route("topics", topic, tab="configs"), read_only=True)
     expect(row(page, "retention.ms")).to_be_visible()

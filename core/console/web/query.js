@@ -9,7 +9,7 @@ import { fromBase64, toHex } from "./json.js";
  * @typedef {object} Options
  * @property {AbortSignal} [signal]
  * @property {string} [onlyTopic] Stored tables have only the rows of this topic, which is much faster in a large cluster.
- *   `topics` also has its views and its dead letters.
+ *   `topics` also has its views and its dead letters, so a query of `lag` still needs `where topic = ...`.
  * @property {string} [onlyGroup] the same for a group
  */
 

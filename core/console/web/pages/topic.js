@@ -14,17 +14,21 @@ import { authorOf, changesTab, configsTab, pluginsTab } from "./topic-setup.js";
 
 const READER_ROWS = 10;
 
-/** The queries of this page run with `onlyTopic`, so their tables have no other topic. */
+/** The queries of this page run with `onlyTopic`, so `partitions` has no other topic. */
 const SUMS = sql`select count(*) as partitions, sum(bytes) as bytes, sum(high_watermark - log_start) as records,
   max(newest_at) as newest_at, max(last_read_at) as last_read_at, min(json_array_length(replicas) - json_array_length(adding)) as copies,
   max(min_insync) as min_insync, min(${HEALTH}) as health from partitions`;
+/** Below feature level 8, `topics` lacks view_definition, and the inner query finds the outer one. */
+const TOPICS = sql`select t.*, (select json_remove(nullif(view_definition, ''), '$.from', '$.on_error', '$.tombstones')
+  from topics where name = t.name) as shows from topics t, (select null as view_definition) order by name`;
 const PARTITIONS = sql`select partition, *, high_watermark - log_start as records, ${HEALTH} as health,
   1.0 * bytes / max(bytes) over () as share from partitions`;
 
 /** @param {View} view */
 function readersCard(view) {
   const { topic } = view.params;
-  const readers = sql`select * from (select group_id, ${LAG_SUMS}, max(committed_at) as committed_at from lag group by group_id)
+  const readers = sql`select * from (select group_id, ${LAG_SUMS}, max(committed_at) as committed_at
+    from lag where topic = ${topic} group by group_id)
     left join (select group_id, state from groups) using (group_id)`;
   return card({ title: "Readers", hint: "The consumer groups that read this topic", flush: true }, table(view, {
     name: "readers",
@@ -51,7 +55,7 @@ function tilesOf(name, { partitions, bytes, records, newest_at, copies, health }
     tile({
       label: "Records",
       value: format.count(records),
-      hint: newest_at == null ? "none yet" : ["the last ", moment(newest_at)],
+      hint: newest_at == null ? "none yet" : ["newest: ", moment(newest_at)],
       href: href(["topics", name, "records"]),
     }),
     tile({ label: "Size", value: format.bytes(bytes), hint: "without copies" }),
@@ -85,7 +89,7 @@ const definitionCard = ({ view_of }, keys) => card({ title: "Definition", hint: 
 /** @param {Row[]} views */
 const viewsCard = (views) => card({ title: "Views", hint: "Read-only topics that show some of these records", flush: true }, plainTable([
   { key: "name", label: "View", format: (name) => link(name, href(["topics", name])) },
-  { key: "view_definition", label: "Definition", format: (text) => h("span.clip.mono.muted", { title: text }, text) },
+  { key: "shows", label: "Shows", format: (text) => h("span.clip.mono.muted", { title: text }, text) },
 ], views, { rowKey: (row) => row.name }));
 
 /** @param {View} view @param {boolean} isView */
@@ -100,8 +104,9 @@ function overviewTab(view, isView) {
     shown.latest = latest;
     drawTiles();
   };
-  const list = [sql`select * from topics order by name`, SUMS];
-  if (isView) list.push(sql`select key, j.value from topics, json_each(nullif(view_definition, '')) j where name = ${name}`);
+  const list = [TOPICS, SUMS];
+  if (isView) list.push(sql`select key, iif(type in ('true', 'false'), type, j.value) as value
+    from topics, json_each(nullif(view_definition, '')) j where name = ${name}`);
   const details = live(view, (signal) => queries(list, { signal, onlyTopic: name }), ([topics, [sums], keys]) => {
     const topic = topics.find((row) => row.name === name);
     const views = topics.filter((row) => row.view_of === name);
