@@ -45,7 +45,8 @@ def test_the_list_searches_sorts_and_creates(broker, raw, console):
     expect(page.get_by_role("heading", level=1)).to_have_text(f"{stem}.c")
     assert broker.rows("select partitions, value from topics t join "
                        "topic_configs on topic = t.name where t.name = "
-                       f"'{stem}.c'") == [{"partitions": 2, "value": "86400000"}]
+                       f"'{stem}.c'") == [
+        {"partitions": 2, "value": "86400000"}]
 
 
 def test_a_topic_is_changed_trimmed_and_deleted(broker, raw, console):
@@ -55,7 +56,8 @@ def test_a_topic_is_changed_trimmed_and_deleted(broker, raw, console):
     calls.commit(raw, HTML + topic, topic, 4)
     page = console(broker, route("topics", topic))
     expect(tile(page, "Records")).to_have_text("10")
-    expect(row(card(page, "Readers"), HTML).locator("td").nth(2)).to_have_text("6")
+    reader = row(card(page, "Readers"), HTML)
+    expect(reader.locator("td").nth(2)).to_have_text("6")
 
     dialog = act(page, "Trim")
     dialog.get_by_role("button", name="Keep the last").click()
@@ -99,7 +101,8 @@ def test_the_readers_of_a_view_are_not_those_of_its_source(broker, console):
     topic = unique("source")
     view = f"{topic}.ids"
     broker.apply(f"""topics = {{ ["{topic}"] = {{}} }}
-        views = {{ ["{view}"] = {{ from = "{topic}", select = {{ "id" }} }} }}""")
+        views = {{ ["{view}"] = {{
+            from = "{topic}", select = {{ "id" }} }} }}""")
     page = console(broker, route("topics", view))
     expect(card(page, "Definition")).to_contain_text("tombstonesfalse")
     with subprocess.Popen([PROGRAM, "consume", view, "--group", view,
@@ -107,7 +110,7 @@ def test_the_readers_of_a_view_are_not_those_of_its_source(broker, console):
         try:
             expect(row(card(page, "Readers"), view)).to_be_visible()
             card(page, "Definition").get_by_role("link").click()
-            expect(row(card(page, "Views"), '{"select":["id"]}')).to_be_visible()
+            expect(card(page, "Views")).to_contain_text('{"select":["id"]}')
             expect(card(page, "Readers")).to_contain_text("No group reads")
         finally:
             consumer.kill()
@@ -133,7 +136,8 @@ def test_a_reader_sees_the_missing_rights(secure, console):
     go(page, "brokers")
     expect(page.get_by_text("needs describe on the cluster")).to_be_visible()
 
-    page = console(secure, route("topics", topic, tab="configs"), read_only=True)
+    page = console(secure, route("topics", topic, tab="configs"),
+                   read_only=True)
     expect(row(page, "retention.ms")).to_be_visible()
     expect(page.get_by_role("button", name="Delete", include_hidden=True)
            ).to_be_attached()
