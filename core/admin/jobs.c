@@ -88,7 +88,8 @@ static bool job_may_run(const struct job *job, const struct job *gone)
     for (const struct list *at = running->next; at != running; at = at->next) {
         const struct job *other = container_of(at, struct job, node);
 
-        if (other == gone || other->kind->is_long != job->kind->is_long) {
+        if ((gone != NULL && other == gone) ||
+            other->kind->is_long != job->kind->is_long) {
             continue;
         }
         all++;
@@ -239,6 +240,17 @@ static const char *job_busy_text(const struct job *job)
                  "or ask another broker";
 }
 
+/* After SIGTERM: kills the job when its time is over, or the broker stops. */
+static void job_await_end(struct job *job)
+{
+    if (env_now_ms(job->env) < job->kill_at_ms &&
+        job->call->admin->done == NULL) {
+        job_set_tick(job);
+    } else {
+        job_stop(job, job->failure);
+    }
+}
+
 static void job_tick(struct env_timer *timer)
 {
     struct job *job = container_of(timer, struct job, tick);
@@ -249,10 +261,8 @@ static void job_tick(struct env_timer *timer)
         fputs("{\"running\":true}\n", call->out);
         (void)admin_send_rows(call);
     }
-    if (job->kill_at_ms > env_now_ms(job->env) && call->admin->done == NULL) {
-        job_set_tick(job);
-    } else if (job->kill_at_ms != 0) {
-        job_stop(job, job->failure);
+    if (job->kill_at_ms != 0) {
+        job_await_end(job);
     } else if (call->is_gone || call->admin->done != NULL) {
         job_stop(job, "the broker is stopping");
     } else if (!job_has_right(job)) {

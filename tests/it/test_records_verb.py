@@ -220,7 +220,7 @@ def test_only_committed_records_are_shown(shop, topic):
     ("produce", {"acks": "1\0"}, "request.acks: expected a text without NUL"),
     ("produce", {"data": "elsewhere"}, "request.data"),
 ])
-def test_mistakes_are_named_and_write_nothing(shop, topic, name, members, words):
+def test_a_mistake_is_named_and_harmless(shop, topic, name, members, words):
     calls.create(shop.boss, topic)
     [answer] = ask(shop.ann, name, **{"topic": topic, **members})
     assert words in answer["error"]

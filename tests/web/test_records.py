@@ -12,7 +12,8 @@ from browser import go, route, row
 from records import batch
 
 SET_HIDDEN = """hidden => {
-  Object.defineProperty(document, "hidden", {value: hidden, configurable: true});
+  Object.defineProperty(document, "hidden",
+                        {value: hidden, configurable: true});
   document.dispatchEvent(new Event("visibilitychange"));
 }"""
 
