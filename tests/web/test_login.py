@@ -1,0 +1,77 @@
+"""Logging in and out, and the frame around all pages."""
+import pytest
+from playwright.sync_api import expect
+
+from brokers import unique
+from browser import NARROW, go, log_in, overflow
+
+
+def heading(page):
+    return page.get_by_role("heading", level=1)
+
+
+def test_a_link_logs_in_once_and_all_tabs_share_the_login(broker, visit):
+    link = broker.link()
+    page = visit(link)
+    page.get_by_role("link", name="SQL", exact=True).click()
+    expect(heading(page)).to_have_text("SQL")
+    assert "token" not in page.url
+    page.reload()
+    expect(heading(page)).to_have_text("SQL")
+
+    second = page.context.new_page()
+    second.goto(page.url.replace("#/sql", "#/no/such/page"))
+    expect(heading(second)).to_have_text("Page not found")
+    second.get_by_role("button", name="Log out").click()
+    expect(heading(second)).to_have_text("Log in")
+    expect(heading(page)).to_have_text("Log in")
+
+    page.goto(link)
+    expect(page.locator(".notice")).to_contain_text("tidemark console")
+    expect(heading(page)).to_have_text("Log in")
+    page.goto(broker.link())
+    expect(page.get_by_role("button", name="Log out")).to_be_visible()
+
+
+def test_a_password_login_lasts_until_the_user_is_deleted(secure, visit):
+    user = secure.add_user(unique("ann"))
+    page = visit(f"{secure.consoles[True]}#/sql?q=select+1")
+    log_in(page, user, "not the password")
+    expect(page.get_by_role("alert")).to_contain_text("password")
+    log_in(page, user)
+    expect(page.locator(".editor")).to_contain_text("select 1")
+    expect(page.locator(".account")).to_contain_text(user)
+    expect(page.locator(".side")).to_contain_text("Read-only")
+
+    secure.run("user", "delete", user, "--yes")
+    page.get_by_role("button", name="Run", exact=True).click()
+    expect(heading(page)).to_have_text("Log in")
+    expect(page.locator(".notice")).to_have_text("Your login has ended.")
+
+
+@pytest.mark.slow
+def test_a_page_keeps_its_data_while_the_broker_is_down(start_brokers, console):
+    broker = start_brokers()
+    broker.run("topic", "create", "orders")
+    page = console(broker, "topics")
+    topic = page.get_by_role("link", name="orders")
+    expect(topic).to_be_visible()
+    broker.kill()
+    expect(page.get_by_text("Connection lost")).to_be_visible()
+    expect(topic).to_be_visible()
+
+
+@pytest.mark.slow
+def test_the_theme_is_kept_and_a_narrow_window_has_a_menu(broker, console):
+    page = console(broker, "sql", viewport=NARROW, color_scheme="dark")
+    root = page.locator("html")
+    expect(heading(page)).to_have_text("SQL")
+    expect(root).to_have_attribute("data-theme", "dark")
+    expect(page.get_by_role("navigation", name="Pages")).to_be_hidden()
+    assert overflow(page) == 0
+    page.get_by_role("button", name="Menu").click()
+    page.get_by_role("button", name="Switch between light and dark").click()
+    page.reload()
+    go(page, "topics")
+    expect(heading(page)).to_have_text("Topics")
+    expect(root).to_have_attribute("data-theme", "light")
