@@ -41,7 +41,8 @@ class Site:
 
     def connect(self):
         if self.ca is None:
-            return http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
+            return http.client.HTTPConnection(
+                "127.0.0.1", self.port, timeout=60)
         return http.client.HTTPSConnection(
             "127.0.0.1", self.port, timeout=60,
             context=ssl.create_default_context(cafile=self.ca))
@@ -110,9 +111,10 @@ class Site:
 @pytest.fixture(scope="module")
 def shop():
     """A secure broker with LISTENERS as its attributes. ann reads orders."""
-    settings = {f"listeners.{number}.{key}": value
-                for number, (name, keys) in enumerate(LISTENERS.items(), 2)
-                for key, value in {"name": name, "http": "true", **keys}.items()}
+    settings = {
+        f"listeners.{number}.{key}": value
+        for number, (name, keys) in enumerate(LISTENERS.items(), 2)
+        for key, value in {"name": name, "http": "true", **keys}.items()}
     with running(**settings) as secure:
         ports = re.findall(r":(\d+)", re.search(
             r"HTTP at (.*), data in", secure.broker.log())[1])
@@ -208,14 +210,33 @@ def test_a_user_has_only_its_own_rights(shop):
 def test_a_wrong_password_is_refused_and_audited(shop):
     answers = [shop.team.post("login", {"user": user, "password": "guess"})
                for user in ("ann", "stranger")]
-    assert [(a.status, a.text, a.headers["Set-Cookie"]) for a in answers] == 2 * [
-        (401, b'{"error":"wrong user name or password"}\n', None)]
+    assert {(a.status, a.text, a.headers["Set-Cookie"]) for a in answers} == {
+        (401, b'{"error":"wrong user name or password"}\n', None)}
     assert rows(shop.boss, "select client_id, address from audit where event = "
                 "'login_failed' and principal = 'User:stranger'") == [
                     ["console", "127.0.0.1"]]
     for body in b"", b"[]", b"{", {"user": "ann"}, {"token": 1}:
         assert shop.team.post("login", body).status == 400
     assert shop.team.post("login", bytes(20000)).status == 413
+
+
+def test_hanging_up_avoids_no_delay_and_delays_no_stop(start_broker):
+    broker = start_broker()
+    link, _ = calls.ask(f"{broker.dir()}/admin.sock", {"verb": "console.link"})
+    site = Site(urllib.parse.urlsplit(link["url"]).port)
+    guess = json.dumps({"user": "ann", "password": "guess"})
+
+    def is_refused():
+        for body in [guess[:5]] + 20 * [guess]:
+            with contextlib.closing(site.connect()) as connection:
+                connection.request("POST", "/api/login", body, {
+                    "Content-Type": "application/json",
+                    "Content-Length": str(len(guess))})
+        return site.post("login", guess.encode()).status == 429
+
+    wait_for(is_refused, 60)
+    broker.stop()
+    broker.assert_clean()
 
 
 def test_a_call_needs_both_secrets_of_one_login_at_its_listener(shop):
@@ -293,14 +314,15 @@ def test_content_has_one_length_and_is_never_taken_for_a_request(shop):
             (400, length + "Origin: a\r\nOrigin: b\r\n"),
             (401, length + "Content-Type: application/json\r\n")):
         answer = shop.viewers.send_raw(f"{head}{fields}\r\n{inner}")
-        assert re.findall(rb"HTTP/1.1 (\d+)", answer) == [b"%d" % status], fields
+        assert re.findall(rb"HTTP/1.1 (\d+)", answer) == [b"%d" % status]
 
 
 def test_large_calls_and_answers_share_a_connection(shop):
     query = ("with recursive n(i) as (select 1 union all select i + 1 from n "
              "where i < 3000) select i, printf('%.1000c', 'x') from n")
     with contextlib.closing(shop.boss.connect()) as connection:
-        answer = shop.boss.send(connection, "help", b"{" + b"\n" * 3000000 + b"}")
+        answer = shop.boss.send(
+            connection, "help", b"{" + b"\n" * 3000000 + b"}")
         first = connection.sock
         assert json.loads(answer.read().splitlines()[-1]) == DONE
         lines = shop.boss.send(connection, "sql", {"query": query}).read()
@@ -336,14 +358,16 @@ def test_a_repeated_query_is_audited_once(shop):
     for query in "select 41", "select 41", "select 42", "select 41":
         rows(ann, query)
     assert rows(shop.boss, "select reason, sum(count) from audit where event = "
-                "'query' and principal = 'User:ann' and reason like 'select 4_' "
-                "group by 1 order by 1") == [["select 41", 1], ["select 42", 1]]
+                "'query' and principal = 'User:ann' and reason like "
+                "'select 4_' group by 1 order by 1") == [
+                    ["select 41", 1], ["select 42", 1]]
 
 
 def test_files_come_packed_with_a_policy_and_an_etag(shop):
     site = shop.viewers
     page = site.get("/")
-    assert page.text == (clients.ROOT / "core/console/web/index.html").read_bytes()
+    source = clients.ROOT / "core/console/web/index.html"
+    assert page.text == source.read_bytes()
     policy = page.headers["Content-Security-Policy"]
     assert policy.startswith("default-src 'self'; frame-ancestors 'none'")
     assert "unsafe" not in policy
@@ -362,11 +386,12 @@ def test_files_come_packed_with_a_policy_and_an_etag(shop):
 
 def test_metrics_need_a_password_beyond_loopback(shop):
     def status(user, password=PASSWORD):
-        return shop.team.get("/metrics", {
-            "Authorization": "Basic " + b64(f"{user}:{password}".encode())}).status
+        basic = "Basic " + b64(f"{user}:{password}".encode())
+        return shop.team.get("/metrics", {"Authorization": basic}).status
 
     assert shop.team.get("/metrics").headers["WWW-Authenticate"]
-    assert [status(BOSS), status(BOSS, "guess"), status("ann")] == [200, 401, 403]
+    assert status(BOSS) == 200
+    assert (status(BOSS, "guess"), status("ann")) == (401, 403)
     assert shop.team.get("/health").status == 200
     assert b"tidemark_" in shop.viewers.get("/metrics").text
 
