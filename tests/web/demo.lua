@@ -3,7 +3,7 @@
 topics = {
   orders = {
     partitions = 6,
-    partitioner = { "by-field", field = "customer.id" },
+    partitioner = "crc32",
     config = { ["retention.ms"] = "30d" },
   },
   payments = {

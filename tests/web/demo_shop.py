@@ -18,7 +18,8 @@ TICK_S = 0.5
 
 def customer(n):
     name = NAMES[n % len(NAMES)]
-    return {"id": 1000 + n % 400, "name": name, "country": COUNTRIES[n % 400 % 9],
+    return {"id": 1000 + n % 400, "name": name,
+            "country": COUNTRIES[n % 400 % 9],
             "email": f"{name.lower()}{n % 400}@example.com"}
 
 

@@ -33,8 +33,8 @@ def test_a_query_runs_and_gives_a_table_a_chart_and_csv(broker, raw, console):
     calls.create(raw, topic)
     calls.append(raw, topic, records.batch(
         [v.encode() for v in values], timestamp=1_767_225_600_000))
-    query = (f"select value, offset + {BIG} as big, timestamp, key from records"
-             f" where topic = '{topic}' order by offset")
+    query = (f"select value, offset + {BIG} as big, timestamp + 0 as sent_at,"
+             f" key from records where topic = '{topic}' order by offset")
     page = console(broker, "sql")
     asked = []
     page.on("request", lambda request: asked.append(request.post_data or ""))

@@ -12,6 +12,8 @@ const PAGE_ROWS = 100;
 const CELL_CHARS = 120;
 const BARS_MAX = 60;
 const LINES_MAX = 6;
+/** As on the command line, these names mean a time. */
+const TIME_COLUMN = /^(at|timestamp|\w+_at)$/;
 
 /** @param {unknown} value */
 const isNumber = (value) => typeof value === "number" || typeof value === "bigint";
@@ -115,7 +117,8 @@ function chartOf(result) {
 
 /** @param {import("../ui.js").View} view @param {Result} all @param {number} ms how long the query took */
 export function resultCard(view, all, ms) {
-  const result = { ...all, rows: all.rows.slice(0, ROWS_MAX) };
+  const named = [...all.columns.keys()].filter((index) => TIME_COLUMN.test(all.columns[index]));
+  const result = { ...all, rows: all.rows.slice(0, ROWS_MAX), times: new Set([...all.times, ...named]) };
   const body = h("div");
   /** @param {string} form */
   const show = (form) => body.replaceChildren(form === "chart" ? chartOf(result) : tableOf(result));
