@@ -375,13 +375,14 @@ def test_connect_makes_a_kafka_connection_of_a_superuser(secure):
         assert local.ended()
 
 
-def test_commands_need_no_login_on_the_brokers_machine(secure, topic):
+def test_commands_need_no_login_on_the_brokers_machine():
     """tests/cluster has the same without --data, in a network of its own."""
-    assert (f"{secure.bootstrap}: a Kafka broker answers, with a valid "
-            "certificate") in secure.run("doctor")
-    secure.run("topic", "create", topic)
-    secure.run("produce", topic, data="hello\n")
-    assert secure.run("consume", topic, "--to", "end") == "hello\n"
+    with running() as own:  # doctor would report the groups of other tests
+        assert (f"{own.bootstrap}: a Kafka broker answers, with a valid "
+                "certificate") in own.run("doctor")
+        own.run("topic", "create", "t")
+        own.run("produce", "t", data="hello\n")
+        assert own.run("consume", "t", "--to", "end") == "hello\n"
 
 
 @pytest.mark.slow
