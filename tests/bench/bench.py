@@ -13,6 +13,7 @@ import assignors
 import cases
 import cluster
 import compare
+import console
 import group_join
 import growth
 import machine
@@ -56,6 +57,8 @@ CASES = {
     "group_join": group_join.run,
     "records": records.run,
     "scrub": scrub.run,
+    "console_pages": console.run_pages,
+    "console_beside": console.run_beside,
     **{name: partial(operator_goals.run, name)
        for name in operator_goals.GOALS},
     **{name: partial(growth.run, name) for name in growth.names()},
