@@ -70,24 +70,36 @@ build/gen/sql/texts.c: scripts/embed.lua core/docs/sql.md schema/live.sql
 build/gen/plugin/shipped.c: scripts/embed.lua $(filter-out %_test.lua,$(wildcard plugins/*.lua plugins/lib/*.lua))
 	@mkdir -p $(@D) && $(LUA) $< --paths plugin_shipped_texts plugin/plugin_shipped.h $@ $(filter-out $<,$^)
 # The console's files, each as URL=FILE: ours, Debian's libraries, and their licences.
+# esbuild joins our modules into main.js, and minifies them and the libraries.
 WEB := core/console/web
+WEB_OUT := build/gen/console/web
 WEB_PACKAGES := libjs-chart.js libjs-codemirror
-WEB_LIBRARIES := $(shell awk '/^[a-z]/ { print $$1 "=" $$2 }' $(WEB)/libraries.txt 2> /dev/null)
-WEB_LICENCES := $(wildcard $(WEB_PACKAGES:%=/usr/share/doc/%/copyright))
-web_sources = $(foreach f,$(1),$(lastword $(subst =, ,$(f))))
-WEB_MISSING := $(foreach f,$(call web_sources,$(WEB_LIBRARIES)),$(if $(wildcard $(f)),,$(f)))
-WEB_FILES := $(if $(strip $(WEB_MISSING)),,$(WEB_LIBRARIES) $(WEB_LICENCES:%=licences.txt=%) \
-    $(sort $(shell find $(WEB) -regex '.*\.\(html\|css\|js\|svg\)' -printf '%P=%p\n' 2> /dev/null)))
+MINIFY := --minify
+ESBUILD := esbuild --log-level=error --preserve-symlinks $(MINIFY)
+WEB_SOURCES := $(sort $(shell find $(WEB) -type f ! -name '*.md' 2> /dev/null))
+web_libraries = $(shell awk '/^[a-z]/ { print $(1) }' $(WEB)/libraries.txt 2> /dev/null)
+WEB_LIBRARIES := $(call web_libraries,$$2)
+WEB_MISSING := $(strip $(filter-out $(wildcard $(WEB_LIBRARIES)),$(WEB_LIBRARIES)) \
+    $(if $(shell command -v esbuild),,esbuild))
+WEB_FILES := $(if $(WEB_MISSING),,$(call web_libraries,$$1 "=$(WEB_OUT)" $$2) \
+    $(addprefix licences.txt=,$(wildcard $(WEB_PACKAGES:%=/usr/share/doc/%/copyright))) \
+    $(foreach f,main.js main.css,$(f)=$(WEB_OUT)/$(f)) \
+    $(foreach f,$(filter %.html %.svg $(WEB)/pages/%.css,$(WEB_SOURCES)),$(f:$(WEB)/%=%)=$(f)))
 # The list changes when a file is removed, and when dpkg updates a library.
-WEB_LIST := $(strip $(WEB_FILES) $(if $(WEB_FILES),$(shell cat $(call web_sources,$(WEB_LIBRARIES)) < /dev/null | cksum)))
+WEB_LIST := $(strip $(WEB_FILES) $(MINIFY) $(if $(WEB_FILES),$(shell cat $(WEB_LIBRARIES) < /dev/null | cksum)))
 ifneq ($(WEB_LIST),$(shell cat build/gen/console/list 2> /dev/null))
 .PHONY: build/gen/console/list
 endif
 build/gen/console/list:
 	@mkdir -p $(@D) && echo '$(WEB_LIST)' > $@
-build/gen/console/packed.c: scripts/embed.lua build/gen/console/list $(call web_sources,$(WEB_FILES))
-	@$(if $(WEB_FILES),,echo "build: no web console: $(firstword $(WEB_MISSING)) is missing (Debian: $(WEB_PACKAGES))" >&2;) \
-	    $(LUA) $< --gzip console_packed console/packed.h $@ $(WEB_FILES)
+build/gen/console/packed.c: scripts/embed.lua build/gen/console/list $(WEB_SOURCES)
+ifeq ($(WEB_MISSING),)
+	@$(ESBUILD) --bundle --format=esm --outdir=$(WEB_OUT) $(WEB)/main.js $(WEB)/main.css
+	@$(ESBUILD) --outbase=/ --outdir=$(WEB_OUT) $(WEB_LIBRARIES)
+else
+	@echo "build: no web console: $(firstword $(WEB_MISSING)) is missing (Debian: $(WEB_PACKAGES) esbuild)" >&2
+endif
+	@$(LUA) $< --gzip console_packed console/packed.h $@ $(WEB_FILES)
 GEN_console := build/gen/console/packed.c
 GEN_plugin := build/gen/plugin/shipped.c
 GEN_base := build/gen/base/errors.c

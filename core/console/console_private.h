@@ -11,8 +11,8 @@
 #include "settings/settings.h"
 
 #define CONSOLE_NOT_BUILT                                                      \
-    "this program was built without the web console: install libjs-chart.js "  \
-    "and libjs-codemirror, and build it again"
+    "this program was built without the web console: install libjs-chart.js, " \
+    "libjs-codemirror and esbuild, and build it again"
 
 /* A listener with a console. */
 struct site {

@@ -112,21 +112,24 @@ def test_the_console_is_built_in_only_with_its_libraries(project):
     library = project.root / "library.js"
     write(project.root / "core/FLOORS", "0 console\n")
     write(project.root / "core/console/web/libraries.txt", f"a.js {library}\n")
-    write(project.root / "core/console/web/pages/b.js", "ours")
+    write(project.root / "core/console/web/pages/b.css", "a {}")
+    write(project.root / "core/console/web/main.css", "a {}")
+    write(project.root / "core/console/web/main.js", "ours")
     packed = project.root / "build/gen/console/packed.c"
 
     def make():
         return project.run("make", packed.relative_to(project.root))
 
     assert f"no web console: {library} is missing" in make()
-    assert "b.js" not in packed.read_text()
+    assert "main.js" not in packed.read_text()
     for text in "first", "update":  # with an old date, as dpkg leaves it
         before = packed.read_text()
         write(library, text)
         os.utime(library, (1e9, 1e9))
         assert make() == ""
         assert packed.read_text() != before
-    assert '"a.js"' in before and '"pages/b.js"' in before
+    for url in "a.js", "main.js", "pages/b.css":
+        assert f'"{url}"' in before
 
 
 def test_make_run_shows_progress_in_a_few_lines_and_errors_in_full(project):

@@ -11,8 +11,7 @@ TEXTS = [*HOSTILE, "", "a b", "=x", "~", "!!", "a\nb", "\x1b[2J\r\u202e1", "\\"]
 # A table whose rows the test changes, as a refresh of a real page would.
 TABLE = """
 window.rows = Array.from({ length: 120 }, (_, n) => ({ name: `t${n}`, n }));
-const { view } = (await import("./routes.js"))
-  .currentView(new AbortController().signal);
+const { view } = ui.currentView(new AbortController().signal);
 document.querySelector(".page").replaceChildren(ui.table(view, {
   sort: "n",
   search: "Search",
@@ -26,7 +25,7 @@ document.querySelector(".page").replaceChildren(ui.table(view, {
 
 def evaluate(page, body, arg=None):
     return page.evaluate(
-        f"async (arg) => {{ const ui = await import('./ui.js'); {body} }}", arg)
+        f"async (arg) => {{ const ui = await import('./main.js'); {body} }}", arg)
 
 
 def output(*command):

@@ -4,6 +4,10 @@ import { frame } from "./frame.js";
 import { currentView } from "./routes.js";
 import { button, empty, failure, h, loading, page, refresh } from "./ui.js";
 
+// The build joins all modules into this one, so tests can reach the others only through it.
+export * from "./ui.js";
+export { currentView };
+
 /** A page that loads faster than this replaces the previous page without a flicker. */
 const LOADING_AFTER_MS = 150;
 
@@ -31,7 +35,7 @@ async function showPage() {
   const timer = setTimeout(() => view.signal.aborted || show(section, loading()), LOADING_AFTER_MS);
   let content;
   try {
-    content = route ? await (await import(`./pages/${route.page}.js`)).default(view) : notFound();
+    content = route ? await (await route.page()).default(view) : notFound();
   } catch (error) {
     if (!view.signal.aborted && !(error instanceof ApiError)) reportError(error);
     content = page({ title: route?.label ?? "Error" }, failure(error, () => location.reload()));

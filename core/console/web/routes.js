@@ -9,21 +9,21 @@
  */
 /** @typedef {Record<string, string | number | bigint | null | undefined>} Query */
 
-/** `page` names a file of pages/. A route with a label is in the side bar. */
+/** A route with a label is in the side bar. */
 export const ROUTES = [
-  { path: "", page: "overview", label: "Overview", icon: "overview" },
-  { path: "topics", page: "topics", label: "Topics", icon: "topics" },
-  { path: "topics/:topic", page: "topic" },
-  { path: "topics/:topic/records", page: "records" },
-  { path: "topics/:topic/dead-letters", page: "dead-letters" },
-  { path: "groups", page: "groups", label: "Groups", icon: "groups" },
-  { path: "groups/:group", page: "group" },
-  { path: "transactions", page: "transactions", label: "Transactions", icon: "transactions" },
-  { path: "sql", page: "sql", label: "SQL", icon: "sql", section: "Tools" },
-  { path: "playground", page: "playground", label: "Playground", icon: "playground" },
-  { path: "plugins", page: "plugins", label: "Plugins", icon: "plugins" },
-  { path: "brokers", page: "brokers", label: "Brokers", icon: "brokers", section: "Cluster" },
-  { path: "security", page: "security", label: "Security", icon: "security" },
+  { path: "", page: () => import("./pages/overview.js"), label: "Overview", icon: "overview" },
+  { path: "topics", page: () => import("./pages/topics.js"), label: "Topics", icon: "topics" },
+  { path: "topics/:topic", page: () => import("./pages/topic.js") },
+  { path: "topics/:topic/records", page: () => import("./pages/records.js") },
+  { path: "topics/:topic/dead-letters", page: () => import("./pages/dead-letters.js") },
+  { path: "groups", page: () => import("./pages/groups.js"), label: "Groups", icon: "groups" },
+  { path: "groups/:group", page: () => import("./pages/group.js") },
+  { path: "transactions", page: () => import("./pages/transactions.js"), label: "Transactions", icon: "transactions" },
+  { path: "sql", page: () => import("./pages/sql.js"), label: "SQL", icon: "sql", section: "Tools" },
+  { path: "playground", page: () => import("./pages/playground.js"), label: "Playground", icon: "playground" },
+  { path: "plugins", page: () => import("./pages/plugins.js"), label: "Plugins", icon: "plugins" },
+  { path: "brokers", page: () => import("./pages/brokers.js"), label: "Brokers", icon: "brokers", section: "Cluster" },
+  { path: "security", page: () => import("./pages/security.js"), label: "Security", icon: "security" },
 ];
 
 /**

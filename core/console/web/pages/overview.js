@@ -34,12 +34,15 @@ function loader() {
   let mayDescribe = true;
   /** @param {AbortSignal} signal */
   return async (signal) => {
-    const quorum = !mayDescribe ? [] : await call("cluster.quorum", {}, { signal }).catch((error) => {
+    const asked = !mayDescribe ? [] : call("cluster.quorum", {}, { signal }).catch((error) => {
       if (!error.isDenied) throw error;
       mayDescribe = false;
       return [];
     });
-    const [[totals], behind, brokers] = await queries(mayDescribe ? [TOTALS, BEHIND, BROKERS] : [TOTALS, BEHIND], { signal });
+    // A superuser's query need not wait to learn whether it may read the brokers.
+    if (!session.superuser) await asked;
+    const [quorum, [[totals], behind, brokers]] = await Promise.all(
+      [asked, queries(mayDescribe ? [TOTALS, BEHIND, BROKERS] : [TOTALS, BEHIND], { signal })]);
     return { totals, behind, brokers: brokers?.map((broker) => withHealth(broker, quorum)) };
   };
 }
