@@ -9,6 +9,10 @@ const POLL_MS = 2000;
 const POLL_MAX_MS = 30_000;
 /** After a slow answer, a poll waits this many times as long as the answer took. */
 const POLL_BACKOFF = 4;
+/** A tab that nobody has touched for this long may be forgotten, so it keeps the broker busy for only 2 % of the time. */
+const UNATTENDED_MS = 120_000;
+const UNATTENDED_BACKOFF = 50;
+const UNATTENDED_POLL_MAX_MS = 120_000;
 
 /** The login. `security` tells whether the cluster has users with passwords. */
 export const session = { user: "", superuser: false, read_only: false, security: false, broker: 0, version: "" };
@@ -119,6 +123,21 @@ export async function logOut() {
 /** Runs all polls now. Call it after a change. */
 export const refresh = () => void events.dispatchEvent(new Event("refresh"));
 
+let touchedAt = performance.now();
+const isUnattended = () => performance.now() - touchedAt > UNATTENDED_MS;
+
+for (const type of ["pointermove", "keydown"]) {
+  addEventListener(type, () => {
+    const wasUnattended = isUnattended();
+    touchedAt = performance.now();
+    if (wasUnattended) refresh();
+  }, { capture: true, passive: true });
+}
+
+/** @param {number} answerMs */
+const backoffMs = (answerMs) => (isUnattended()
+  ? Math.min(UNATTENDED_BACKOFF * answerMs, UNATTENDED_POLL_MAX_MS) : Math.min(POLL_BACKOFF * answerMs, POLL_MAX_MS));
+
 /**
  * Runs `work` now, and then every 2 s until `signal` aborts. It pauses in a hidden tab, and slows down with the broker.
  * `work` must show its own errors. Returns a function that cancels the current run and starts the next one.
@@ -144,7 +163,7 @@ export function poll(signal, work, everyMs = POLL_MS) {
       if (!mine.signal.aborted && !(error instanceof ApiError)) reportError(error);
     });
     if (mine.signal.aborted) return;
-    const delay = Math.max(everyMs, Math.min(POLL_BACKOFF * (performance.now() - start), POLL_MAX_MS));
+    const delay = Math.max(everyMs, backoffMs(performance.now() - start));
     timer = setTimeout(() => (document.hidden ? (isPaused = true) : run()), delay);
   };
   signal.addEventListener("abort", stop);
