@@ -3,7 +3,9 @@
 
 #include "base/jsonwrite.h"
 #include "cli/cli_private.h"
+#include "cli/folder.h"
 #include "cli/record_json.h"
+#include "client/client_topic.h"
 
 #include <sys/mman.h>
 #include <unistd.h>
@@ -37,6 +39,23 @@ static enum err produce_write_lines(const struct jsontree *records, FILE *out,
     return err ? why_wrap(why, err, "record %zu", number) : ERR_NONE;
 }
 
+/* The broker takes a job for a local client, whose typo would create a topic.
+ * But the job's caller may be anywhere. */
+static enum err produce_require_topic(struct job *job, struct why *why)
+{
+    struct metadata_response_topic *topic;
+    struct client *client = NULL;
+    enum err err = folder_connect(job->folder, &client, why);
+
+    if (!err) {
+        err = client_topic_for(
+            client, jsontree_member(job->request, "topic")->text, false,
+            CLIENT_NO_LEADERS, &job->arena, &topic, why);
+    }
+    client_close(client);
+    return err;
+}
+
 int job_produce(struct job *job)
 {
     int fd = memfd_create("records", MFD_CLOEXEC);
@@ -48,5 +67,6 @@ int job_produce(struct job *job)
     err = produce_write_lines(jsontree_member(job->request, "records"), lines,
                               &why);
     must(fclose(lines) == 0 && lseek(STDIN_FILENO, 0, SEEK_SET) == 0);
+    err = err ? err : produce_require_topic(job, &why);
     return err ? cli_failed(&why) : job_command(job);
 }

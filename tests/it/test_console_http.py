@@ -207,6 +207,13 @@ def test_a_user_has_only_its_own_rights(shop):
     assert ann.call("records", {"topic": "wages"})[0]["denied"]
 
 
+def test_a_typo_in_produce_creates_no_topic(shop):
+    """auto_create = "loopback" must not cover users on other machines."""
+    (line,) = shop.boss.call(
+        "produce", {"topic": "ordres", "records": [{"value": "v"}]})
+    assert "does not exist" in line["error"]
+
+
 def test_a_wrong_password_is_refused_and_audited(shop):
     answers = [shop.team.post("login", {"user": user, "password": "guess"})
                for user in ("ann", "stranger")]
