@@ -1,77 +1,35 @@
-"""One broker keeps the history of the whole cluster, through failures.
+"""Every broker has the same history of changes."""
+import json
+from typing import Any
 
-The gate has tests/web/test_overview.py for this."""
-import pytest
-
-import calls
-from cluster import until
-
-pytestmark = pytest.mark.slow
+from cluster import Broker, Cluster, until
 
 
-def ask(node, verb, **members):
-    *rows, end = calls.ask(node.data / "admin.sock", {"verb": verb, **members})
-    assert end == {"done": True}, end
-    return rows
+def factors(node: Broker) -> list[tuple[Any, ...]]:
+    listed = node.cli("sql", "--json", """
+        select old_value, new_value, source, by_line, at > ago('1h')
+        from config_history where name = 'replication_factor'
+        order by change""").stdout
+    return [tuple(json.loads(line).values()) for line in listed.splitlines()]
 
 
-def values(node, metric, **members):
-    return next(row["values"] for row in ask(
-        node, "history.chart", span_ms=3_600_000, **members)
-        if row["metric"] == metric)
+def test_a_new_replication_factor_is_in_the_history(
+        cluster: Cluster, tmp_path: Any) -> None:
+    config = tmp_path / "topics.lua"
+    for factor in (3, 2):
+        config.write_text("topics = {\n t = { partitions = 2, "
+                          f"replication_factor = {factor} }} }}")
+        cluster[1].cli("apply", "--config", config, "--data", cluster[1].data,
+                       "--yes")
+    for node in cluster:
+        until("the broker has the row", lambda node=node: factors(node))
+        assert factors(node) == [("3", "2", "config.lua", 2, 1)]
 
 
-def await_newest(node, metric, value, **members):
-    """Waits for a later sample that has this value. Returns all values."""
-    count = len(values(node, metric, **members))
-    until(f"{metric} is {value}", lambda: values(
-        node, metric, **members)[count:][-1:] == [value], 120)
-    return values(node, metric, **members)
-
-
-def test_numbers_stay_right_when_the_controller_dies_and_returns(cluster):
-    victim = cluster.controller()
-    keeper, other = cluster.others(victim)
-    cluster.create("copied", 3, 3)
-    cluster.create("single", 3, 1)
-    cluster.wait_in_sync()
-    assert {cluster.leader("copied", i) for i in range(3)} == set(cluster)
-    with victim.connect() as raw:
-        for topic in ("copied", "single"):
-            for index in range(3):
-                assert calls.commit(raw, "g", topic, 0, index) == 0
-    ask(keeper, "console.link")
-
-    def write_and_check(lag):
-        count = len(await_newest(keeper, "records_in_per_second", 0))
-        for index in range(3):
-            cluster.produce("copied", [b"x"] * 1000, index)
-        await_newest(keeper, "lag", lag, group="g", topic="copied")
-        rates = await_newest(keeper, "records_in_per_second", 0)[count:]
-        # A copy that counts, or a broker that is missing, is a third or more.
-        assert 10 * sum(rates) == pytest.approx(3000, rel=0.25)
-
-    write_and_check(3000)
-    early = values(keeper, "lag", topic="copied")
-    victim.kill()
-    write_and_check(6000)
-    assert values(keeper, "lag", topic="single")[-1] is None
-    cluster.start(victim)
-    cluster.wait_in_sync()
-    write_and_check(9000)
-    assert values(keeper, "lag", topic="single")[-1] == 0
-
-    lag = values(keeper, "lag", topic="copied")
-    known = [value for value in lag if value is not None]
-    assert lag[:len(early)] == early
-    assert known == sorted(known)
-    assert ask(other, "history.latest") == []
-
-
-def test_below_feature_level_8_there_are_only_gaps(new_cluster):
-    cluster = new_cluster(**{"cluster.max_feature_level": 7}).start()
-    cluster.create("t", 3, 3)
-    cluster.produce("t", [b"x"])
-    ask(cluster[1], "console.link")
-    rates = await_newest(cluster[1], "records_in_per_second", None)
-    assert set(rates) == {None}
+def test_the_history_asks_for_its_feature_level(new_cluster: Any) -> None:
+    cluster = new_cluster(1)
+    cluster.configure(peers=[])
+    cluster[1].settings["cluster.max_feature_level"] = 7
+    failed = cluster[1].start().cli("sql", "select * from topic_history",
+                                    status=1)
+    assert '"topic_history" needs a higher feature level' in failed.stderr
