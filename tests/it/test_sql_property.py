@@ -12,9 +12,10 @@ import subprocess
 import pytest
 
 import clients
-from calls import append, commit, create, delete, producer_id
+from calls import append, ask, commit, create, delete, producer_id
 from consumers import Consumer, assignment, rebalance
 from records import batch
+from secure import wait_for
 from serving import serving
 from sql_queries import Column, Queries
 
@@ -49,6 +50,9 @@ def fill(site, raw):
     for group in ("billing", "7"):
         rebalance([Consumer(raw, group, ["orders"])],
                   assignment({"orders": [0, 1]}))
+    socket = os.path.join(site.broker.dir(), "admin.sock")
+    ask(socket, {"verb": "console.link"})  # starts the history
+    wait_for(lambda: ask(socket, {"verb": "history.latest"})[:-1], 120)
 
 
 def decode(row):
@@ -202,7 +206,8 @@ def test_every_number_column_reads_text_as_a_number(copy):
 
 @pytest.mark.parametrize("seed", range(int(os.environ.get("SQL_SEEDS", "2"))))
 def test_random_queries_agree_with_a_plain_copy(copy, seed):
-    before, _, after = copy.take(list(copy.declared))
+    # `history` grows every 10 s, so its joins would have no bound.
+    before, _, after = copy.take([t for t in copy.declared if t != "history"])
     moving = changed(before, after)
     steady = {table: [c for c in columns if c.name not in moving[table]]
               or columns for table, columns in before.items()}
