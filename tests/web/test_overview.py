@@ -14,24 +14,12 @@ from secure import wait_for
 SOME = re.compile(r"^[1-9]")
 
 
-def lag_of(cluster, node):
-    """The lag of all groups, in each sample."""
-    found = cluster.ask("history.chart", node, span_ms=3_600_000)
-    return next(r["values"] for r in found if r["metric"] == "lag")
-
-
 def test_three_brokers_whose_controller_is_killed(start_brokers, console):
+    """The console opens after the data is there, so its first sample has it.
+    tests/cluster/test_rate_history.py waits for the samples after a kill."""
     cluster = start_brokers(3)
     wait_for(lambda: cluster.rows(
         "select count(*) as n from brokers where state = 'live'") == [{"n": 3}])
-    victim = cluster.ask("cluster.quorum")[0]["controller"]
-    node = victim % 3 + 1
-    page = console(cluster, node=node)
-    expect(page.get_by_text("No topics yet")).to_be_visible()
-    expect(page.locator(".command").first).to_contain_text(
-        f"tidemark topic create hello --server {cluster.address(node)}")
-    expect(page.get_by_text("No problems found")).to_be_visible()
-
     cluster.run("topic", "create", "orders", "--partitions", 3)
     for partition in range(3):
         cluster.run("produce", "orders", "--partition", partition,
@@ -39,18 +27,23 @@ def test_three_brokers_whose_controller_is_killed(start_brokers, console):
     for behind, group in enumerate(HOSTILE, 1):
         cluster.run("group", "reset", group, "--topic", "orders", "--to",
                     400 - 100 * behind, "--yes")
+    victim = cluster.ask("cluster.quorum")[0]["controller"]
+    node = victim % 3 + 1
+    page = console(cluster, node=node)
     groups = card(page, "Groups furthest behind")
+    expect(page.get_by_text("No problems found")).to_be_visible()
     expect(groups.locator("tbody a")).to_have_text(list(HOSTILE[::-1]))
     expect(row(groups, HTML)).to_contain_text("300")
     expect(tile(page, "Brokers")).to_have_text("3")
     expect(tile(page, "Topics")).to_have_text("1")
     expect(tile(page, "Groups")).to_have_text("3")
-    wait_for(lambda: lag_of(cluster, node)[-1:] == [1800], 120)
+    wait_for(lambda: any(
+        found["metric"] == "lag" and 1800 in found["values"] for found in
+        cluster.ask("history.chart", node, span_ms=3_600_000)), 120)
     for chart in range(3):
         expect(page.locator(".chart").nth(chart)).to_have_attribute(
             "data-points", SOME)
 
-    before = lag_of(cluster, node)
     cluster.kill(victim)
     problem = page.get_by_role("alert").filter(
         has_text=f"Broker {victim} is down")
@@ -60,20 +53,37 @@ def test_three_brokers_whose_controller_is_killed(start_brokers, console):
     expect(row(card(page, "Brokers"), cluster.address(victim))).to_contain_text(
         "down")
     expect(row(groups, HTML)).to_contain_text("300")
-    wait_for(lambda: lag_of(cluster, node)[len(before):][-1:] == [1800], 120)
-    after = lag_of(cluster, node)
-    assert after[:len(before)] == before
-    assert set(after[len(before):]) <= {1800, None}
+    page.set_viewport_size(NARROW)
+    wait_for(lambda: overflow(page) == 0)
 
+
+@pytest.mark.slow
+def test_first_steps_give_way_to_charts(start_brokers, console):
+    broker = start_brokers()
+    page = console(broker)
+    expect(page.get_by_text("No topics yet")).to_be_visible()
+    expect(page.locator(".command").first).to_contain_text(
+        f"tidemark topic create hello --server {broker.address()}")
+    broker.run("topic", "create", "hello")
     page.get_by_role("button", name="1 day").click()
     expect(page).to_have_url(re.compile(r"#/\?range=1d$"))
-    page.set_viewport_size(NARROW)
     page.reload()
     expect(page.get_by_role("button", name="1 day")).to_have_attribute(
         "aria-pressed", "true")
-    expect(problem).to_be_visible()
-    expect(row(groups, HTML)).to_be_visible()
-    assert overflow(page) == 0
+
+
+@pytest.mark.slow
+def test_many_findings_do_not_bury_the_page(start_brokers, console):
+    broker = start_brokers()
+    with broker.connect() as raw:
+        calls.create(raw, "t")
+        calls.append(raw, "t", records.batch([b"a", b"b"]))
+        for group in range(8):
+            assert calls.commit(raw, f"g{group}", "t", 0) == 0
+    broker.run("topic", "trim", "t", "--before", "end", "--yes")
+    page = console(broker)
+    expect(page.locator("main")).to_contain_text("lists 3 more findings")
+    expect(page.locator(".notice", has_text="were deleted")).to_have_count(5)
 
 
 @pytest.mark.slow

@@ -5,6 +5,8 @@ import { button, call, card, dialog, format, h, live, notice, sentence, stack } 
 
 /** The checks read all the metadata, so they run less often than a query. */
 const CHECK_EVERY_MS = 10_000;
+/** A check can have a finding for each of a thousand groups. */
+const SHOWN_OF_A_CHECK = 5;
 /** @type {Record<string, import("../ui/layout.js").Tone>} */
 const TONES = { problem: "bad", advice: "warn", skipped: "info", ok: "ok" };
 
@@ -50,16 +52,29 @@ function checkListeners() {
 export const listenersButton = () => button("Check listeners", { icon: "link", onclick: checkListeners });
 
 /** @param {Row[]} findings */
+function firstOfEachCheck(findings) {
+  /** @type {Map<string, number>} */
+  const counts = new Map();
+  const first = findings.filter(({ check }) => {
+    const count = (counts.get(check) ?? 0) + 1;
+    counts.set(check, count);
+    return count <= SHOWN_OF_A_CHECK;
+  });
+  const more = findings.length - first.length;
+  return [first.map(findingOf), more > 0 && h("p.muted", sentence(`\`tidemark doctor\` lists ${format.plural(more, "more finding")}`))];
+}
+
+/** @param {Row[]} findings */
 function draw(findings) {
   const shown = findings.filter(({ status }) => status !== "ok");
   const problems = shown.filter(({ status }) => status === "problem").length;
   if (problems > 0) {
-    return card({ title: format.plural(problems, "problem"), hint: sentence("`tidemark doctor` runs the same checks") }, stack(shown.map(findingOf)));
+    return card({ title: format.plural(problems, "problem"), hint: sentence("`tidemark doctor` runs the same checks") }, stack(firstOfEachCheck(shown)));
   }
   return [
     !shown.some(({ status }) => status === "skipped")
       && notice({ tone: "ok" }, h("strong", "No problems found. "), sentence("`tidemark doctor` has checked replicas, files, certificates and groups")),
-    shown.map(findingOf),
+    firstOfEachCheck(shown),
   ];
 }
 

@@ -131,7 +131,8 @@ export function lineChart(options) {
       pointBackgroundColor: colorOf(index),
       fill: lines.length <= 2,
       borderWidth: 2,
-      pointRadius: points.length === 1 ? 3 : 0,
+      // A point between two gaps has no line.
+      pointRadius: points.map((_, at) => (points[at - 1]?.[1] == null && points[at + 1]?.[1] == null ? 3 : 0)),
     }));
     const title = (/** @type {any[]} */ items) => formats.time(items[0].parsed.x);
     show(() => ({ data: { datasets: datasets() }, options: optionsOf(options.format ?? formats.compact, x, title) }),
