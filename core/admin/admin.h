@@ -198,6 +198,9 @@ MUST_USE bool admin_require(struct admin_call *call, struct access access);
 /* The same for the member "topic", which the request must have. */
 MUST_USE bool admin_require_topic(struct admin_call *call,
                                   enum acl_operation operation);
+/* The same for describe_configs on the cluster. Alter on the cluster passes
+ * too, because it may set quotas and export all configs. */
+MUST_USE bool admin_require_cluster_configs(struct admin_call *call);
 /* The author of the changes that the call makes. On admin.sock the members
  * "user" and "host" name it; others cannot claim a name. In the call's arena.
  */

@@ -317,9 +317,13 @@ static void job_require(struct admin_call *call)
              admin_require(call, access_to_cluster(ACL_ALTER)))) {
             admin_done(call);
         }
+    } else if (operation == ACL_DESCRIBE_CONFIGS) {
+        if (admin_require_cluster_configs(call)) {
+            admin_done(call);
+        }
     } else if (operation != ACL_DESCRIBE && operation != ACL_ALTER) {
-        admin_fail(call, "expected a \"topic\", or the \"operation\" describe "
-                         "or alter");
+        admin_fail(call, "expected a \"topic\", or the \"operation\" describe, "
+                         "describe_configs or alter");
     } else if (admin_require(call, access_to_cluster(operation))) {
         admin_done(call);
     }

@@ -89,6 +89,12 @@ bool admin_require(struct admin_call *call, struct access access)
     return false;
 }
 
+bool admin_require_cluster_configs(struct admin_call *call)
+{
+    return admin_allows(call, access_to_cluster(ACL_ALTER)) ||
+           admin_require(call, access_to_cluster(ACL_DESCRIBE_CONFIGS));
+}
+
 bool admin_require_topic(struct admin_call *call, enum acl_operation operation)
 {
     struct str topic = admin_text(call, "topic");

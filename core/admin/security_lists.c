@@ -204,7 +204,9 @@ static bool list_quota_row(struct admin_call *call)
 
 void security_list_quotas(struct admin_call *call)
 {
-    list_start(call, list_quota_row);
+    if (admin_require_cluster_configs(call)) {
+        list_start(call, list_quota_row);
+    }
 }
 
 static struct principal list_read_principal(struct admin_call *call,

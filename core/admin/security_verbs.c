@@ -178,6 +178,6 @@ const struct admin_verb admin_security_verbs[] = {
      security_check_acl, ADMIN_HERE,
      ADMIN_DESCRIBE_CLUSTER | ADMIN_CONSOLE_READS},
     {"quota.list", "Lists the quotas.", security_list_quotas, ADMIN_HERE,
-     ADMIN_DESCRIBE_CLUSTER | ADMIN_CONSOLE_READS},
+     ADMIN_PER_ITEM | ADMIN_CONSOLE_READS},
     {0},
 };

@@ -58,6 +58,15 @@ static bool query_may_describe(void *arg, enum acl_resource resource,
     return last->is_allowed;
 }
 
+static bool query_may_describe_configs(void *arg, struct str topic)
+{
+    struct query *query = arg;
+    struct access access = {ACL_DESCRIBE_CONFIGS, ACL_TOPIC, topic};
+
+    return authorizer_decide(query->auth, &query->job->principal, &access)
+        .is_allowed;
+}
+
 static enum err query_require(struct query *query, const char *member,
                               struct str value, struct why *why)
 {
@@ -159,6 +168,7 @@ static enum err query_run(struct query *query, struct str text,
     struct access alter = access_to_cluster(ACL_ALTER);
     struct sql_viewer viewer = {
         .may_describe = query_may_describe,
+        .may_describe_configs = query_may_describe_configs,
         .require_cluster = query_require_cluster,
         .require_records = query_require_records,
         .arg = query,

@@ -110,10 +110,15 @@ struct filter_table {
     sqlite3_stmt *insert;
     struct filter_column *columns;
     int count;
+    bool has_configs; /* each row has the value of a topic's config */
 };
 
 static void filter_find_columns(struct filter_table *table, struct arena *arena)
 {
+    bool is_history = strcmp(table->rule->table, "config_history") == 0;
+
+    table->has_configs =
+        is_history || strcmp(table->rule->table, "topic_configs") == 0;
     table->count = sqlite3_column_count(table->row);
     table->columns =
         arena_array(arena, (size_t)table->count, sizeof(*table->columns));
@@ -126,8 +131,7 @@ static void filter_find_columns(struct filter_table *table, struct arena *arena)
         column->name =
             is_name && table->rule->name_is_topic ? STR_LIT("topic") : name;
         column->is_resource = row_names_need(column->name);
-        column->names_change =
-            is_name && strcmp(table->rule->table, "config_history") == 0;
+        column->names_change = is_name && is_history;
         column->view_of = str_eq(name, STR_LIT("view_of")) ? i : -1;
         if (str_eq(name, STR_LIT("view_definition"))) {
             column->view_of = i - 1; /* it follows view_of */
@@ -176,6 +180,11 @@ static bool filter_shows_row(const struct filter *filter,
             return false;
         }
         row_names_take(&names, column->name, filter_bytes(table->row, i));
+    }
+    if (table->has_configs && !filter->viewer->may_alter_cluster &&
+        !filter->viewer->may_describe_configs(filter->viewer->arg,
+                                              names.topic)) {
+        return false;
     }
     return row_names_are_shown(&names, filter->viewer);
 }

@@ -29,7 +29,6 @@ static const struct table_rule table_rules[] = {
 
     {"acls", ACL_DESCRIBE, false},
     {"applied", ACL_DESCRIBE, false},
-    {"broker_configs", ACL_DESCRIBE, false},
     {"broker_listeners", ACL_DESCRIBE, false},
     {"brokers", ACL_DESCRIBE, false},
     {"cluster", ACL_DESCRIBE, false},
@@ -38,12 +37,14 @@ static const struct table_rule table_rules[] = {
     {"coordinators", ACL_DESCRIBE, false},
     {"digest", ACL_DESCRIBE, false},
     {"producer_ids", ACL_DESCRIBE, false},
-    {"quotas", ACL_DESCRIBE, false},
     {"security", ACL_DESCRIBE, false},
     {"superusers", ACL_DESCRIBE, false},
     {"user_passwords", ACL_DESCRIBE, false},
     {"user_roles", ACL_DESCRIBE, false},
     {"users", ACL_DESCRIBE, false},
+
+    {"broker_configs", ACL_DESCRIBE_CONFIGS, false},
+    {"quotas", ACL_DESCRIBE_CONFIGS, false},
 
     {"audit", ACL_ALTER, false},
     {"plugin_attachments", ACL_ALTER, false},

@@ -167,13 +167,18 @@ def test_an_analyst_needs_no_right_on_the_cluster(shop):
         "(select count(*) from main.topics where name glob '*wages*') as e"
     ) == [{"a": None, "b": None, "c": "Empty", "d": '["billing-live"]', "e": 0}]
     history = "select distinct name from topic_history order by 1"
+    configs = "select topic, name from topic_configs"
+    assert ann.rows(history) == [{"name": "topic"}] and not ann.rows(configs)
+    shop.run("acl", "allow", "User:ann", "describe_configs", "--topic", "orders")
     assert ann.rows(history) == [{"name": "retention.ms"}, {"name": "topic"}]
+    assert ann.rows(configs) == [{"topic": "orders", "name": "retention.ms"}]
     assert {"name": "serializers"} in shop.users["ops"].rows(history)
     assert ann.rows("pragma database_list")[0]["file"] == ""
 
 
 @pytest.mark.parametrize("table, right", [
     ("brokers", "describe"), ("main.acls", "describe"), ("settings", "alter"),
+    ("quotas", "describe_configs"), ("broker_configs", "describe_configs"),
     ("plugin_files", "alter"), ("audit", "alter"),
     *(pytest.param(t, "alter", marks=pytest.mark.slow) for t in OF_PLUGINS)])
 def test_other_tables_need_a_right_on_the_cluster(shop, table, right):

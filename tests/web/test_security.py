@@ -53,7 +53,8 @@ def test_each_tab_names_the_right_that_a_user_lacks(secure, console):
         go(page, route("security", tab=tab))
         expect(page.locator(".tabs [aria-current]")).to_contain_text(
             tab, ignore_case=True)
-        right = "alter" if tab == "denials" else "describe"
+        right = {"denials": "alter", "quotas": "describe_configs"}.get(
+            tab, "describe")
         expect(page.locator(".denied")).to_contain_text(
             f"needs {right} on the cluster")
     secure.run("acl", "allow", f"User:{user}", "describe", "--cluster")

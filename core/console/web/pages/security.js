@@ -18,7 +18,7 @@ const TABS = [
 
 /** The counts have the names of their tabs. */
 const STATUS = sql`select ifnull((select mode from security), 'off') as mode, (select count(*) from (${USERS})) as users,
-  (select count(*) from acls) as acls, (select count(*) from quotas) as quotas`;
+  (select count(*) from acls) as acls`;
 
 /** @param {string} mode */
 function modeBadge(mode) {

@@ -140,7 +140,7 @@ export function changesTab(view) {
   const { topic } = view.params;
   const all = sql`${CHANGES} union all select 0, created_at, null, null, null, source, by_principal, by_client_id, by_address, by_file, by_line
     from topics where name = ${topic}`;
-  return card({ flush: true }, table(view, {
+  return card({ title: "History", hint: "A change of a config shows only to users with describe_configs on the topic.", flush: true }, table(view, {
     sort: "change",
     descending: true,
     everyMs: EVERY_MS,
