@@ -105,8 +105,10 @@ static enum err console_run(struct cluster_job *job)
     }
     printf("%s\n", url->ptr);
     fflush(stdout);
-    fputs("The link logs in as a superuser, once, within five minutes.\n",
-          stderr);
+    if (isatty(STDERR_FILENO)) {
+        fputs("The link logs in as a superuser, once, within five minutes.\n",
+              stderr);
+    }
     if (args_has(job->args, "no-browser") || !console_is_on_desktop()) {
         return ERR_NONE;
     }
