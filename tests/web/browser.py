@@ -66,8 +66,16 @@ def route(*parts, **query):
 
 
 def go(page, path):
-    """Follows a link to a page, such as "topics/orders?tab=configs"."""
-    page.goto(f"{page.url.split('#')[0]}#/{path}")
+    """Follows a link to a page, such as "topics/orders?tab=configs". It waits
+    until the old page is gone, so that no later step finds its elements."""
+    has_moved = page.evaluate("""path => {
+        const before = location.href;
+        document.querySelector(".page")?.setAttribute("data-left", "");
+        location.assign(`#/${path}`);
+        return location.href !== before;
+    }""", path)
+    if has_moved:
+        expect(page.locator("[data-left]")).to_have_count(0)
 
 
 def log_in(page, user, password=PASSWORD):
