@@ -270,6 +270,7 @@ static void job_start_topic_trim(struct admin_call *call)
     static const struct job_member members[] = {{"topic", JOB_OPERAND},
                                                 {"before", JOB_OPTION},
                                                 {"partition", JOB_OPTION},
+                                                {"limit", JOB_OPTIONS},
                                                 {"dry_run", JOB_FLAG},
                                                 {0}};
     static const struct job_kind kind = {.command = "topic trim --yes --json",
@@ -355,7 +356,8 @@ const struct admin_verb admin_job_verbs[] = {
      ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
     {"topic.trim",
      "Deletes the records of a \"topic\", or of one \"partition\", \"before\" "
-     "a position; \"dry_run\" only counts them.",
+     "a position, up to the offsets in the object \"limit\"; \"dry_run\" only "
+     "counts them.",
      job_start_topic_trim, ADMIN_UNRELAYED,
      ADMIN_PER_ITEM | ADMIN_CONSOLE_CHANGES},
     {"topic.delete", "Deletes a \"topic\" and its records.",

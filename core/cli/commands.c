@@ -44,6 +44,10 @@ static const struct args_option cli_alter_options[] = {
 static const struct args_option cli_trim_options[] = {
     {"before", "POSITION", "keep this record and later ones; required"},
     {"partition", "N", "only this partition"},
+    {"limit", "N=OFFSET",
+     "in partition N, keep this offset and later ones in\n"
+     "any case; may be repeated. Partitions that are not\n"
+     "named keep all records"},
     CLI_CHANGE,
     CLI_JSON,
     CLI_SERVER,

@@ -13,6 +13,12 @@
 #include <stdlib.h>
 #include <time.h>
 
+/* One --limit. */
+struct trim_limit {
+    int64_t partition;
+    int64_t offset;
+};
+
 /* The arrays have an element for each partition of the topic. */
 struct trim {
     const struct args *args;
@@ -26,7 +32,47 @@ struct trim {
     int64_t *keep; /* the first offset that stays */
     int64_t records;
     int code;
+    struct trim_limit *limits;
+    size_t limits_count;
 };
+
+/* False: a --limit is malformed, and stderr says so. */
+static bool trim_read_limits(struct trim *trim)
+{
+    const char *const *texts =
+        args_values(trim->args, "limit", &trim->limits_count);
+
+    trim->limits =
+        arena_array(&trim->arena, trim->limits_count, sizeof(*trim->limits));
+    for (size_t i = 0; i < trim->limits_count; i++) {
+        struct trim_limit *limit = &trim->limits[i];
+        const char *sign = strchr(texts[i], '=');
+
+        if (sign == NULL ||
+            !str_to_i64(str_sub(texts[i], (size_t)(sign - texts[i])),
+                        &limit->partition) ||
+            !str_to_i64(str_of(sign + 1), &limit->offset) ||
+            limit->partition < 0 || limit->offset < 0) {
+            args_misused(trim->args->command,
+                         "--limit: expected a partition and an offset, such "
+                         "as 0=1500, got \"%s\"",
+                         texts[i]);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The offset from which --limit keeps the records of a partition. */
+static int64_t trim_limit_of(const struct trim *trim, int32_t partition)
+{
+    for (size_t i = 0; i < trim->limits_count; i++) {
+        if (trim->limits[i].partition == partition) {
+            return trim->limits[i].offset;
+        }
+    }
+    return trim->limits_count == 0 ? INT64_MAX : 0;
+}
 
 /* Reads the options. False: misuse, which was said. */
 static bool trim_options(struct trim *trim)
@@ -46,7 +92,8 @@ static bool trim_options(struct trim *trim)
     /* "-1" keeps a record and not a marker, and "end" splits no transaction. */
     trim->before.is_committed = true;
     return args_number(trim->args, "partition", 0, INT32_MAX, -1,
-                       &trim->partition);
+                       &trim->partition) &&
+           trim_read_limits(trim);
 }
 
 /* Kafka refuses an offset beyond the end, and so does this verb: it is more
@@ -54,6 +101,9 @@ static bool trim_options(struct trim *trim)
 static enum err trim_check(struct trim *trim, struct why *why)
 {
     for (int32_t i = 0; i < trim->topic->partitions_count; i++) {
+        int64_t limit =
+            trim_limit_of(trim, trim->topic->partitions[i].partition_index);
+
         if (trim->keep[i] > trim->end[i]) {
             return why_set(why, ERR_OFFSET_OUT_OF_RANGE,
                            "\"%.*s-%" PRId32 "\" ends at offset %" PRId64
@@ -64,7 +114,7 @@ static enum err trim_check(struct trim *trim, struct why *why)
                            trim->topic->partitions[i].partition_index,
                            trim->end[i], trim->keep[i]);
         }
-        trim->keep[i] = MAX(trim->keep[i], trim->first[i]);
+        trim->keep[i] = MAX(MIN(trim->keep[i], limit), trim->first[i]);
         trim->records += trim->keep[i] - trim->first[i];
     }
     return ERR_NONE;

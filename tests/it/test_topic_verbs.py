@@ -207,3 +207,7 @@ def test_the_command_line_lists_configs_and_previews_a_trim(shop):
     out = shop.run("topic", "trim", "preview", "--before", "end", "--dry-run")
     assert out.splitlines()[1].split() == ["0", "0", "2", "2", "2"]
     assert calls.look_up(shop.boss, "preview", -2)[0] == 0
+    trim = "topic", "trim", "preview", "--before", "end", "--yes", "--limit"
+    for limit, first in ("1=2", 0), ("0=1", 1), ("0=9", 2):
+        shop.run(*trim, limit)
+        assert calls.look_up(shop.boss, "preview", -2)[0] == first
