@@ -15,7 +15,7 @@ const BROKERS = sql`select broker_id, rack, state, leaving, registered_at,
   (select nullif(host, '') || ':' || port from broker_listeners l where l.broker_id = b.broker_id order by place) as address
   from brokers b order by broker_id`;
 /** Many partitions have the same brokers, so this has few rows. */
-const PLACEMENTS = sql`select leader, replicas, isr, ${HEALTH} as health, adding != '[]' or removing != '[]' as moves, count(*) as count
+const PLACEMENTS = sql`select leader, replicas, isr, adding, ${HEALTH} as health, adding != '[]' or removing != '[]' as moves, count(*) as count
   from main.partitions group by leader, replicas, isr, adding, removing, min_insync`;
 const CLUSTER = sql`select cluster_id, created_at, (select max(version) from migrations) as level from cluster`;
 
@@ -42,7 +42,7 @@ async function load(signal) {
       disk: disks.find((disk) => disk.broker_id === id),
       leads: countOf(placements, ({ leader }) => leader === id),
       copies: countOf(placements, ({ replicas }) => isIn(replicas)),
-      behind: countOf(placements, ({ replicas, isr }) => isIn(replicas) && !isIn(isr)),
+      behind: countOf(placements, ({ replicas, isr, adding }) => isIn(replicas) && !isIn(isr) && !isIn(adding)),
     };
   });
   return { brokers: /** @type {Row[]} */ (brokers), placements, cluster, controller: quorum[0].controller };

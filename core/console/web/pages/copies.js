@@ -35,10 +35,10 @@ function copiesOf({ replicas, isr, adding, removing, damaged }) {
   /** @param {string | undefined} list @param {number} id */
   const has = (list, id) => JSON.parse(list ?? "[]").includes(id);
   return h("span.toolbar", JSON.parse(replicas).map((/** @type {number} */ id) =>
-    has(damaged, id) ? badge(`${id} damaged`, "bad")
-    : has(adding, id) ? badge(`${id} arriving`, "info")
-    : !has(isr, id) ? badge(`${id} out of sync`, "warn")
-    : has(removing, id) ? badge(`${id} leaving`, "info")
+    has(damaged, id) ? badge(`broker ${id} damaged`, "bad")
+    : has(adding, id) ? badge(`to broker ${id}`, "info")
+    : !has(isr, id) ? badge(`broker ${id} out of sync`, "warn")
+    : has(removing, id) ? badge(`from broker ${id}`, "info")
     : badge(id)));
 }
 
