@@ -115,4 +115,7 @@ def test_an_analyst_sees_only_permitted_rows(secure, console):
     run(page, "select name from topics")
     expect(page.locator("tbody td")).to_have_text([mine])
     run(page, "select * from acls")
-    expect(page.locator(".denied")).to_contain_text("describe")
+    expect(page.get_by_role("alert")).to_contain_text("describe")
+    run(page, "delete from topics")
+    expect(page.get_by_role("alert")).to_contain_text(
+        "The query is not allowedA query only reads")

@@ -1,6 +1,6 @@
 // The SQL page: an editor, its results, and the examples and tables of the manual.
 import {
-  button, card, command, editor, empty, failure, h, input, loadStyle, loading, notice, page, patch, prose, runSql,
+  button, card, command, editor, empty, h, input, loadStyle, loading, notice, page, patch, prose, runSql,
   segmented, sentence, stack, toolbar,
 } from "../ui.js";
 import { completions, loadManual } from "./sql-manual.js";
@@ -57,7 +57,7 @@ function manualCard(view, { questions, tables }, ask) {
 
 /** @param {any} error @param {Editor} source @param {string} text the query that has failed */
 function showMistake(error, source, text) {
-  if (error.isDenied) return card({}, failure(error));
+  if (error.isDenied) return notice({ tone: "bad", title: "The query is not allowed" }, sentence(error.message));
   if (error.row?.at === undefined || text !== source.value()) return notice({ tone: "bad", title: "The query failed" }, sentence(error.message));
   const place = placeOf(text, error.row.at);
   source.showError({ ...place, message: prose(error.message) });
@@ -94,6 +94,7 @@ function runner(view, source) {
       const { results, warnings } = await runSql(text, { signal, rows: ROWS_MAX });
       const ms = performance.now() - start;
       if (results.length > RESULTS_MAX) warnings.push(`the page shows only the first ${RESULTS_MAX} results`);
+      if (results.length === 0) warnings.push("the text has no statement to run");
       finish([...new Set(warnings)].map((warning) => notice({ tone: "warn" }, sentence(warning))),
         results.slice(0, RESULTS_MAX).map((result) => resultCard(view, result, ms)), command(["tidemark", "sql", forShell(text)]));
     } catch (error) {
