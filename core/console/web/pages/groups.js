@@ -1,6 +1,6 @@
 // The list of consumer groups.
-import { card, command, empty, format, h, href, live, moment, page, pagedQuery, patch, plainTable, queries, query, segmented, sql, table, tile, tiles }
-  from "../ui.js";
+import { card, command, empty, format, h, href, live, moment, notice, page, pagedQuery, patch, plainTable, queries, query, segmented, sql, table,
+  tile, tiles } from "../ui.js";
 import { BEHIND_COLUMN, LAG_COLUMN, LAG_SUMS, TREND_COLUMN, stateBadge } from "./group-lag.js";
 
 /** @typedef {import("../ui.js").Row} Row */
@@ -93,6 +93,9 @@ export default function (view) {
   const deleted = h("div");
   const summary = live(view, (signal) => queries([COUNTS, DELETED], { signal }), ([[counts], gone]) => {
     patch(deleted, gone.length > 0 && deletedCard(gone));
+    if (counts.groups > 0 && counts.stable + counts.rebalancing + counts.empty === 0) {
+      return notice({ tone: "warn", title: "The controller does not answer" }, "The states and the members of the groups are not known.");
+    }
     return counts.groups > 0 && tiles(
       tile({ label: "Groups", value: format.count(counts.groups), hint: `with ${format.plural(counts.members, "member")}` }),
       tile({ label: "Stable", value: format.count(counts.stable), hint: "with assigned partitions" }),

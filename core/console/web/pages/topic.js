@@ -55,7 +55,7 @@ function tilesOf(name, { partitions, bytes, records, newest_at, copies, health }
     tile({
       label: "Records",
       value: format.count(records),
-      hint: newest_at == null ? "none yet" : ["newest: ", moment(newest_at)],
+      hint: records == null ? "no leader answers" : newest_at == null ? "none yet" : ["newest: ", moment(newest_at)],
       href: href(["topics", name, "records"]),
     }),
     tile({ label: "Size", value: format.bytes(bytes), hint: "without copies" }),
