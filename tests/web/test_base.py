@@ -80,9 +80,21 @@ def check_table(page):
     expect(names).to_have_text(["t20", "t2"])
 
 
+def check_dialog(page):
+    """A name can be typed as it is shown, and no command drops its NUL."""
+    evaluate(page, """ui.dialog({ title: "T", body: "", action: "Do",
+        confirmName: arg, command: () => ["x", [arg]] })""", " a \n b\u202e\0c")
+    dialog = page.get_by_role("dialog")
+    expect(dialog).to_contain_text("cannot contain the NUL")
+    expect(dialog.get_by_role("button", name="Do")).to_be_disabled()
+    page.keyboard.type("a bc\n")
+    expect(dialog).to_have_count(0)
+
+
 def test_quoting_numbers_and_a_table_that_refreshes(broker, console):
     page = console(broker, "no-page")
     expect(page.get_by_role("heading", level=1)).to_have_text("Page not found")
     check_quoting(page)
     check_numbers(page)
+    check_dialog(page)
     check_table(page)

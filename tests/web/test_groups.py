@@ -161,6 +161,18 @@ def test_each_target_of_a_reset_does_what_its_command_does(
     press(page, "Reset offsets")
     dialog.get_by_label("Topic", exact=True).fill("absent")
     expect(dialog.get_by_role("alert")).to_contain_text("does not exist")
+    dialog.get_by_label("Topic", exact=True).clear()
+
+    # Half a time does not block another target.
+    press(dialog, "Time")
+    page.keyboard.press("Backspace")
+    expect(dialog).to_contain_text("Fill in the fields")
+    press(dialog, "End")
+    page.set_viewport_size({"width": 1000, "height": 500})
+    expect(dialog).to_contain_text("6 records skipped")
+    expect(dialog.get_by_label("to confirm")).to_be_in_viewport()
+    confirm(page, group, "Reset")
+    assert offsets(raw, group) == [10, 10]
 
 
 @pytest.mark.slow

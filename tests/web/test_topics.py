@@ -65,6 +65,7 @@ def test_a_topic_is_changed_trimmed_and_deleted(broker, raw, console):
     expect(dialog).to_contain_text("This deletes 7 records in 1 partition")
     expect(dialog).to_contain_text(f"have not read all of them: {HTML}")
     expect(dialog.locator("button[type=submit]")).to_be_disabled()
+    calls.append(raw, topic, batch([b"the preview has not counted it"]))
     dialog.get_by_label("to confirm").fill(topic)
     submit(dialog)
     assert calls.look_up(raw, topic, -2)[0] == 7
@@ -76,7 +77,7 @@ def test_a_topic_is_changed_trimmed_and_deleted(broker, raw, console):
 
     go(page, route("topics", topic, tab="configs"))
     dialog = act(page, "Change retention.ms")
-    dialog.get_by_label("Value").fill("3h")
+    page.keyboard.type("3h")
     submit(dialog)
     expect(row(page, "retention.ms")).to_contain_text("3 h")
     expect(row(page, "retention.ms")).to_contain_text("127.0.0.1")
@@ -89,11 +90,31 @@ def test_a_topic_is_changed_trimmed_and_deleted(broker, raw, console):
 
     dialog = act(page, "Delete")
     expect(dialog).to_contain_text("This topic may be declared")
-    dialog.get_by_label("to confirm").fill(topic)
+    page.keyboard.type(topic)
     submit(dialog)
     expect(page.get_by_role("heading", level=1)).to_have_text("Topics")
     go(page, route("topics", topic))
     expect(page.get_by_text("No such topic")).to_be_visible()
+
+
+@pytest.mark.slow
+def test_a_time_is_typed_and_trims_in_the_local_zone(broker, raw, console):
+    topic = unique("hours")
+    calls.create(raw, topic)
+    broker.run("topic", "alter", topic, "--config", "retention.ms=-1")
+    for hour in range(5):  # from 2026-01-01 01:00 in Berlin
+        calls.append(raw, topic, batch(
+            [b"x"], timestamp=1_767_225_600_000 + 3_600_000 * hour))
+    page = console(broker, route("topics", topic), locale="en-US")
+    dialog = act(page, "Trim")
+    dialog.get_by_role("button", name="By time").click()
+    expect(dialog).to_contain_text("Enter a valid position")
+    dialog.get_by_label("Delete records before").focus()
+    page.keyboard.type("01012026030000A")
+    expect(dialog).to_contain_text("This deletes 2 records")
+    dialog.get_by_label("to confirm").fill(topic)
+    submit(dialog)
+    assert calls.look_up(raw, topic, -2)[0] == 2
 
 
 @pytest.mark.slow

@@ -3,7 +3,7 @@
 // The verb group.preview runs the command line's dry run. The dialog then sends exactly the offsets that it has shown,
 // and the broker refuses them if the group has members, or has committed since.
 import { ApiError, call, columns, dialog, field, format, h, input, loading, moment, notice, pager, patch, plainTable, poll, query, segmented,
-  sentence, sql, toast } from "../ui.js";
+  sentence, sql, timeInput, toast } from "../ui.js";
 
 /** @typedef {import("../ui.js").Row} Row */
 /** @typedef {import("../ui.js").Child} Child */
@@ -110,8 +110,7 @@ function changeDialog(change, group, head, readOptions = () => ({})) {
     body: [head, shown],
     wide: change !== "delete",
     danger: true,
-    // Nobody can type a control character into a field.
-    confirmName: group.replace(/[\0-\x1f\x7f]/g, ""),
+    confirmName: group,
     isReady: () => preview !== null && !preview.error && (change === "delete" || countChanged(preview.offsets) > 0),
     command: () => {
       const options = readOptions();
@@ -129,14 +128,16 @@ function changeDialog(change, group, head, readOptions = () => ({})) {
   const reload = poll(signal, async (pollSignal) => {
     const options = readOptions();
     if (preview && !preview.error) return;
-    if (!options) return patch(shown, h("p.muted", "Fill in the fields to see a preview."));
-    const loaded = await loadPreview({ change, group, ...options }, pollSignal);
+    const loaded = options && await loadPreview({ change, group, ...options }, pollSignal);
     if (JSON.stringify(options) !== JSON.stringify(readOptions())) return;
-    showPreview(shown, change, (preview = loaded));
+    if (loaded) showPreview(shown, change, (preview = loaded));
+    else patch(shown, h("p.muted", "Fill in the fields to see a preview."));
+    shown.classList.remove("outdated");
     update();
   });
   function previewAgain() {
     preview = null;
+    shown.classList.add("outdated");
     update();
     clearTimeout(timer);
     timer = setTimeout(reload, TYPING_MS);
@@ -163,7 +164,7 @@ function withZone(local) {
 
 /** @returns {Record<string, Target>} */
 function resetTargets() {
-  const time = input({ type: "datetime-local", step: 1, value: format.time(Date.now() - HOUR_MS).replace(" ", "T") });
+  const time = timeInput(Date.now() - HOUR_MS);
   const offset = input({ inputmode: "numeric", placeholder: "1234" });
   const shift = input({ placeholder: "-100" });
   /** @param {HTMLInputElement} control @param {RegExp} pattern @param {string} option */
@@ -187,7 +188,13 @@ export function resetDialog(group) {
   const topic = input({ placeholder: "All topics of the group", list: offered.id });
   const partition = input({ inputmode: "numeric", placeholder: "All" });
   let target = targets.first;
-  const showFields = () => Object.values(targets).forEach(({ row }) => row?.toggleAttribute("hidden", row !== target.row));
+  const showFields = () => {
+    for (const { row } of Object.values(targets)) {
+      row?.toggleAttribute("hidden", row !== target.row);
+      // A hidden field with half a time would keep the browser from submitting the form.
+      row?.querySelector("input")?.toggleAttribute("disabled", row !== target.row);
+    }
+  };
   const choice = segmented(Object.entries(targets).map(([name, { label }]) => [name, label]), "first", (name) => {
     target = targets[name];
     showFields();

@@ -1,7 +1,7 @@
 // The dialogs that create and change topics.
 import {
   call, code, columns, dialog, facts, field, format, h, href, input, live, loading, navigate, notice, patch, plainTable,
-  prose, query, segmented, select, sentence, sql, textarea, toast,
+  prose, query, segmented, select, sentence, sql, textarea, timeInput, toast,
 } from "../ui.js";
 
 /** @typedef {import("../ui.js").Row} Row */
@@ -132,7 +132,7 @@ export function editConfig(topic, { name, value, source, about }) {
 /** The controls that choose the position of a trim. `before()` is null while they are incomplete. */
 function trimPosition() {
   const age = input({ value: "7d", pattern: "\\d+[smhd]" });
-  const time = input({ type: "datetime-local", step: 1 });
+  const time = timeInput();
   const offset = input({ pattern: "\\d+", inputmode: "numeric" });
   const last = input({ pattern: "[1-9]\\d*", inputmode: "numeric", value: "1000" });
   /** @param {HTMLInputElement} box @param {(text: string) => string} write */
@@ -183,16 +183,16 @@ export function trimTopic({ name, partitions }) {
   const partition = input({ type: "number", min: 0, max: partitions - 1, placeholder: "all" });
   const preview = h("div.stack");
   const members = () => ({ topic: name, before: position.before(), partition: valueOf(partition) });
-  let current = { key: "", cancel: new AbortController(), deletes: false };
+  /** `rows` are the partitions of the preview that lose records. */
+  let current = { key: "", cancel: new AbortController(), rows: /** @type {Row[]} */ ([]) };
   /** @param {typeof current} run */
   const load = async (run) => {
     const { signal } = run.cancel;
     try {
       const all = await call("topic.trim", { ...members(), dry_run: true }, { signal });
       const offsets = await query(sql`select group_id, partition, "offset" from offsets`, { signal, onlyTopic: name });
-      const rows = all.filter((row) => row.would_delete > 0);
-      run.deletes = rows.length > 0;
-      patch(preview, trimPreview(rows, offsets));
+      run.rows = all.filter((row) => row.would_delete > 0);
+      patch(preview, trimPreview(run.rows, offsets));
       box.update();
     } catch (error) {
       if (!signal.aborted) patch(preview, notice({ tone: "bad" }, sentence(error.message)));
@@ -202,16 +202,20 @@ export function trimTopic({ name, partitions }) {
   const hasPreview = () => {
     const key = JSON.stringify(members());
     if (key !== current.key) {
-      const run = { key, cancel: new AbortController(), deletes: false };
+      const run = { key, cancel: new AbortController(), rows: [] };
       current.cancel.abort();
       current = run;
-      patch(preview, position.before() !== null && loading());
+      patch(preview, position.before() === null ? h("p.muted", "Enter a valid position to see a preview.") : loading());
       if (position.before() !== null) setTimeout(() => run.cancel.signal.aborted || load(run), PREVIEW_DELAY_MS);
     }
-    return current.deletes;
+    return current.rows.length > 0;
   };
-  const { command, onSubmit } = runs("trim", members, (rows) =>
-    toast(`Deleted ${format.plural(rows.reduce((sum, row) => sum + BigInt(row.deleted ?? 0), 0n), "record")}`));
+  // Most positions move while the user confirms. The limit keeps the records that the preview has not counted.
+  const onSubmit = async () => {
+    const limit = Object.fromEntries(current.rows.map((row) => [row.partition, row.first_offset]));
+    const rows = await call("topic.trim", { ...members(), limit });
+    toast(`Deleted ${format.plural(rows.reduce((sum, row) => sum + BigInt(row.deleted ?? 0), 0n), "record")}`);
+  };
   const box = dialog({
     title: "Delete the oldest records",
     action: "Delete records",
@@ -219,7 +223,7 @@ export function trimTopic({ name, partitions }) {
     confirmName: name,
     body: [h("div", position.choice), columns(position.slot, field("Partition", partition)), preview],
     isReady: hasPreview,
-    command: () => (hasPreview() || position.before() !== null ? command() : null),
+    command: () => (position.before() === null ? null : wordsOf("trim", members())),
     onSubmit,
   });
   box.signal.addEventListener("abort", () => current.cancel.abort());

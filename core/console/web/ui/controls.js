@@ -1,6 +1,7 @@
 // Buttons and the fields of forms.
 import { session } from "../api.js";
 import { h } from "../dom.js";
+import { time } from "../format.js";
 import { icon } from "./icon.js";
 
 /** @typedef {import("../dom.js").Child} Child */
@@ -43,6 +44,13 @@ const AS_TYPED = { autocomplete: "off", autocapitalize: "off", spellcheck: "fals
 
 /** @param {Props} [props] */
 export const input = (props) => h("input.input", { type: "text", ...AS_TYPED, ...props });
+
+/**
+ * A local date and time. Without a `max`, the year would take six digits, which `Date` cannot parse.
+ * @param {number} [ms] @param {Props} [props]
+ */
+export const timeInput = (ms, props) =>
+  input({ type: "datetime-local", step: 1, max: "9999-12-31T23:59:59", value: ms === undefined ? null : time(ms).replace(" ", "T"), ...props });
 
 /** @param {Props} [props] */
 export const textarea = (props) => h("textarea.input.mono", { rows: 5, ...AS_TYPED, ...props });

@@ -38,7 +38,11 @@ export async function copy(text) {
  * A command line with a button to copy it.
  * @param {Words} words they are quoted for the shell
  */
-export const command = (words) => commandLine(shellLine(words));
+export function command(words) {
+  // A shell would drop the NUL, and so the command would act on another name.
+  if (String(words).includes("\0")) return h("div.hint", "A command line cannot contain the NUL character of this text.");
+  return commandLine(shellLine(words));
+}
 
 /**
  * The same for a line that the broker has quoted.
@@ -48,6 +52,12 @@ export function commandLine(line) {
   return h("div.command", code(line),
     button("", { icon: "copy", label: "Copy the command", kind: "quiet", small: true, onclick: () => copy(line) }));
 }
+
+/**
+ * A name as the user sees and types it: without invisible characters, and with single blanks.
+ * @param {string} name
+ */
+const typable = (name) => name.replace(/\s/g, " ").replace(/\p{C}/gu, "").replace(/ +/g, " ").trim();
 
 /**
  * @typedef {object} DialogOptions
@@ -76,10 +86,11 @@ export function dialog({ title, body, action, onSubmit, danger, confirmName, isR
   let isBusy = false;
   /** @returns {void} */
   const close = () => node.close();
+  const cancel = button(action ? "Cancel" : "Close", { onclick: close });
   const update = () => {
     const current = words?.();
     patch(line, current && [h("div.hint", "The same on the command line"), command(current)]);
-    submit.disabled = isBusy || (confirmName !== undefined && typed.value !== confirmName) || isReady?.() === false;
+    submit.disabled = isReady?.() === false || isBusy || (confirmName !== undefined && typable(typed.value) !== typable(confirmName));
     submit.setAttribute("aria-busy", String(isBusy));
   };
   /** @param {Event} event */
@@ -109,11 +120,15 @@ export function dialog({ title, body, action, onSubmit, danger, confirmName, isR
   const node = h("dialog.dialog", { class: wide && "wide", "aria-label": title, onclose },
     h("form", { onsubmit, oninput: update, onchange: update, onclick: update },
       h("header", h("h2", title)),
-      h("div.dialog-body", body, line,
-        confirmName !== undefined && field(["Type ", code(confirmName), " to confirm"], typed), message),
-      h("footer", button(action ? "Cancel" : "Close", { onclick: close }), action && submit)));
+      h("div.dialog-body", body, line, message),
+      // The footer never scrolls away, so the user sees why the button waits.
+      h("footer", confirmName !== undefined && field(["Type ", code(typable(confirmName)), " to confirm"], typed), cancel, action && submit)));
   update();
   document.body.append(node);
   node.showModal();
+  // The browser takes the first control, which may be only the button that copies the command.
+  const first = document.activeElement;
+  if (first instanceof HTMLInputElement) first.select();
+  else if (line.contains(first)) (confirmName === undefined ? cancel : typed).focus();
   return { node, close, update, signal: closed.signal };
 }
