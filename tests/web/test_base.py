@@ -25,7 +25,8 @@ document.querySelector(".page").replaceChildren(ui.table(view, {
 
 def evaluate(page, body, arg=None):
     return page.evaluate(
-        f"async (arg) => {{ const ui = await import('./main.js'); {body} }}", arg)
+        f"async (arg) => {{ const ui = await import('./main.js'); {body} }}",
+        arg)
 
 
 def output(*command):
