@@ -95,7 +95,8 @@ def a_round(rows):
     taken = []
     while "newer" not in (row := next(rows)):
         assert "error" not in row
-        taken.append(row)
+        if "unavailable" not in row:  # while the broker opens a new partition
+            taken.append(row)
     return taken, row["newer"]
 
 
@@ -263,7 +264,8 @@ def test_a_revoked_right_or_a_deleted_topic_ends_a_tail(shop):
         assert "acl why" in next(ann)["error"]
         assert numbers(a_round(boss)[0]) == [1]
         calls.delete(shop.boss, "lent")
-        assert 'topic "lent" does not exist' in next(boss)["error"]
+        end = next(row for row in boss if "unavailable" not in row)
+        assert 'topic "lent" does not exist' in end["error"]
 
 
 def test_tails_have_their_own_places_and_no_time_limit(shop):
@@ -281,7 +283,13 @@ def test_tails_have_their_own_places_and_no_time_limit(shop):
                         pathlib.Path(f"/proc/{job}/limits").read_text())
                 assert page(shop.ann, "mails")[1]["is_partial"] is False
                 stack.enter_context(tail(shop, "ops", topic="mails"))
-            wait_for(lambda: b'"older"' in calls.verb_piece(fifth))
+
+            def has_begun():
+                piece = calls.verb_piece(fifth)
+                if b"is busy" in piece:  # a slow machine took over 5 s
+                    piece = calls.verb_piece(fifth, line)
+                return b'"older"' in piece
+            wait_for(has_begun)
 
 
 @pytest.mark.slow
