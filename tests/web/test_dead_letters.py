@@ -80,6 +80,25 @@ def test_a_held_letter_can_be_discarded(broker, raw, console):
 
 
 @pytest.mark.slow
+def test_a_change_that_is_not_shown_is_not_called_unchanged(
+        broker, raw, console):
+    topic = unique("-blobs")
+    broker.apply(f"""topics = {{ ["{topic}"] = {{ serializers = {{
+      {{ "none", on_error = "dead_letter" }} }} }} }}""", none="""return {
+      api = 1, on_produce = function() return tm.reject("no") end }""")
+    calls.append(raw, topic, batch(
+        [b"\xff" * 100 + b"a", b"x" * 5000 + b"a", b"null", b"b"]))
+    page = console(broker, route("topics", topic, "dead-letters"))
+    page.get_by_role("button", name="Write a fix").click()
+    write(page, """return { api = 1, on_produce = function(record)
+      if record.value == "null" then return { value = tm.NULL } end
+      return record.value:sub(1, -2) .. "b" end }""")
+    expect(page.locator(".change .badge")).to_have_text(
+        ["would be sent"] * 3 + ["unchanged"])
+    expect(page.locator(".command")).to_contain_text(f" -- {topic}")
+
+
+@pytest.mark.slow
 def test_rights_and_a_read_only_console(secure, console):
     topic = declare(secure)
     secure.run("produce", topic, '{"id":1}')

@@ -41,7 +41,7 @@ def test_a_plugin_runs_while_it_is_typed(broker, raw, console):
     calls.create(raw, topic, 3)
     calls.append(raw, topic, batch(
         [b'{"id":%d,"email":"ada"}' % BIG, b'{"id":2}', b"text"],
-        key=[b"first", HTML.encode(), b"third"]))
+        key=["first\u202e".encode(), HTML.encode(), b"third"]))
     page = console(broker, "plugins")
     runs = watch_runs(page)
 
@@ -53,7 +53,8 @@ def test_a_plugin_runs_while_it_is_typed(broker, raw, console):
     expect(first.locator("del")).to_have_text("ada")
     expect(first.locator("ins")).to_have_text("hidden")
     expect(first.locator(".after")).to_contain_text(str(BIG))
-    expect(first.locator(".change-log")).to_have_text("info first")
+    expect(first.locator(".change-key")).to_have_text(r"first\u202e")
+    expect(first.locator(".change-log")).to_contain_text("info first")
     expect(change(page, "rejected").locator(".change-reason")).to_contain_text(
         HTML)
     expect(page.locator(".editor-error")).to_have_attribute("data-line", "4")
@@ -131,6 +132,30 @@ def test_each_example_runs_and_its_config_applies(broker, raw, console):
 
 
 @pytest.mark.slow
+def test_the_config_of_a_plugin_that_was_tried_on_a_view(broker, console):
+    topic = unique("people")
+    broker.apply(f"""topics = {{ ["{topic}"] = {{}} }}
+      views = {{ ["{topic}.all"] = {{ from = "{topic}" }} }}""")
+    broker.run("produce", topic, '{"email":"a"}')
+    page = console(broker, route("playground", topic=f"{topic}.all"))
+    lines = page.locator("dialog .code-block")
+    for label, name, place in [
+            ("Mask a field for consumers", "mask-email", f"{topic}.all"),
+            ("Add a header", "add-header", topic)]:
+        page.get_by_label("Start from an example").select_option(label=label)
+        expect(page.locator(".command")).to_contain_text(name)
+        page.get_by_role("button", name="Use this plugin").click()
+        with page.expect_download() as saved:
+            page.get_by_role("button", name="Download").click()
+        broker.apply(lines.inner_text(),
+                     **{name: saved.value.path().read_text()})
+        assert broker.rows("select topic from plugin_attachments where topic "
+                           f"glob '{topic}*' and plugin = '{name}'") == [
+            {"topic": place}]
+        page.keyboard.press("Escape")
+
+
+@pytest.mark.slow
 def test_hostile_options_large_records_and_endless_loops(broker, console):
     topic, name = unique("blobs"), unique("picky")
     broker.run("topic", "create", topic, "--config", "max.message.bytes=2MiB")
@@ -141,7 +166,7 @@ def test_hostile_options_large_records_and_endless_loops(broker, console):
           "while true do end end }")
     expect(page.get_by_text("The run stopped early")).to_be_visible()
     expect(page.locator(".editor-error")).to_have_attribute("data-line", "2")
-    expect(change(page, "(1 MiB)")).to_contain_text("0x00010203")
+    expect(change(page, "binary, 1 MiB")).to_contain_text("00 01 02 03")
     assert overflow(page) == 0
 
     word = f"{QUOTES}\n\"}} }} }} error('out')"

@@ -106,3 +106,19 @@ def test_a_user_sees_masks_and_the_missing_right(secure, console):
     writer = secure.add_user(unique("bob"), "--write", topic)
     expect(console(secure, path, user=writer).get_by_role(
         "alert")).to_contain_text("needs read on topic")
+
+
+@pytest.mark.slow
+def test_a_view_offers_no_produce(broker, console):
+    topic = unique("people")
+    broker.apply(f"""topics = {{ ["{topic}"] = {{}} }}
+      views = {{ ["{topic}.de"] = {{ from = "{topic}",
+        where = {{ ["value.country"] = "DE" }} }} }}""")
+    page = console(broker, route("topics", f"{topic}.de", "records"))
+    expect(page.locator(".records-state .command")).to_contain_text(
+        f"produce {topic} ")
+    broker.run("produce", topic, *['{"country":"DE"}'] * 150)
+    expect(page.get_by_text("150 records, the newest first")).to_be_visible()
+    expect(page.get_by_role("button", name="Produce")).to_have_count(0)
+    broker.run("produce", topic, *['{"country":"DE"}'] * 150)
+    expect(page.get_by_text("200 records, the newest first")).to_be_visible()

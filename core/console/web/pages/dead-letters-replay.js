@@ -5,6 +5,8 @@ import {
 import { latestRun } from "./lua-bench.js";
 import { changedParts, logLines, reasonLine, recordChange } from "./lua-change.js";
 import { optionWords } from "./lua-config.js";
+import { isCut } from "./record-fields.js";
+import { topicCommand } from "./record-view.js";
 
 /** @typedef {import("../ui.js").Row} Row */
 
@@ -21,7 +23,8 @@ const PROBLEMS_SHOWN = 3;
  */
 export function letterChange(topic, letter, fixed) {
   const changed = fixed?.action === "send" ? changedParts(letter, fixed) : [];
-  const verdict = !fixed ? null : fixed.action === "send" && changed.length === 0 ? badge("unchanged") : badge(...ACTIONS[fixed.action]);
+  const isUnchanged = fixed?.action === "send" && changed.length === 0 && !isCut(letter);
+  const verdict = fixed && (isUnchanged ? badge("unchanged") : badge(...ACTIONS[fixed.action]));
   return recordChange(
     { topic: `${topic}.dlq`, before: letter, after: fixed ?? letter, changed, verdict, aside: letter.at && format.time(letter.at) },
     letter !== fixed && letter.reason && changed.length === 0 && reasonLine(letter.reason, "warn"),
@@ -69,7 +72,7 @@ function outcomeOf({ waiting, delivered, dropped, failed, held, discarded, reaso
  */
 export function replayDialog(topic, fix, onDone) {
   const state = h("div.stack");
-  const since = select([["", "All that wait"], ["1h", "Of the last hour"], ["24h", "Of the last day"], ["7d", "Of the last week"]]);
+  const since = select([["", "All waiting letters"], ["1h", "Of the last hour"], ["24h", "Of the last day"], ["7d", "Of the last week"]]);
   const held = select([["", "Hold them back"], ["force", "Send them anyway"], ["drop_held", "Discard them"]]);
   const heldField = Object.assign(field("Letters that could overwrite a later record", held, "The topic is compacted."), { hidden: true });
   let isReady = false;
@@ -118,8 +121,8 @@ export function replayDialog(topic, fix, onDone) {
     ],
     action: "Replay",
     isReady: () => isReady,
-    command: () => ["tidemark", "dlq", "replay", topic, fix && ["--fix", `plugins/${fix.name}.lua`, optionWords(fix)],
-      since.value ? ["--since", since.value] : null, held.value ? `--${held.value.replace("_", "-")}` : null],
+    command: () => topicCommand(["dlq", "replay"], topic, [fix && ["--fix", `plugins/${fix.name}.lua`, optionWords(fix)],
+      since.value ? ["--since", since.value] : null, held.value ? `--${held.value.replace("_", "-")}` : null]),
     onSubmit,
   });
   const runs = latestRun(opened.signal, dryRun);

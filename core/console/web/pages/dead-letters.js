@@ -6,6 +6,8 @@ import {
 import { letterChange, replayDialog } from "./dead-letters-replay.js";
 import { draftOf, faultOf, latestRun, luaBench } from "./lua-bench.js";
 import { configLines } from "./lua-config.js";
+import { visible } from "./record-fields.js";
+import { topicCommand } from "./record-view.js";
 import { topicPage } from "./topic-frame.js";
 
 /** @typedef {import("../ui.js").Row} Row */
@@ -65,7 +67,7 @@ function queueLoader(topic) {
 function noQueue(topic) {
   const plugin = { name: "json-schema", source: "", options: '{"schema":{"required":["id"]}}' };
   return card({}, empty({ title: "This topic keeps no dead letters", text: "A serializer can set bad records aside instead of rejecting their batch. For example, in config.lua:" },
-    codeBlock(configLines(plugin, { topic, kind: "serializer", isView: false, settings: [["on_error", "dead_letter"]] }))));
+    codeBlock(configLines(plugin, { topic, kind: "serializer", settings: [["on_error", "dead_letter"]] }))));
 }
 
 /** @param {Queue} queue */
@@ -77,11 +79,14 @@ function queueTiles({ waiting, replayed, groups, others }) {
     tile({ label: "Replayed", value: format.count(replayed), hint: "including those that failed again" }));
 }
 
+/** @param {Row} group */
+const reasonOf = ({ reason }) => visible(faultOf(reason).message) || "No reason given";
+
 /** @param {Queue} queue @param {Row | undefined} chosen @param {(reason: string) => void} choose */
 function reasonsTable({ groups, read }, chosen, choose) {
   return plainTable([
     { label: "Reason", cell: (group) => h("button.reason-choice",
-      { type: "button", "aria-pressed": group === chosen, onclick: () => choose(group.reason) }, faultOf(group.reason).message || "No reason given") },
+      { type: "button", "aria-pressed": group === chosen, onclick: () => choose(group.reason) }, reasonOf(group)) },
     { label: "Plugin", wide: true, cell: ({ reason }) => h("span.muted", faultOf(reason).file?.replace(/^.*\/|\.lua$/g, "")) },
     { key: "letters", label: "Letters", numeric: true },
     { label: "Share", wide: true, cell: ({ letters }) => meter(letters / read) },
@@ -129,7 +134,7 @@ function lettersAndFix(view) {
   const showLetters = (rows) => {
     const letters = rows.filter((row) => "offset" in row);
     const stopped = rows.find((row) => row.stopped)?.stopped;
-    patch(hint, letters.length < group.letters && `The first ${letters.length} of: `, faultOf(group.reason).message);
+    patch(hint, letters.length < group.letters && `The first ${letters.length} of: `, reasonOf(group));
     patch(body, stopped && notice({ tone: "warn", title: "The list ends early" }, sentence(stopped)),
       h("ul.changes", letters.map((letter) => letterChange(topic, letter, letter.fixed))));
   };
@@ -190,7 +195,7 @@ export default async function (view) {
       card({ title: "Reasons", hint: reasonsHint(queue), flush: true, actions: button("Replay…", { kind: "primary", icon: "send", changes: true, onclick: replay }) },
         reasonsTable(queue, chosen, choose)),
       letters.node,
-      h("div.field", h("div.hint", "The same on the command line"), command(["tidemark", "dlq", "show", topic, "--reason", chosen.reason])),
+      h("div.field", h("div.hint", "The same on the command line"), command(topicCommand(["dlq", "show"], topic, ["--reason", chosen.reason]))),
     ];
   }, COUNTS_EVERY_MS);
   return topicPage(view, "dead-letters", outcome, content);

@@ -1,40 +1,29 @@
 // One record before and after a plugin.
-import { format, fromBase64, h, href, link, toHex } from "../ui.js";
+import { format, h, href, link, stringifyJson } from "../ui.js";
 import { faultOf } from "./lua-bench.js";
 import { difference } from "./lua-diff.js";
+import { fieldOf, fieldText, visible } from "./record-fields.js";
 
 /** @typedef {import("../ui.js").Row} Row */
 /** @typedef {import("../ui.js").Child} Child */
 
-const HEX_BYTES = 48;
-
-/**
- * A key, a value or the name of a header as text. Bytes that are not UTF-8 are shown in hex.
- * @param {Row} row @param {string} name @returns {string}
- */
-function textOf(row, name) {
-  const size = row[`${name}_bytes`];
-  if (row[`${name}_base64`] === undefined) {
-    return (row[name] ?? "null") + (size === undefined ? "" : `… (${format.bytes(size)})`);
-  }
-  const bytes = fromBase64(row[`${name}_base64`]);
-  return `0x${toHex(bytes.subarray(0, HEX_BYTES))}${bytes.length > HEX_BYTES ? "…" : ""} (${format.bytes(size ?? bytes.length)})`;
-}
-
 /** @type {Record<string, (record: Row) => string>} */
 const PARTS = {
-  key: (record) => textOf(record, "key"),
-  value: (record) => textOf(record, "value"),
+  key: (record) => fieldText(record, "key"),
+  value: (record) => fieldText(record, "value"),
   headers: (record) =>
-    record.headers.map((/** @type {Row} */ header) => `${textOf(header, "name")}=${textOf(header, "value")}`).join(", ") || "none",
+    record.headers.map((/** @type {Row} */ header) => `${fieldText(header, "name")}=${fieldText(header, "value")}`).join(", ") || "none",
   timestamp: (record) => `${format.time(record.timestamp)} (${record.timestamp})`,
 };
 
+/** @param {Row} record @param {string} part */
+const membersOf = (record, part) => stringifyJson(["", "_base64", "_bytes", "_count"].map((suffix) => record[part + suffix]));
+
 /**
- * The parts in which two records visibly differ.
+ * The parts in which two records differ. It misses a difference behind the cut of a field.
  * @param {Row} before @param {Row} after
  */
-export const changedParts = (before, after) => Object.keys(PARTS).filter((part) => PARTS[part](before) !== PARTS[part](after));
+export const changedParts = (before, after) => Object.keys(PARTS).filter((part) => membersOf(before, part) !== membersOf(after, part));
 
 /** @param {string} part @param {Row} before @param {Row} after */
 function partChange(part, before, after) {
@@ -53,7 +42,7 @@ function partChange(part, before, after) {
 export function reasonLine(message, tone, label) {
   const { file, line, message: text } = faultOf(message);
   const place = [file?.replace(/^.*\//, ""), line || null].filter(Boolean).join(":");
-  return h("div.change-reason", h("span.toned", { class: tone }, label && `${label}: `, text), place && h("span.faint", ` ${place}`));
+  return h("div.change-reason", h("span.toned", { class: tone }, label && `${label}: `, visible(text)), place && h("span.faint", ` ${place}`));
 }
 
 /**
@@ -62,7 +51,7 @@ export function reasonLine(message, tone, label) {
  */
 export function logLines({ log, log_left_out: leftOut }) {
   return log && h("div.change-log",
-    log.map((/** @type {Row} */ { level, text }) => h("div", h("span.faint", `${level} `), text)),
+    log.map((/** @type {Row} */ { level, text }) => h("div", h("span.faint", `${level} `), visible(text))),
     leftOut > 0 && h("div.faint", `and ${format.plural(leftOut, "more line")}`));
 }
 
@@ -73,9 +62,8 @@ export function logLines({ log, log_left_out: leftOut }) {
  */
 export function recordChange({ topic, before, after, changed, verdict, aside }, ...notes) {
   const { partition, offset } = before;
-  const hasKey = before.key != null || before.key_base64 !== undefined;
   return h("li.change", { "data-key": `${partition}:${offset}` },
-    h("div.change-head", verdict, h("span.change-key.mono", hasKey && PARTS.key(before)),
+    h("div.change-head", verdict, h("span.change-key.mono", fieldOf(before, "key") && PARTS.key(before)),
       h("span.hint.nowrap", link(`partition ${partition}, offset ${offset}`, href(["topics", topic, "records"], { partition, offset })),
         aside && [" · ", aside])),
     h("div.change-lines.mono",

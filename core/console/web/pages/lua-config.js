@@ -59,12 +59,13 @@ function luaValue(value) {
 /**
  * The lines of config.lua that attach a plugin.
  * @param {Plugin} plugin
- * @param {{topic: string, kind: string, isView: boolean, settings: [string, any][]}} use `settings` stand beside the options
+ * @param {{topic: string, kind: string, view?: string | null, settings: [string, any][]}} use
+ *   With `view`, it runs in that view of the topic. `settings` stand beside the options.
  */
-export function configLines(plugin, { topic, kind, isView, settings }) {
+export function configLines(plugin, { topic, kind, view, settings }) {
   const entries = [...optionsOf(plugin), ...settings].map(luaEntry);
   const item = entries.length === 0 ? luaText(plugin.name) : `{ ${[luaText(plugin.name), ...entries].join(", ")} }`;
   const line = kind === "partitioner" ? `partitioner = ${item}` : `serializers = { ${item} }`;
-  const [table, name, lines] = isView ? ["views", `${topic}.${plugin.name}`, [`from = ${luaText(topic)}`, line]] : ["topics", topic, [line]];
+  const [table, name, lines] = view ? ["views", view, [`from = ${luaText(topic)}`, line]] : ["topics", topic, [line]];
   return `${table} = {\n  ${luaKey(name)} = {\n${lines.map((text) => `    ${text},\n`).join("")}  },\n}\n`;
 }

@@ -86,7 +86,9 @@ export function resultsCard(view) {
       view.setQuery(changes);
       show(run);
     };
-    if (records.length === 0) return showState(empty({ title: "The topic has no records", text: "The plugin loads. Choose another topic, or produce some records." }));
+    if (records.length === 0) {
+      return showState(empty({ title: "No records to try", text: "The plugin loads. Choose more records or another topic, or produce some." }));
+    }
     if (isPartitioner) {
       const bars = barsOf(records, start.partitions);
       chart.set(bars.map((bar) => bar.partition),

@@ -7,6 +7,7 @@ import { draftOf, latestRun, luaBench } from "./lua-bench.js";
 import { configLines, optionWords, withoutSecrets } from "./lua-config.js";
 import { EXAMPLES } from "./playground-examples.js";
 import { resultsCard } from "./playground-results.js";
+import { sourceOf } from "./record-view.js";
 
 /** @typedef {import("../ui.js").View} View */
 /** @typedef {import("./lua-bench.js").Plugin} Plugin */
@@ -58,14 +59,27 @@ function topicField(view, onchange) {
   return { node: [field("Topic", box), names], box, ready };
 }
 
-/** @param {Plugin} plugin @param {Run} run */
-function showHowToAttach(plugin, { topic, loaded, rows }) {
-  const hides = !loaded.hooks.includes("on_produce") && rows.some((row) => row.verdict === "drop");
+/**
+ * Where a plugin belongs. A view takes only on_fetch, and only a view can leave records out for consumers.
+ * @param {Plugin} plugin @param {Run} run @param {string | null} source if the run has read a view
+ */
+function placeOf({ name }, { topic, loaded, rows }, source) {
+  const fitsView = loaded.hooks.includes("on_fetch") && !loaded.hooks.includes("encode") && !loaded.hooks.includes("on_produce");
+  if (source) return { topic: source, view: fitsView || loaded.views_only ? topic : null };
+  const needsView = loaded.views_only || (fitsView && rows.some((row) => row.verdict === "drop"));
+  return { topic, view: needsView ? `${topic}.${name}` : null };
+}
+
+/** @param {Plugin} plugin @param {Run} run @param {AbortSignal} signal */
+async function showHowToAttach(plugin, run, signal) {
+  const { loaded, rows } = run;
+  const place = placeOf(plugin, run, await sourceOf(run.topic, signal).catch(() => null));
+  if (signal.aborted) return;
   /** @type {[string, any][]} */
   const settings = [];
   if (rows.some((row) => row.verdict === "dead_letter") || plugin.source.includes("tm.dead_letter")) settings.push(["on_error", "dead_letter"]);
   if (rows.some((row) => row.changed?.includes("key"))) settings.push(["allow_key_change", true]);
-  const lines = configLines(plugin, { topic, kind: loaded.kind, isView: loaded.views_only || hides, settings });
+  const lines = configLines(plugin, { ...place, kind: loaded.kind, settings });
   const file = `${plugin.name}.lua`;
   dialog({
     title: "Use this plugin",
@@ -75,7 +89,7 @@ function showHowToAttach(plugin, { topic, loaded, rows }) {
         toolbar(button(`Download ${file}`, { icon: "download", onclick: () => download(file, plugin.source) }),
           button("Copy the source", { icon: "copy", onclick: () => copy(plugin.source) })),
         plugin.files && `It also needs ${plugin.files.map(({ name }) => `plugins/${name}`).join(", ")}.`),
-      field("2. Add these lines to config.lua", codeBlock(lines), "Keep the settings and serializers that the topic already has."),
+      field("2. Add these lines to config.lua", codeBlock(lines), `Keep the settings and serializers that the ${place.view ? "view" : "topic"} already has.`),
       field("3. See the plan, and apply it", command(["tidemark", "apply"])),
     ],
   });
@@ -151,7 +165,7 @@ export default async function (view) {
   const count = select(COUNTS.map((value) => [value, `Latest ${value}`]),
     { value: COUNTS.find((value) => value === view.query.get("last")) ?? DEFAULT_COUNT, onchange: runUnlessLinked });
   const examples = select([["", "Choose…"], ...EXAMPLES.map(({ label }, index) => [index, label])], { onchange: chooseExample });
-  const attach = button("Use this plugin", { icon: "download", disabled: true, onclick: () => lastRun && showHowToAttach(bench.plugin(), lastRun) });
+  const attach = button("Use this plugin", { icon: "download", disabled: true, onclick: () => lastRun && showHowToAttach(bench.plugin(), lastRun, view.signal) });
   const bench = await luaBench({
     title: "Plugin", hint: "Runs while you type, or with Ctrl-Enter", draft: "playground", plugin: await firstPlugin(view), height: 300, onChange, onRun: run,
   });

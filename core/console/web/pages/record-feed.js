@@ -123,7 +123,7 @@ export class Feed {
   /** Lists the waiting records. The oldest ones leave the list, and belong to the next page again. */
   showWaiting() {
     const all = [...this.waiting, ...this.items];
-    this.items = all.slice(0, FOLLOWED_ITEMS_MAX + 1);
+    this.items = all.slice(0, FOLLOWED_ITEMS_MAX + (all[FOLLOWED_ITEMS_MAX]?.left_out ? 1 : 0));
     this.waiting = [];
     if (all.length > FOLLOWED_ITEMS_MAX) {
       const next = [...(this.position ?? [])];

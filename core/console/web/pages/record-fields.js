@@ -1,4 +1,4 @@
-// The key, value and headers of a record as the verb `records` gives them: bytes, JSON and hex.
+// The key, value and headers of a record as the verbs give them: bytes, JSON and hex.
 import { format, fromBase64, h, toHex } from "../ui.js";
 
 /** @typedef {import("../ui.js").Row} Row */
@@ -9,6 +9,7 @@ const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|[{}[\],:]|[^\s"{}[\],:]+|\s+/g;
 const INVISIBLE = /[\0-\x08\x0b-\x1f\x7f-\x9f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 const PREVIEW_CHARS = 200;
 const PREVIEW_HEX_BYTES = 24;
+const TEXT_HEX_BYTES = 48;
 const COLORED_CHARS_MAX = 64 << 10;
 const INDENT_MAX = 20;
 
@@ -79,15 +80,30 @@ export function hexDump(bytes) {
 }
 
 /**
+ * The size and the first bytes of a binary field.
+ * @param {Field} field @param {number} count
+ */
+const binaryStart = ({ bytes, size }, count) => `binary, ${format.bytes(size)}: ${spacedHex(bytes.subarray(0, count))}${size > count ? " …" : ""}`;
+
+/**
+ * A field as plain text, for a comparison.
+ * @param {Row} row @param {string} name
+ */
+export function fieldText(row, name) {
+  const field = fieldOf(row, name);
+  if (!field) return "null";
+  if (field.text === null) return binaryStart(field, TEXT_HEX_BYTES);
+  return visible(field.text) + (field.isCut ? `… (${format.bytes(field.size)})` : "");
+}
+
+/**
  * The start of a field, for one line.
  * @param {Row} row @param {string} name
  */
 export function preview(row, name) {
   const field = fieldOf(row, name);
   if (!field || field.size === 0) return h("span.faint", field ? "empty" : "null");
-  if (field.text === null) {
-    return h("span.muted", `binary, ${format.bytes(field.size)}: ${spacedHex(field.bytes.subarray(0, PREVIEW_HEX_BYTES))}`);
-  }
+  if (field.text === null) return h("span.muted", binaryStart(field, PREVIEW_HEX_BYTES));
   const start = visible(field.text.slice(0, PREVIEW_CHARS)) + (field.text.length > PREVIEW_CHARS ? "…" : "");
   return h("span", /^\s*[{[]/.test(start) ? colorJson(start) : start);
 }

@@ -1,6 +1,6 @@
 // One record in full: as JSON, text or hex, with its headers.
 import { ApiError, button, call, codeBlock, copy, dialog, download, facts, failure, format, h, href, loadStyle, loading, patch,
-  plainTable, segmented, stack, toolbar } from "../ui.js";
+  plainTable, query, segmented, sql, stack, toolbar } from "../ui.js";
 import { colorJson, fieldOf, hexDump, indentJson, isCut, isJson, visible } from "./record-fields.js";
 
 /** @typedef {import("../ui.js").Row} Row */
@@ -12,12 +12,21 @@ const SHOWN_GROWTH = 4;
 const HEADERS_MAX = 200;
 
 /**
- * The words of `tidemark consume` or `produce`. A name that begins with "-" must follow "--".
- * @param {string} verb @param {string} topic @param {import("../quote.js").Word[]} options @param {string} [value]
+ * The words of a command that takes a topic. A name that begins with "-" must follow "--".
+ * @param {string | string[]} verb @param {string} topic @param {import("../quote.js").Word[]} options @param {string} [value]
  */
 export const topicCommand = (verb, topic, options, value) => (topic.startsWith("-") || value?.startsWith("-")
   ? ["tidemark", verb, options, "--", topic, value]
   : ["tidemark", verb, topic, options, value]);
+
+/**
+ * The topic that a view reads, or null if this is not a view.
+ * @param {string} topic @param {AbortSignal} signal @returns {Promise<string | null>}
+ */
+export async function sourceOf(topic, signal) {
+  const [row] = await query(sql`select view_of from topics where name = ${topic}`, { signal, onlyTopic: topic });
+  return row?.view_of ?? null;
+}
 
 /**
  * The record without any cut.

@@ -4,8 +4,8 @@ import { badge, button, card, code, command, dialog, download, empty, facts, fai
 import { Feed } from "./record-feed.js";
 import { fieldOf, preview } from "./record-fields.js";
 import { produceRecord } from "./record-produce.js";
-import { recordTime, showRecord, topicCommand, wholeRecord } from "./record-view.js";
-import { topicPage } from "./topic-frame.js";
+import { recordTime, showRecord, sourceOf, topicCommand, wholeRecord } from "./record-view.js";
+import { isInternal, topicPage } from "./topic-frame.js";
 
 /** @typedef {import("../ui.js").Row} Row */
 /** @typedef {import("../ui.js").View} View */
@@ -115,20 +115,20 @@ function rowOf(item, isFiltered) {
   return row;
 }
 
-/** @param {Feed} feed */
-function emptyOf(feed) {
-  const { topic, where } = feed.request;
+/** @param {Feed} feed @param {string | null} target the topic to which producers write */
+function emptyOf(feed, target) {
+  const { where } = feed.request;
   if (where.length > 0) {
     return empty({ title: "No record matches", icon: "filter", text: `${format.plural(feed.searched, "record")} searched.` });
   }
   if (feed.from !== null) return empty({ title: "No records from here on", text: "Choose an earlier start, or follow the topic." });
-  return empty({ title: "No records yet", text: "New records appear here as they arrive. This command writes one:" },
-    command(topicCommand("produce", topic, [], "hello")));
+  return empty({ title: "No records yet", text: "New records appear here as they arrive." },
+    target && command(topicCommand("produce", target, [], "hello")));
 }
 
-/** @param {Feed} feed @param {() => void} restart */
-function listOf(feed, restart) {
-  if (feed.items.length === 0) return feed.error ? failure(feed.error, restart) : feed.isLoading ? loading() : emptyOf(feed);
+/** @param {Feed} feed @param {string | null} target @param {() => void} restart */
+function listOf(feed, target, restart) {
+  if (feed.items.length === 0) return feed.error ? failure(feed.error, restart) : feed.isLoading ? loading() : emptyOf(feed, target);
   const head = h("tr", h("th.wide-only.records-time", "Time"), h("th.numeric.wide-only.records-number", "Partition"),
     h("th.numeric.records-offset", "Offset"), h("th.records-key", "Key"), h("th", "Value"), h("th.numeric.wide-only.records-number", "Size"));
   return { head, body: feed.items.map((item) => rowOf(item, feed.request.where.length > 0)) };
@@ -193,6 +193,9 @@ export default async function (view) {
     ["toolbar", "toolbar.records-status", "stack.records-notices", "records-state", "records-foot"].map((name) => h(`div.${name}`));
   const [head, body] = [h("thead"), h("tbody")];
   const table = h("table.table.records", head, body);
+  const { topic } = view.params;
+  /** @type {string | null} The topic to which producers write: for a view, its source. Null while it is unknown. */
+  let target = null;
   let stop = new AbortController();
   /** @type {Feed} */
   let feed;
@@ -200,7 +203,7 @@ export default async function (view) {
     (String(getSelection()) !== "" && body.contains(getSelection()?.anchorNode ?? null));
   const follow = () => (feed.from !== null || feed.isFull || !feed.position ? controls.showLatest() : feed.follow(!feed.isFollowing));
   const draw = () => {
-    const list = listOf(feed, restart);
+    const list = listOf(feed, target, restart);
     const partitions = feed.position?.length ?? 0;
     controls.setPartitions(partitions);
     table.hidden = list instanceof Node;
@@ -213,8 +216,8 @@ export default async function (view) {
     patch(actions,
       button(feed.isFollowing ? "Pause" : "Follow", { icon: feed.isFollowing ? "pause" : "play", onclick: follow }),
       button("", { icon: "download", label: "Download these records", disabled: feed.items.length === 0, onclick: () => save(feed) }),
-      button("Produce", { icon: "send", kind: "primary", changes: true,
-        onclick: () => produceRecord(view.params.topic, partitions, () => feed.isFollowing || controls.showLatest()) }));
+      target === topic && button("Produce", { icon: "send", kind: "primary", changes: true,
+        onclick: () => produceRecord(topic, partitions, () => feed.isFollowing || controls.showLatest()) }));
   };
   const restart = () => {
     stop.abort();
@@ -227,6 +230,8 @@ export default async function (view) {
   view.signal.addEventListener("abort", () => stop.abort());
   if (view.signal.aborted) return toolbar();
   restart();
-  if (partition !== null && view.query.has("offset")) showRecord({ topic: view.params.topic, partition, offset: from });
+  // After a failure the page offers Produce; the broker refuses it for a view.
+  if (!isInternal(topic)) sourceOf(topic, view.signal).catch(() => null).then((source) => ((target = source ?? topic), draw()));
+  if (partition !== null && view.query.has("offset")) showRecord({ topic, partition, offset: from });
   return topicPage(view, "records", card({ flush: true }, controls.node, status, notices, table, state, foot));
 }
