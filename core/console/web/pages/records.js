@@ -1,6 +1,6 @@
 // The records of a topic, as a consumer gets them.
 import { badge, button, card, code, command, dialog, download, empty, facts, failure, format, h, href, input, loadStyle, loading,
-  notice, patch, select, sentence, stringifyJson, toast, toolbar } from "../ui.js";
+  notice, patch, select, sentence, stringifyJson, timeInput, toast, toolbar } from "../ui.js";
 import { Feed } from "./record-feed.js";
 import { fieldOf, preview } from "./record-fields.js";
 import { produceRecord } from "./record-produce.js";
@@ -61,7 +61,7 @@ function controlsOf(view, restart, actions) {
   const offset = input({ "aria-label": "Offset", inputmode: "numeric", pattern: "\\d*", size: 10, placeholder: "0",
     value: start.value === "offset" ? from : "" });
   const startMs = (start.value === "time" && Date.parse(from ?? "")) || Date.now() - 600_000;
-  const time = input({ "aria-label": "Local time", type: "datetime-local", step: 1, value: format.time(startMs).replace(" ", "T") });
+  const time = timeInput(startMs, { "aria-label": "Local time" });
   const partition = select([], { "aria-label": "Partition", onchange: apply });
   const where = input({ "aria-label": "Filter", class: "mono records-filter", value: view.query.get("where") ?? "",
     placeholder: "Filter, such as value.country=DE" });
