@@ -128,26 +128,31 @@ def test_a_bad_span_is_refused(shop, span_ms):
     assert answer["error"].startswith('"span_ms" must be a number from')
 
 
-def test_the_verb_doctor_has_the_findings_of_the_command(shop):
-    with shop.connect(BOSS) as raw:
-        create(raw, "trimmed")
-        append(raw, "trimmed", batch([b"a", b"b"]))
-        assert commit(raw, "late; id", "trimmed", 0) == 0
-        shop.run("topic", "trim", "trimmed", "--before", "end", "--yes")
-        found = (verb(raw, "doctor", listeners=True)[:-1]
-                 + verb(raw, "doctor")[:-1])
-        assert "error" in verb(raw, "doctor", server="anywhere")[-1]
-    printed = shop.run("doctor", "--json", code=1).splitlines()
-    assert found == [json.loads(line) for line in printed]
-    assert found[0]["check"] == "server"
-    assert "2 records were deleted" in found[-1]["text"]
-    assert "group reset 'late; id' --topic" in found[-1]["remedy"]
-
-
 @pytest.fixture
 def secure():
     with running() as started:
         yield started
+
+
+def test_the_verb_doctor_has_the_findings_of_the_command(secure):
+    with secure.connect(BOSS) as raw:
+        create(raw, "trimmed")
+        append(raw, "trimmed", batch([b"a", b"b"]))
+        assert commit(raw, "late; id", "trimmed", 0) == 0
+        secure.run("topic", "trim", "trimmed", "--before", "end", "--yes")
+        assert "error" in verb(raw, "doctor", server="anywhere")[-1]
+        # The checks have time limits, and the verb runs at a low priority.
+        for _ in range(5):
+            found = (verb(raw, "doctor", listeners=True)[:-1]
+                     + verb(raw, "doctor")[:-1])
+            printed = [json.loads(line) for line in secure.run(
+                "doctor", "--json", code=1).splitlines()]
+            if found == printed:
+                break
+    assert found == printed
+    assert found[0]["check"] == "server"
+    assert "2 records were deleted" in found[-1]["text"]
+    assert "group reset 'late; id' --topic" in found[-1]["remedy"]
 
 
 def wakeups(pid):
