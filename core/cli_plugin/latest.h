@@ -6,10 +6,11 @@
 
 /* Sets the receiver's partitions, in the arena, to the last `count` offsets of
  * the topic. Each partition has its share of them, so busy partitions count
- * more. The receiver must have its client. */
+ * more. Without is_exact, each share is rounded on its own, unless all would
+ * round to 0. The receiver must have its client. */
 MUST_USE enum err latest_place(struct receiver *receiver,
                                const struct metadata_response_topic *topic,
-                               int64_t count, struct arena *arena,
-                               struct why *why);
+                               int64_t count, bool is_exact,
+                               struct arena *arena, struct why *why);
 
 #endif

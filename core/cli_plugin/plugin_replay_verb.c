@@ -226,7 +226,8 @@ static int replay_topic(struct replay_job *job, int64_t last)
                            &topic, &why);
     }
     err = err ? err
-              : latest_place(&job->receiver, topic, last, &job->arena, &why);
+              : latest_place(&job->receiver, topic, last, false, &job->arena,
+                             &why);
     err = err ? err : replay_read(job, &why);
     if (err && !client_stop) {
         return cli_failed(&why);

@@ -107,7 +107,8 @@ static enum err try_run(struct try_job *job, const struct jsontree *request,
     }
     job->decide.partitions = topic->partitions_count;
     err = try_start(job, request, why);
-    err = err ? err : latest_place(receiver, topic, last, &job->kit.arena, why);
+    err = err ? err
+              : latest_place(receiver, topic, last, true, &job->kit.arena, why);
     while (!err && !receiver_is_done(receiver)) {
         err = receiver_poll(receiver, TRY_WAIT_MS, why);
     }

@@ -221,7 +221,7 @@ def test_replay_reads_a_topic_and_counts_moves(kit, bootstrap, create, topic):
     told = kit.run("replay", "by-country", *at)
     assert "2 of the latest 4 records (50.0 %) would go" in told
     told, = kit.rows("replay", "by-country", *at, "--last", 2)
-    assert told["records"] == 2
+    assert told["records"] == 3  # rounded in each partition: 1, 1 and 1
     assert "does not exist" in kit.run(
         "replay", "by-country", "--topic", topic + "x", "--server", bootstrap,
         code=1)
