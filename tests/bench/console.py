@@ -149,7 +149,8 @@ def jobs_cpu_s(pid: int) -> float:
     return (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
 
 
-def produce_beside(calls: list[dict] | None, start_s: float) -> dict[str, float]:
+def produce_beside(calls: list[dict] | None,
+                   start_s: float) -> dict[str, float]:
     """Without calls, the broker has no console."""
     broker, count = brokers.Tidemark(), int(RECORDS * SCALE)
     with contextlib.ExitStack() as stack:

@@ -4,7 +4,7 @@
     console_tab.py open URL ROUTE SELECTOR   the same, from a reload of a page
     console_tab.py calls URL ROUTE SECONDS   the calls of a page that stays open
 
-URL is a link of `tidemark console`. Each run has a browser with an empty cache."""
+URL is a link of `tidemark console`. Each run has a new browser."""
 import json
 import sys
 import time
@@ -50,9 +50,14 @@ def open_page(page, url: str, route: str, selector: str) -> float:
 def calls(page, url: str, route: str, seconds: str) -> list[dict]:
     origin, made = log_in(page, url), []
     began = time.monotonic()
-    page.on("request", lambda request: request.method == "POST" and made.append({
-        "at": time.monotonic() - began, "path": request.url[len(origin) - 1:],
-        "body": request.post_data}))
+
+    def note(request) -> None:
+        if request.method == "POST":
+            made.append({"at": time.monotonic() - began,
+                         "path": request.url[len(origin) - 1:],
+                         "body": request.post_data})
+
+    page.on("request", note)
     page.goto(f"{origin}#/{route}")
     page.wait_for_timeout(1000 * float(seconds))
     return made

@@ -169,7 +169,8 @@ def test_an_analyst_needs_no_right_on_the_cluster(shop):
     history = "select distinct name from topic_history order by 1"
     configs = "select topic, name from topic_configs"
     assert ann.rows(history) == [{"name": "topic"}] and not ann.rows(configs)
-    shop.run("acl", "allow", "User:ann", "describe_configs", "--topic", "orders")
+    shop.run("acl", "allow", "User:ann", "describe_configs",
+             "--topic", "orders")
     assert ann.rows(history) == [{"name": "retention.ms"}, {"name": "topic"}]
     assert ann.rows(configs) == [{"topic": "orders", "name": "retention.ms"}]
     assert {"name": "serializers"} in shop.users["ops"].rows(history)
