@@ -40,6 +40,7 @@ def log_in(page, url: str) -> str:
     page.goto(url)
     page.locator(".tile").first.wait_for()
     page.goto("about:blank")
+    time.sleep(1)  # the jobs of that page end
     return url.split("#")[0]
 
 

@@ -1,10 +1,9 @@
 // Numbers with units, and local times. Each function gives a dash for null.
+// They do without Intl, whose first use would delay the first page by tens of milliseconds.
 
 /** @typedef {number | bigint | null | undefined} Amount */
 
 const NONE = "–";
-const WHOLE = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
-const SHORT = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
 /** @type {[string, number][]} */
 const TIME_UNITS = [["d", 86_400_000], ["h", 3_600_000], ["min", 60_000], ["s", 1000]];
 
@@ -18,10 +17,18 @@ const pad = (value, digits = 2) => String(value).padStart(digits, "0");
  * 1,234,567
  * @param {Amount} value
  */
-export const count = (value) => (value == null ? NONE : WHOLE.format(value));
+export function count(value) {
+  if (value == null) return NONE;
+  return String(typeof value === "bigint" ? value : Math.round(value)).replace(/\B(?=(\d{3})+$)/g, ",");
+}
 
 /** 1.23M */
-export const compact = orNone((value) => SHORT.format(Math.abs(value) < 10 ? Number(value.toFixed(2)) : value));
+export const compact = orNone((value) => {
+  const units = ["", "K", "M", "B", "T"];
+  let unit = 0;
+  for (; Math.abs(value) >= 999.5 && unit < units.length - 1; unit++) value /= 1000;
+  return `${Number(Math.abs(value) < 10 ? value.toFixed(2) : value.toPrecision(3))}${units[unit]}`;
+});
 
 /**
  * 3 records
