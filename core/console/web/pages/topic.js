@@ -10,6 +10,10 @@ import { topicPage } from "./topic-frame.js";
 import { authorOf, changesTab, configsTab, pluginsTab } from "./topic-setup.js";
 
 /** @typedef {import("../ui.js").Row} Row */
+
+// Each query is a process on the broker. Consumers commit only every few seconds, and the charts bring the rates.
+const READERS_EVERY_MS = 4000;
+const DETAILS_EVERY_MS = 10_000;
 /** @typedef {import("../ui.js").View} View */
 
 const READER_ROWS = 10;
@@ -31,6 +35,7 @@ function readersCard(view) {
     from lag where topic = ${topic} group by group_id)
     left join (select group_id, state from groups) using (group_id)`;
   return card({ title: "Readers", hint: "The consumer groups that read this topic", flush: true }, table(view, {
+    everyMs: READERS_EVERY_MS,
     name: "readers",
     sort: "lag",
     descending: true,
@@ -113,7 +118,7 @@ function overviewTab(view, isView) {
     shown.sums = sums;
     drawTiles();
     return topic && columns(isView && definitionCard(topic, keys), detailsCard(topic, sums), views.length > 0 && viewsCard(views));
-  });
+  }, DETAILS_EVERY_MS);
   const charts = historyCharts(view, { topic: name, charts: isView ? ["lag", "behind"] : ["records", "bytes", "lag"], onLatest });
   return isView ? [details, charts, readersCard(view)] : [numbers, charts, readersCard(view), details];
 }
