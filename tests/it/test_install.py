@@ -219,7 +219,7 @@ def test_readers_of_man_pages_have_no_complaint(staged, reader):
 def test_nothing_of_this_machine_is_in_what_is_installed(staged):
     for path in staged.share.rglob("*"):
         if path.is_file():
-            assert str(ROOT) not in path.read_text(), path
+            assert bytes(ROOT) not in path.read_bytes(), path
 
 
 def assert_pages_are_complete(docs):
