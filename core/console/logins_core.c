@@ -81,7 +81,7 @@ struct login *logins_find(struct logins *logins, const void *site,
 struct login_query login_query_of(struct str request)
 {
     uint8_t digest[DIGEST_SHA256_BYTES];
-    struct login_query query;
+    struct login_query query = {0};
 
     digest_sha256(request, digest);
     memcpy(query.digest, digest, sizeof(query.digest));

@@ -112,7 +112,7 @@ static void sample_add_topic(struct sample_builder *builder,
                              const struct history_report_line *line,
                              const int64_t *before, int64_t elapsed_ms)
 {
-    struct history_values rates;
+    struct history_values rates = {0};
 
     for (int i = 0; i < HISTORY_METRICS; i++) {
         int64_t growth = line->counters[i] - (before == NULL ? 0 : before[i]);

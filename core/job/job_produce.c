@@ -59,7 +59,7 @@ static enum err produce_require_topic(struct job *job, struct why *why)
 int job_produce(struct job *job)
 {
     int fd = memfd_create("records", MFD_CLOEXEC);
-    FILE *lines = fd < 0 ? NULL : fdopen(fd, "w");
+    FILE *lines = fdopen(fd, "w");
     struct why why = {""};
     enum err err;
 
