@@ -8,7 +8,7 @@
 
 enum { PORT_HTTP = 80, PORT_HTTPS = 443, PORT_DIGITS_MAX = 5 };
 
-/* What follows the prefix; null: the text does not begin with it. */
+/* Returns the text behind the prefix, or null if it lacks the prefix. */
 static struct str browser_after(struct str text, const char *prefix)
 {
     size_t bytes = strlen(prefix);

@@ -1,7 +1,7 @@
 // The list of pages, and their URLs.
 
 /**
- * @typedef {object} View What a page gets.
+ * @typedef {object} View The argument of a page.
  * @property {Record<string, string>} params the named parts of its path
  * @property {URLSearchParams} query
  * @property {AbortSignal} signal aborts when the user leaves the page

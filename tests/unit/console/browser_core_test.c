@@ -1,4 +1,4 @@
-/* What the console makes of a browser's request. */
+/* Tests how the console reads and checks a browser's request. */
 #include "console/browser_core.h"
 
 #include "lib/fixture.h"

@@ -1,4 +1,4 @@
-/* The table of logins: who is found, for how long, and who makes room. */
+/* Tests the table of logins: lookups, expiry and eviction. */
 #include "console/logins_core.h"
 
 #include "lib/fixture.h"
